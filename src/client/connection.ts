@@ -8,7 +8,6 @@ import { FrameDecoder } from "../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../protocol/header.ts";
 import type { Address } from "../base/address.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
-import { checkRestriction } from "./restriction.ts";
 import { authenticate, AuthenticationError } from "./sasl.ts";
 import type { SendRequest } from "./send-request.ts";
 import { openSocket, type SocketOptions, timeoutOf } from "./socket.ts";
@@ -158,8 +157,7 @@ export class Connection {
     version: number,
     body: Encodable<Req>,
   ): Promise<Infer<Res>> {
-    const { clientId, timeoutMs, security } = this.#options;
-    if (security?.restriction !== undefined) checkRestriction(security.restriction, api, body);
+    const { clientId, timeoutMs } = this.#options;
     if (this.#problem !== null) throw this.#error(stage, api, this.#problem);
     const correlationId = this.#nextCorrelationId++;
     const chunks = encodeRequestFrame(api, version, { correlationId, clientId }, body);

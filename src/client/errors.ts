@@ -8,8 +8,7 @@
  * - `START_FAILED`: a node exited before it served clients, or a port or directory is unusable.
  * - `TIMEOUT`: a wait ran out of time. The message says what is still wrong.
  * - `CLOSED`: the cluster has been closed, or its control API cannot be reached.
- * - `FORBIDDEN`: the control API rejected the request's token, Host or Origin, or the operation would change a
- *   cluster that Holdfast has not started.
+ * - `FORBIDDEN`: the control API rejected the request's token, Host or Origin.
  * - `INTERNAL`: a bug in Holdfast.
  */
 export type ClusterErrorCode =

@@ -1,5 +1,4 @@
 import { APIS } from "../protocol/apis.ts";
-import type { OffsetFetchResponse } from "../protocol/messages/09-offset-fetch.ts";
 import { batchRecordCount } from "../protocol/records/batch.ts";
 import { checked } from "./checked.ts";
 import type { ClusterClient } from "./cluster-client.ts";
@@ -12,8 +11,6 @@ export interface GroupLag {
   readonly pending: number;
   /** The sum of the group's offsets, which changes when the group makes progress. */
   readonly committed: number;
-  /** With a scope, a sum that grows while the group works off the records from before the start offsets. */
-  readonly committedBacklog?: number;
   /** The offsets that the group has committed for the topics. */
   readonly offsets: readonly CommittedOffset[];
 }
@@ -22,27 +19,6 @@ export interface CommittedOffset {
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;
-}
-
-/** Some records of a topic. The lists have one entry for each record. */
-export interface RecordPositions {
-  readonly topic: string;
-  readonly partitions: readonly number[];
-  readonly offsets: readonly number[];
-}
-
-/** Limits `pending` and `committed` to some of the records, on a cluster that other clients use too. */
-export interface LagScope {
-  /** Returns the first offset that counts, by partition. It may be Infinity. Default: 0. */
-  readonly startOffsetsOf: (topic: string) => ReadonlyMap<number, number>;
-  /** Returns the only records of a topic that count, or null if all from the start offsets on do. */
-  readonly recordsOf: (topic: string) => RecordPositions | null;
-}
-
-interface LagQuery {
-  readonly group: string;
-  readonly topics: readonly string[];
-  readonly scope: LagScope | undefined;
 }
 
 const TIMEOUT_MS = 2_000;
@@ -55,10 +31,9 @@ export async function groupLag(
   client: ClusterClient,
   group: string,
   topics: readonly string[],
-  scope?: LagScope,
 ): Promise<GroupLag | null> {
   const ended = new AbortController();
-  const reading = readLag(client, { group, topics, scope }, ended.signal).catch(() => null);
+  const reading = readLag(client, group, topics, ended.signal).catch(() => null);
   const lag = await within(TIMEOUT_MS, reading);
   ended.abort();
   return lag ?? null;
@@ -66,7 +41,8 @@ export async function groupLag(
 
 async function readLag(
   client: ClusterClient,
-  { group: groupId, topics, scope }: LagQuery,
+  groupId: string,
+  topics: readonly string[],
   signal: AbortSignal,
 ): Promise<GroupLag> {
   const deadline = new Deadline(signal, TIMEOUT_MS);
@@ -78,20 +54,16 @@ async function readLag(
       return checked(groups[0]).topics;
     },
   );
-  let [pending, committed, committedBacklog] = [0, 0, 0];
+  let [pending, committed] = [0, 0];
   for (const topic of new Set(topics)) {
-    const { positions, sinceStart, beforeStart } = positionsOf(
-      offsets.find(({ name }) => name === topic)?.partitions ?? [],
-      scope?.startOffsetsOf(topic),
-    );
-    committedBacklog += beforeStart;
-    const records = scope?.recordsOf(topic) ?? null;
-    const count =
-      records === null
-        ? await countRead(new CommittedReader(client, topic, positions), deadline, signal)
-        : countListed(records, positions);
-    pending += count;
-    committed += records === null ? sinceStart : records.offsets.length - count;
+    const positions = new Map<number, number>();
+    for (const partition of offsets.find(({ name }) => name === topic)?.partitions ?? []) {
+      const offset = Number(checked(partition).committedOffset);
+      if (offset <= 0) continue;
+      positions.set(partition.partitionIndex, offset);
+      committed += offset;
+    }
+    pending += await countRead(new CommittedReader(client, topic, positions), deadline, signal);
   }
   const listed = offsets
     .filter(({ name }) => topics.includes(name))
@@ -102,25 +74,7 @@ async function readLag(
         offset: Number(each.committedOffset),
       })),
     );
-  return { pending, committed, offsets: listed, ...(scope && { committedBacklog }) };
-}
-
-/** Returns the first pending offset of each partition, and the sums of the committed offsets on either side of the start. */
-function positionsOf(
-  partitions: OffsetFetchResponse["groups"][number]["topics"][number]["partitions"],
-  startOffsets: ReadonlyMap<number, number> | undefined,
-) {
-  const positions = new Map(startOffsets);
-  let [sinceStart, beforeStart] = [0, 0];
-  for (const partition of partitions) {
-    const offset = Math.max(0, Number(checked(partition).committedOffset));
-    const startOffset = positions.get(partition.partitionIndex) ?? 0;
-    if (startOffset < Infinity) beforeStart += Math.min(offset, startOffset);
-    if (offset <= startOffset) continue;
-    positions.set(partition.partitionIndex, offset);
-    sinceStart += offset - startOffset;
-  }
-  return { positions, sinceStart, beforeStart };
+  return { pending, committed, offsets: listed };
 }
 
 async function countRead(
@@ -134,12 +88,4 @@ async function countRead(
     count += Math.min(batchRecordCount(batch.bytes), batch.nextOffset - batch.fromOffset);
   });
   return count;
-}
-
-function countListed(
-  { partitions, offsets }: RecordPositions,
-  positions: ReadonlyMap<number, number>,
-): number {
-  return offsets.filter((offset, index) => offset >= (positions.get(partitions[index] ?? -1) ?? 0))
-    .length;
 }

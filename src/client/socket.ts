@@ -4,7 +4,6 @@ import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { type Clock, schedulePeerTimeout, SystemClock } from "../base/clock.ts";
 import type { Address } from "../base/address.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
-import type { Restriction } from "./restriction.ts";
 import type { SaslLogin } from "./sasl.ts";
 
 /** How a client secures its connections. Without `tls` and `sasl`, they are PLAINTEXT. It is plain JSON. */
@@ -14,8 +13,6 @@ export interface ConnectionSecurity {
     readonly acceptsAnyHost?: boolean;
   };
   readonly sasl?: SaslLogin;
-  /** The limits on the requests of a `Connection`. They are part of the credentials, so that no user of those lacks them. */
-  readonly restriction?: Restriction;
 }
 
 export interface SocketOptions {

@@ -34,7 +34,6 @@ try {
     timeline: new TimelineWriter(directory),
     connect: (clientId) => new ClusterClient({ bootstrapServers, clientId, timeoutMs: 10_000 }),
     schemaRegistryUrl: cluster.schemaRegistryUrl,
-    mayCreateTopics: true,
     hasDriver: false,
     instanceCount: 1,
     env: {},

@@ -38,8 +38,7 @@ const LAYERS: Readonly<Record<string, string>> = {
     "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, traffic.ts < liveness < cause.ts, warning.ts, types.ts, doubt.ts < evidence < findings < .",
   "src/harness/report": "types.ts, text.ts, causes.ts < trace < . < exploration",
   "src/harness/control": "api < client, server",
-  "src/harness/targets":
-    ". < security, schema-registry < nodes < holdfast, kafka, external < supervisor",
+  "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
   "src/harness/application":
     "execution, dependency-option.ts < delivery < . < processes < dependencies < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",

@@ -18,7 +18,7 @@ import { SECURITY_FLAGS, type SecurityFlags, securityOf } from "../common/securi
 import { type ClusterLocation, clusterIn, DEFAULT_DATA_DIR } from "./discovery.ts";
 import { ClusterOwner } from "./owner.ts";
 
-type TargetFlags = Pick<ClusterSpec, "target" | "kafkaHome" | "kafkaVersion" | "commandConfig">;
+type TargetFlags = Pick<ClusterSpec, "target" | "kafkaHome" | "kafkaVersion">;
 
 interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly nodes?: number;
@@ -96,7 +96,6 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     target: options.target,
     kafkaHome: options.kafkaHome,
     kafkaVersion: options.kafkaVersion,
-    commandConfig: options.commandConfig,
     nodes: options.nodes,
     // Only our brokers have a profile, so the default must not reach another target.
     profile: options.profile === "durable" ? undefined : options.profile,

@@ -112,7 +112,7 @@ export function replayCommand(): Command {
   return addFlags(command, {
     report: { ...report, help: "Where to write the new report", default: REPLAY_DIRECTORY },
     ...TARGET_OPTIONS,
-    target: { ...target, defaultHelp: "that of the saved run, unless it was a HOST:PORT" },
+    target: { ...target, defaultHelp: "that of the saved run" },
     scenarios,
     config,
     security,

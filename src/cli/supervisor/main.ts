@@ -68,7 +68,6 @@ const calls: SupervisorCalls = {
   },
   auditAndSave: (options) => started().audit(parseInput("audit", options), { endsRun: true }),
   brokers: () => Promise.resolve(brokersOf(started())),
-  startOffsets: async (options) => (await started().external?.startOffsets(options)) ?? [],
 };
 
 const owner = createBirpc<SupervisorEvents, SupervisorCalls>(calls, {
@@ -86,9 +85,9 @@ const owner = createBirpc<SupervisorEvents, SupervisorCalls>(calls, {
 // The owner may have exited while this module was loading.
 if (!process.connected) process.exit(0);
 
-function brokersOf({ nodes, external }: Supervisor): BrokerAddress[] {
+function brokersOf({ nodes }: Supervisor): BrokerAddress[] {
   return nodes.flatMap(({ id, isBroker, endpoint, address }) =>
-    isBroker ? { nodeId: id, ...address, security: external?.connection ?? endpoint.security } : [],
+    isBroker ? { nodeId: id, ...address, security: endpoint.security } : [],
   );
 }
 

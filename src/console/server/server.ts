@@ -73,8 +73,6 @@ export async function startClusterServer(
   supervisor: Supervisor,
   options: ControlOptions,
 ): Promise<HttpServer> {
-  // The console changes topics and shows all records, with credentials that would be the user's own here.
-  if (supervisor.external !== undefined) return startControlServer(supervisor, options);
   const { security } = supervisor;
   const bootstrapServers = supervisor.nodes.flatMap((node) => (node.isBroker ? node.address : []));
   const cluster = new Attachment(new SystemClock(), {

@@ -9,7 +9,6 @@ import type { Arrivals } from "./evidence/arrivals.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
-import { findInterference } from "./findings/other-clients.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import type { AuditOptions, AuditTotals, Timeline } from "./types.ts";
@@ -166,18 +165,16 @@ function auditRun(
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
   const { liveness, arrivals, deliveries, wrongOutput, output } = run;
-  const { lagStalls, pauses, blocks } = liveness;
+  const { stalls, lagStalls, pauses, blocks } = liveness;
   const { failOn = [], guarantee = [] } = options;
   const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
-  const { excusedIndexes, stalls, doubts } = findInterference(evidence, liveness, arrivals);
-  arrivals?.excuse(excusedIndexes);
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
       { stalls, lagStalls, pauses, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
       findings,
     );
-  return [...run.doubts, ...doubts];
+  return run.doubts;
 }
 
 /**

@@ -28,7 +28,7 @@ export type CodedDoubt =
     }
   | { readonly code: "incomplete-evidence"; readonly problem: string }
   | {
-      readonly code: "abandoned-writes" | "unresolved-writes" | "foreign-output";
+      readonly code: "abandoned-writes" | "unresolved-writes";
       readonly count: number;
     }
   | {
@@ -36,15 +36,8 @@ export type CodedDoubt =
       readonly kinds: readonly string[];
       readonly topics: readonly string[];
     }
-  | { readonly code: "order-hidden" | "foreign-input"; readonly topics: readonly string[] }
+  | { readonly code: "order-hidden"; readonly topics: readonly string[] }
   | { readonly code: "commit-maybe-lost"; readonly group: string }
-  | { readonly code: "foreign-consumer"; readonly topic: string; readonly group: string }
-  | {
-      readonly code: "foreign-transaction";
-      readonly topic: string;
-      readonly partition: number;
-      readonly offset: number;
-    }
   | { readonly code: "timeline-cut-short" }
   | { readonly code: "no-traffic" }
   | { readonly code: "nothing-received" };

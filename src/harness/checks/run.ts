@@ -109,12 +109,11 @@ function keepRecent(lines: OutputLine[], event: OutputEvent & OutputLine): void 
   if (lines.push(line) >= 2 * MAX_OUTPUT_LINES) lines.splice(0, MAX_OUTPUT_LINES);
 }
 
-function finalSinksOf({ deliveries, absent, isFinal, gaps }: Arrivals): FinalSinks {
+function finalSinksOf({ deliveries, absent, isFinal }: Arrivals): FinalSinks {
   return {
     arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
     absentCount: absent.length,
     isReadable: isFinal,
-    hasGaps: gaps.length > 0,
   };
 }
 

@@ -41,7 +41,6 @@ export interface GroupTraffic {
   /** The topics whose offsets it has looked up or committed. */
   readonly topics: Set<string>;
   readonly processes: Set<ProcessTraffic>;
-  readonly memberIds: Set<string>;
   readonly firstMs: number;
 }
 
@@ -61,8 +60,6 @@ export class Traffic implements TrafficView {
   readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
   /** The last measurement of each group. Only groups that have committed have one. */
   readonly lags = new Map<string, GroupLagEvent>();
-  /** The max of each group's `committedBacklog`. */
-  readonly #committedBacklogs = new Map<string, number>();
   /** The last request that got a response, by its API and transactional id. */
   readonly #lastInTransaction = new Map<string, RequestLogEntry>();
   readonly #calls = new Calls();
@@ -84,14 +81,6 @@ export class Traffic implements TrafficView {
     return [...this.processes.values()].some(
       ({ writes, fetches }) => writes.count + fetches.count > 0,
     );
-  }
-
-  /**
-   * A number that grows while the application's groups work off records from before the run, which come before its
-   * input. It is bounded, so other clients' records cannot prolong a wait for ever.
-   */
-  get backlogProgress(): number {
-    return [...this.#committedBacklogs.values()].reduce((sum, each) => sum + each, 0);
   }
 
   get writtenTopics(): Set<string> {
@@ -131,10 +120,7 @@ export class Traffic implements TrafficView {
       this.#addOccurrence("Produce", event.timeMs);
       this.#addWriter(event);
     } else if (event.kind === "group-lag") {
-      const { group, committedBacklog = 0 } = event;
-      this.lags.set(group, event);
-      if (committedBacklog > (this.#committedBacklogs.get(group) ?? 0))
-        this.#committedBacklogs.set(group, committedBacklog);
+      this.lags.set(event.group, event);
     }
   }
 
@@ -244,13 +230,12 @@ export class Traffic implements TrafficView {
         apis: new Set(),
         topics: new Set(),
         processes: new Set(),
-        memberIds: new Set(),
+
         firstMs: timestampMs,
       };
       this.groups.set(name, group);
       group.apis.add(api);
       group.processes.add(process);
-      if (sender.memberId !== undefined) group.memberIds.add(sender.memberId);
       for (const { topic } of topics) group.topics.add(topic);
     }
   }

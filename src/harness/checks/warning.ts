@@ -27,5 +27,4 @@ export type CodedWarning = Coded<{
   "topic-deleted": Topics;
   "records-removed": Topics;
   "configs-unreadable": Topics;
-  "foreign-records-only": Topics;
 }>;

@@ -12,7 +12,6 @@ import { within } from "../../client/wait.ts";
 import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
-import { bootstrapServersOf } from "../targets/external/options.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
@@ -139,7 +138,6 @@ export function configOf(given: RunOptions): RunConfig {
   const job = sampleJob();
   const options = { ...given, ...filled(descriptionOf(given), job) };
   // These are called for their errors, which must come before anything starts.
-  if (traitsOf(targetOf(options)).isShared) bootstrapServersOf(options);
   checkComposeOptions(options);
   // The sinks may name the dependencies, whose errors therefore come first.
   const dependencies = dependencySpecsOf(options, process.env);
@@ -183,7 +181,7 @@ export function configOf(given: RunOptions): RunConfig {
     catchUp: catchesUp(schedule, situation),
     situation,
     dependencies,
-    schemaRegistry: schemaRegistrySpecOf(options, traitsOf(target).isShared),
+    schemaRegistry: schemaRegistrySpecOf(options),
     durationMs,
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,
@@ -237,8 +235,6 @@ function checkComposeOptions(options: RunOptions): void {
     throw invalid("--compose finds the services that the application calls. Remove --dependency.");
   const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
   if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
-  if (traitsOf(targetOf(options)).isShared)
-    throw invalid("--compose starts its own cluster. Use --target holdfast or --target kafka.");
   // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
   const feed = feedSpecOf(options);
   if (feed?.isPiped === true) {
@@ -302,7 +298,6 @@ function clusterSituationOf(options: RunOptions) {
       typeof nodes === "number"
         ? nodes
         : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
-    isClusterShared: traitsOf(targetOf(options)).isShared,
     hasTopicFeed: inputTopic !== null,
     allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
     hasFixedAddresses: (basePort ?? advertise ?? options.compose) !== undefined,

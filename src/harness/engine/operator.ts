@@ -10,7 +10,7 @@ import type { LiveState } from "./phases/monitor.ts";
 
 /**
  * Returns what an operator would do about a blocked application: stop it, move its groups just past the input, and start
- * it again. That resolves with false if it is not possible, would skip other input too, or would change a shared cluster.
+ * it again. That resolves with false if it is not possible, or would skip other input too.
  */
 export function operatorOf(
   cluster: TrialCluster,
@@ -24,7 +24,7 @@ export function operatorOf(
     if (topic === null || partition === undefined || offset === undefined) return false;
     const position = { topic, partition, offset: offset + 1 };
     const groups = groupsBehind(state.traffic, position);
-    if (cluster.isShared || groups.length === 0 || !irregular.canSkip(input)) return false;
+    if (groups.length === 0 || !irregular.canSkip(input)) return false;
     // The brokers do not record this client's requests, so no check takes its commit for the application's.
     const client = clientOf(cluster, SUPERVISOR_CLIENT_ID);
     tracker.pauseFeed(true);

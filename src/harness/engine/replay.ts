@@ -2,11 +2,9 @@
 import { FINDING_KINDS } from "../checks/types.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import type { AuditReport } from "../report/types.ts";
-import { ClusterError } from "../../client/errors.ts";
 import type { ClusterSpec, Config } from "../control/api/types.ts";
 import type { Reproduction } from "../report/reporter.ts";
 import { describeDroppedOptions, describeLimit } from "../report/target.ts";
-import { shellQuoted } from "../report/text.ts";
 import { errorsIn } from "../report/verdict.ts";
 import type { PlanStep } from "../faults/plan.ts";
 import type { Scenarios } from "../faults/selection.ts";
@@ -31,25 +29,17 @@ const OWN_CONFIG_PREFIX = "holdfast.";
 
 /**
  * Returns the saved options for the target that `given` names, or else for the saved one, and a warning about those
- * that the target does not have. Throws INVALID_ARGUMENT if the run used a running cluster and `given` names no target.
+ * that the target does not have.
  */
 export function retargeted(
   saved: RunOptions,
   given: ClusterSpec,
 ): { readonly options: RunOptions; readonly warnings: readonly string[] } {
-  const from = targetOf(saved);
-  // A saved run may be old, or come from someone else. Only the user decides where traffic goes.
-  if (traitsOf(from).isShared && given.target === undefined) {
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `The saved run used ${from.name}, and a replay sends traffic only to a cluster that you name. Pass --target ${shellQuoted(saved.target ?? "")} and any --command-config again, or use --target holdfast or --target kafka.`,
-    );
-  }
   const target = given.target ?? saved.target;
   const keepsRelease =
     target === saved.target && (given.kafkaHome ?? given.kafkaVersion) === undefined;
   const { kafkaHome, kafkaVersion } = keepsRelease ? saved : given;
-  const spec = { target, kafkaHome, kafkaVersion, commandConfig: given.commandConfig };
+  const spec = { target, kafkaHome, kafkaVersion };
   const to = targetOf(spec);
   const dropped = new Set<string>();
   const options = { ...saved, ...spec, ...replacementsFor(traitsOf(to), saved, dropped) };
@@ -61,18 +51,11 @@ export function retargeted(
 
 /** Returns the options that differ on a target. Adds the names of those that it lacks to `dropped`. */
 function replacementsFor(
-  { hasProfiles, isShared }: TargetTraits,
+  { hasProfiles }: TargetTraits,
   saved: ClusterSpec,
   dropped: Set<string>,
 ): ClusterSpec {
   if (hasProfiles) return {};
-  if (isShared) {
-    const names = ["profile", "config", "nodes", "topics", "security"] as const;
-    for (const name of names)
-      if (Object.keys(new Object(saved[name])).length > 0) dropped.add(name);
-    if (typeof saved.nodes === "number") dropped.add("nodes");
-    return Object.fromEntries(names.map((name) => [name, undefined]));
-  }
   if (saved.profile === "durable") dropped.add("profile durable");
   if (saved.security !== undefined) dropped.add("security");
   const withKafkaConfig = <Owner extends { readonly config?: Config | undefined }>(

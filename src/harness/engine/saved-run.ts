@@ -31,7 +31,7 @@ const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
-const CREDENTIALS = "the credentials of commandConfig, dependencies or compose in other options";
+const CREDENTIALS = "the credentials of dependencies or compose in other options";
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
@@ -263,7 +263,7 @@ function savedOptionsOf({ options, jobs }: RunConfig, project: Environment) {
     if (shown !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
     return shown;
   }
-  // These must stay an address, paths and roles, and match a weak password only by chance.
+  // These must stay a target, paths and roles, and match a weak password only by chance.
   const { target, compose, services, ...others } = saved;
   const withoutCredentials: unknown = JSON.parse(JSON.stringify(others, encodeInfinity), hide);
   return { options: Object.assign({ target, compose, services }, withoutCredentials), omitted };

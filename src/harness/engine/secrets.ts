@@ -3,7 +3,6 @@ import { getOrCreate } from "../checks/evidence/collections.ts";
 import type { TimelineWriter } from "../timeline/writer.ts";
 import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
-import { secretsIn } from "../targets/external/secrets.ts";
 import type { RunOptions } from "./options.ts";
 import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
 import type { AuditReport } from "../report/types.ts";
@@ -97,7 +96,7 @@ export function redactorOf(
 }
 
 /**
- * Returns a function that hides only the secrets of `commandConfig`, the dependencies' addresses and the Compose project.
+ * Returns a function that hides only the secrets of the dependencies' addresses and the Compose project.
  * One that is short, or a name too, is hidden only in a password's position. `previous` is the argument before the text.
  */
 export function credentialRedactorOf(
@@ -255,14 +254,12 @@ function credentialsOf(
   inherited: Environment,
   project: Environment,
 ): string[] {
-  const { commandConfig } = options;
   // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
   const names = valuesOf(project, NAME_VARIABLE);
-  const ofServers = [
+  return [
     ...addressesOf(options, inherited, project).flatMap(secretsInUrl),
     ...valuesOf(project, SECRET_NAME),
   ].filter((secret) => secret.length >= MIN_SECRET_LENGTH && !names.includes(secret));
-  return [...ofServers, ...(commandConfig === undefined ? [] : secretsIn(commandConfig))];
 }
 
 function valuesOf(project: Environment, pattern: RegExp): string[] {

@@ -1,8 +1,7 @@
-import { rm, writeFile } from "node:fs/promises";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { ComposeStack } from "../application/compose/stack.ts";
-import { feedSpecOf } from "../application/delivery/spec.ts";
 import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
@@ -10,7 +9,6 @@ import { checkAims } from "../faults/selection.ts";
 import type { Reporter } from "../report/reporter.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { withFilePaths } from "../targets/security/files.ts";
-import { FEED_CLIENT_ID } from "../timeline/run-events.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
 import { checkPorts } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
@@ -24,8 +22,6 @@ export interface TrialCluster {
   /** With what a Compose project has added to the options. */
   readonly config: RunConfig;
   readonly owned: OwnedCluster;
-  /** Whether other clients may use the cluster. */
-  readonly isShared: boolean;
   /** Null if the trial is not saved. */
   readonly directory: RunDirectory | null;
   /** The variables with which the application connects. */
@@ -46,7 +42,6 @@ export async function withTrialCluster<Result>(
   const stack = options.compose === undefined ? undefined : await ComposeStack.load(requested);
   const directory =
     options.report === undefined ? null : await RunDirectory.prepare(options.report, requested);
-  const { isShared } = traitsOf(requested.target);
   let owned: OwnedCluster | undefined;
   try {
     reporters.emit((each) => each.onPhase?.("starting"));
@@ -58,12 +53,9 @@ export async function withTrialCluster<Result>(
     owned = await startCluster(config, onProgress, directory);
     await stack?.startSupport(owned.cluster, onProgress);
     const clientEnvironment = await clientEnvironmentOf(owned.cluster, spec);
-    return await use({ config, owned, isShared, directory, clientEnvironment, stack });
+    return await use({ config, owned, directory, clientEnvironment, stack });
   } finally {
     reporters.emit((each) => each.onPhase?.("finished"));
-    // The data directory may be kept, and this file has the user's own login.
-    if (owned !== undefined && isShared)
-      await rm(clientPropertiesPathOf(owned.cluster), { force: true });
     const onWarning = (sentence: string): void =>
       reporters.emit((each) => each.onWarning?.(sentence));
     await Promise.all([stack?.close(onWarning), owned?.cluster.close()]);
@@ -71,10 +63,9 @@ export async function withTrialCluster<Result>(
 }
 
 /** Returns a client with the supervisor's rights. It passes the interceptor, but no proxy that `advertise` names. */
-export function clientOf({ owned, config }: TrialCluster, clientId: string): ClusterClient {
+export function clientOf({ owned }: TrialCluster, clientId: string): ClusterClient {
   const { brokers, cluster } = owned;
   const security = brokers[0]?.security ?? {};
-  const writableTopic = clientId === FEED_CLIENT_ID ? feedSpecOf(config.options)?.topic : undefined;
   // A scenario may give a broker another port.
   const addressOf = (id: number) => {
     const broker = brokers.find(({ nodeId }) => nodeId === id);
@@ -84,7 +75,7 @@ export function clientOf({ owned, config }: TrialCluster, clientId: string): Clu
     clientId,
     bootstrapServers: brokers,
     directAddresses: { get: addressOf },
-    security: { ...security, ...(security.restriction && { restriction: { writableTopic } }) },
+    security,
     timeoutMs: REQUEST_TIMEOUT_MS,
   });
 }
@@ -95,7 +86,7 @@ async function clientEnvironmentOf(
   { control }: RunConfig["spec"],
 ): Promise<Record<string, string>> {
   const { dataDir, security } = cluster;
-  const path = clientPropertiesPathOf(cluster);
+  const path = join(dataDir, "client.properties");
   await writeFile(path, `${propertiesText(cluster.clientConfig("java"))}\n`, { mode: 0o600 });
   const config = withFilePaths(cluster.clientConfig("librdkafka"), dataDir, security.users[0]);
   return {
@@ -103,10 +94,6 @@ async function clientEnvironmentOf(
     HOLDFAST_CONTROL_TOKEN: control?.token ?? "",
     ...environmentOf(config),
   };
-}
-
-function clientPropertiesPathOf({ dataDir }: Cluster): string {
-  return join(dataDir, "client.properties");
 }
 
 /** Starts the cluster. Only its start is interruptible: afterwards, it is needed for the audit. */

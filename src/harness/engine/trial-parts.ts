@@ -4,7 +4,7 @@ import { SystemClock } from "../../base/clock.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import type { Saved } from "../application/delivery/common/saved.ts";
-import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
+import { deliverySpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
 import { SchemaRegistryRelay } from "../application/dependencies/schema-registry.ts";
@@ -29,7 +29,6 @@ import { FaultPhase } from "./phases/faults.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
-import { SharedCluster } from "./phases/shared-cluster.ts";
 import type { Reporters } from "./reporters.ts";
 import { type Redact, savedRedactorOf } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
@@ -89,8 +88,6 @@ export interface TrialParts extends TrialOutputs {
   readonly faults: FaultPhase;
   readonly recovery: Recovery;
   readonly phases: Phases;
-  /** Set if other clients may use the cluster. */
-  readonly shared: SharedCluster | undefined;
 }
 
 /** Creates the parts, and records the first event. The monitor polls from now on, so stop it in the end. */
@@ -103,8 +100,7 @@ export function partsOf(
   const { timeline, announcer } = outputs;
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
-  const shared = sharedClusterOf(cluster, tracker);
-  const state = monitorOf(cluster, { ...outputs, ...parts, shared });
+  const state = monitorOf(cluster, { ...outputs, ...parts });
   const recovery = new Recovery(state, timeline, operatorOf(cluster, application, tracker, state));
   const { sink, survivesKill } = config.situation;
   timeline.append(descriptionOf(cluster));
@@ -152,7 +148,7 @@ export function partsOf(
     },
     config,
   );
-  return { ...outputs, ...parts, monitor: state, faults, recovery, phases, shared };
+  return { ...outputs, ...parts, monitor: state, faults, recovery, phases };
 }
 
 function likelyFindingsOf(
@@ -216,22 +212,22 @@ function monitorOf(
   cluster: TrialCluster,
   parts: Pick<
     TrialParts,
-    "timeline" | "application" | "dependencies" | "schemaRegistry" | "tracker" | "setup" | "shared"
+    "timeline" | "application" | "dependencies" | "schemaRegistry" | "tracker" | "setup"
   >,
 ): Monitor {
   const { owned } = cluster;
-  const { timeline, application, dependencies, schemaRegistry, tracker, setup, shared } = parts;
+  const { timeline, application, dependencies, schemaRegistry, tracker, setup } = parts;
   return new Monitor({
     timeline,
-    requestLogPaths: () =>
-      owned.cluster.nodes.map(({ id }) => requestLogPathOf(owned.cluster.dataDir, id)),
+    requestLogPaths: owned.cluster.nodes.map(({ id }) =>
+      requestLogPathOf(owned.cluster.dataDir, id),
+    ),
     ownPorts: () => [
       ...clusterPortsOf(cluster),
       ...(cluster.stack?.ownPorts ?? []),
       ...dependencies.relayPorts,
       ...schemaRegistry.relayPorts,
     ],
-    shared,
     application,
     tracker,
     setup,
@@ -303,7 +299,6 @@ function trackerOf(
     saved: saved.values,
     secrets: saved,
     checkContext: commandContextOf(cluster, routes),
-    mayCreateTopics: !cluster.isShared,
     schemaRegistryUrl: schemaRegistry.url,
     instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
     hasDriver: targets.length < processes.length,
@@ -324,16 +319,7 @@ function commandContextOf(
   return { brokers, env: routes.direct({ command: [], env }).env };
 }
 
-function sharedClusterOf(
-  { config, isShared }: TrialCluster,
-  tracker: DeliveryTracker,
-): SharedCluster | undefined {
-  if (!isShared) return undefined;
-  const [topic, { partitions, offsets }] = [feedSpecOf(config.options)?.topic, tracker.deliveries];
-  return new SharedCluster(topic === undefined ? null : { topic, partitions, offsets });
-}
-
-function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeginEvent {
+function descriptionOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
   const { options, situation, startTimeoutMs, commandTimeoutMs } = config;
   // JSON has no Infinity.
   const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
@@ -342,7 +328,6 @@ function descriptionOf({ config, owned, isShared, stack }: TrialCluster): RunBeg
     kind: "run-begin",
     isService: situation.isService,
     survivesKill: situation.survivesKill,
-    isClusterShared: isShared,
     securityProtocol: owned.cluster.security.protocol,
     containerAddress: stack?.brokerAddress ?? null,
     startTimeoutMs: finite(startTimeoutMs),

@@ -151,15 +151,14 @@ async function exercise(
 
 async function prepare(
   { config, owned, stack }: TrialCluster,
-  { faults, application, dependencies, schemaRegistry, shared, tracker, announcer }: TrialParts,
+  { faults, application, dependencies, schemaRegistry, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
   await application.reset();
-  // A reset may have started the dependencies, and recreated topics.
+  // A reset may have started the dependencies.
   await stack?.locateSupport();
   await dependencies.open();
   await schemaRegistry.open();
-  shared?.begin(await owned.startOffsets({ relists: config.options.reset !== undefined }));
   await tracker.prepare();
   const { bootstrapServers } = owned.cluster;
   announcer.reporters.emit((each) => each.onBegin?.({ seed: seedOf(config), bootstrapServers }));

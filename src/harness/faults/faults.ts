@@ -122,10 +122,9 @@ export const CAPABILITIES = [
 export const TARGET_CAPABILITIES: Readonly<Record<TargetKind, readonly Capability[]>> = {
   holdfast: CAPABILITIES.filter((each) => each !== "application"),
   kafka: ["requests", "processes", "network", "admin"],
-  external: ["requests"],
 };
 
-/** `"kafka"` is an Apache Kafka cluster that Holdfast has started, and `"external"` one that was already running. */
+/** `"kafka"` is an Apache Kafka cluster that Holdfast has started. */
 export type TargetKind = TargetInfo["kind"];
 
 /** A fault on one instance of the application: SIGKILL, SIGTERM or SIGSTOP, after which it runs again. */

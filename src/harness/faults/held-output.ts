@@ -78,7 +78,7 @@ export async function learnCommitInterval(run: ScenarioRun, timeoutMs: number): 
  */
 export async function spreadLeaders(run: ScenarioRun): Promise<void> {
   const topics = run.output?.topics ?? [];
-  if (topics.length === 0 || !(await run.capabilities()).includes("admin")) return;
+  if (topics.length === 0) return;
   const [first, ...others] = (await run.partitions()).filter(({ topic }) => topic === topics[0]);
   const leader = first?.isr.find((id) => id !== first.leader);
   if (first === undefined || leader === undefined || others.length === 0) return;

@@ -33,7 +33,6 @@ const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
   revertConfigs: false,
   waitForRequest: false,
   absenceMs: false,
-  capabilities: false,
   isCancelled: false,
   nodeIds: false,
   overview: false,

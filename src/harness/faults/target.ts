@@ -60,8 +60,7 @@ export interface HeldRequest extends HeldCall {
   readonly isAcksAll: boolean;
   /**
    * The partition on which it acts. For a request to a coordinator, this is one of the internal topic. A request
-   * that any broker can serve has the topic "" and the partition -1, and its receiver is the only replica. So has
-   * a request to a coordinator of an external cluster.
+   * that any broker can serve has the topic "" and the partition -1, and its receiver is the only replica.
    */
   readonly topic: string;
   readonly partition: number;
@@ -221,7 +220,6 @@ export interface SessionSteps {
   /** Makes these brokers keep reporting the metadata that they report now. All others catch up. */
   lagMetadata(nodeIds: readonly number[]): Promise<void>;
   waitUntilHealthy(): Promise<void>;
-  capabilities(): Promise<readonly Capability[]>;
   nodeIds(): Promise<readonly number[]>;
   overview(): Promise<ClusterOverview>;
   /** Whether the run is ending, so that a long scenario should stop. */

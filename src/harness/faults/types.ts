@@ -62,8 +62,6 @@ export interface Situation {
    */
   readonly survivesKill: boolean;
   readonly brokerCount: number;
-  /** Whether other clients may use the cluster. */
-  readonly isClusterShared: boolean;
   /** Whether the run supplies the application's input. */
   readonly hasFeed: boolean;
   /** Whether the feed can send invalid and unusual values. A list of requests cannot. */

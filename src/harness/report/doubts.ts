@@ -92,23 +92,6 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: `Group ${quote(group)} could not be checked for skipped records: a fault may have destroyed its last offset commit.`,
     remedy: "Let the group commit again before the audit.",
   }),
-  "foreign-input": ({ topics }) => ({
-    reason: `The check for skipped records could not be made in ${list(topics)}: only records that were written through the proxy are checked, and there are none.`,
-    remedy: "Supply input with --feed topic:NAME, and say with --expect where it must arrive.",
-  }),
-  "foreign-output": ({ count }) => ({
-    reason: `${records(count, "accepted")} arrived only through a client that does not use the proxy, such as a deployed copy of the application.`,
-    remedy: "Stop that client, or give the application an output topic of its own.",
-  }),
-  "foreign-consumer": ({ topic, group }) => ({
-    reason: `Records of ${topic} could not be checked: group ${quote(group)} seems to have members that do not use the proxy, which may have received them.`,
-    remedy: "Stop the group's other members, or give the application a group id of its own.",
-  }),
-  "foreign-transaction": ({ topic, partition, offset }) => ({
-    reason: `Records of ${topic}-${partition} could not be checked: another client's open transaction hides them from read_committed consumers, from offset ${offset} on.`,
-    remedy:
-      "Wait until that transaction has ended and run again, or use a topic of the application's own.",
-  }),
   "timeline-cut-short": () => ({
     reason:
       "The run was killed or broke before its audit. Its timeline has no final logs, so no record could be checked for loss.",

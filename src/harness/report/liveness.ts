@@ -4,7 +4,6 @@ import type { Breakdown, Idleness, LivenessDoubt } from "../checks/liveness/type
 import type { Doubt } from "./types.ts";
 import { formatSeconds, type WordsByCode } from "./text.ts";
 
-const MAX_NAMED_MEMBERS = 3;
 const RAISE_START_TIMEOUT = "If it needs longer to start, raise --start-timeout.";
 const USE_LASTING_CREDENTIALS =
   "Use credentials that last for the whole run, also across a restart: setup is not repeated.";
@@ -61,10 +60,6 @@ export const LIVENESS_WORDS: WordsByCode<LivenessDoubt, Doubt> = {
   "cluster-unhealthy": ({ problems }) => ({
     reason: `The application did not recover, but the cluster was not healthy either. ${problems.join(" ")}`,
     remedy: "Run it again. If that recurs, keep the nodes' logs with --data-dir.",
-  }),
-  "foreign-members": ({ group, clients }) => ({
-    reason: `Group ${JSON.stringify(group)} has members outside this run (${clients.slice(0, MAX_NAMED_MEMBERS).join(", ")}), which share its partitions.`,
-    remedy: "Stop them, or give the application a group.id of its own.",
   }),
   // A client that lacks an API of the brokers may wait in silence, as librdkafka's share consumer does.
   "unused-group": ({ group }) => ({

@@ -7,11 +7,9 @@ import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
-import type { TargetInfo } from "../faults/target.ts";
 import { passLimitsOf } from "./target.ts";
 import { countOf, formatList, list } from "./text.ts";
 import type { AuditReport, Breakage } from "./types.ts";
-import { traitsOf } from "../timeline/target-traits.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 9042, 9200, 27_017]);
@@ -43,7 +41,7 @@ function describeBroken(report: AuditReport): string {
   const { coverage } = report;
   return coverage?.hit.length === 0 && coverage.skipped.length === 0
     ? "No fault was asked for."
-    : describeBreakage(breakageOf(report), report.target);
+    : describeBreakage(breakageOf(report));
 }
 
 export function breakageOf({
@@ -81,13 +79,10 @@ export function mergeDependencies(all: readonly DependencyScope[]): DependencySc
   return { broken, spared, unused, undescribed: namesOf("undescribed") };
 }
 
-export function describeBreakage(
-  { kafka, process, input, dependencies }: Breakage,
-  target: TargetInfo,
-): string {
+export function describeBreakage({ kafka, process, input, dependencies }: Breakage): string {
   const broken: string[] = [];
   const spared: string[] = [];
-  (kafka ? broken : spared).push(traitsOf(target).isShared ? "the requests to Kafka" : "Kafka");
+  (kafka ? broken : spared).push("Kafka");
   (process ? broken : spared).push("the process");
   if (input === true) broken.push("the input");
   broken.push(...dependencies.broken);

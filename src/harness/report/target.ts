@@ -36,12 +36,10 @@ export function describeTarget({ target, profile }: AuditReport): string {
 
 /** Returns the sentence that limits a pass to the faults of its target, or none if that can do all. */
 export function passLimitsOf({ kind, name }: TargetInfo): string[] {
-  const capabilities = TARGET_CAPABILITIES[kind];
-  if (capabilities.includes("power")) return [];
-  const faults = capabilities.includes("processes")
-    ? "no power loss, disk fault or expiry of a broker's state"
-    : "faults only on the application and its own requests, and none on a broker";
-  return [`This pass covers the faults that are possible on ${name}: ${faults}.`];
+  if (TARGET_CAPABILITIES[kind].includes("power")) return [];
+  return [
+    `This pass covers the faults that are possible on ${name}: no power loss, disk fault or expiry of a broker's state.`,
+  ];
 }
 
 /** Names the faults that a target cannot do, and the reason. */

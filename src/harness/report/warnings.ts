@@ -33,9 +33,7 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   "records-removed": ({ topics }) =>
     `The audit cannot check the records that retention, compaction or DeleteRecords has removed from ${list(topics)}.`,
   "configs-unreadable": ({ topics }) =>
-    `The proxy could not read the configs of ${list(topics)}, so the warnings leave them out. It needs the DescribeConfigs operation on a topic.`,
-  "foreign-records-only": ({ topics }) =>
-    `The application read only other clients' records from ${list(topics)}, and the audit does not check those.`,
+    `The proxy could not read the configs of ${list(topics)}, so the warnings leave them out.`,
 };
 
 /** Puts a warning into words. */

@@ -2,7 +2,6 @@
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
 import { auditCluster } from "../report/audit.ts";
 import { withRunWarnings } from "../report/warnings.ts";
-import { hideForeignRecords } from "../checks/evidence/foreign-records.ts";
 import type { AuditOptions } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import type { AuditJob } from "../timeline/job.ts";
@@ -25,7 +24,7 @@ process.once("message", (job) => void run(job as AuditMessage));
 async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
   const copied = await copyLogs(job);
   const timeline = new TimelineReader(job.timeline);
-  const source = await hideForeignRecords(sourceOf(timeline, copied));
+  const source = sourceOf(timeline, copied);
   const report = await auditCluster(source, request);
   const copies = { ...copied, logs: source.finalLogs };
   const reason = evidence && endTimeline(timeline, { copies, request }, evidence);

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { must } from "../../base/assert.ts";
 import { delay, SystemClock } from "../../base/clock.ts";
 import { type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { ConnectionError } from "../../client/connection-error.ts";
@@ -10,8 +9,7 @@ import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import { DEBUGGING_REPLICA_ID } from "../../protocol/messages/01-fetch.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../../protocol/messages/02-list-offsets.ts";
-import { batchMagic, MAGIC_V2 } from "../../protocol/records/batch.ts";
-import type { AuditJob, BrokerAddress } from "./job.ts";
+import type { AuditJob } from "./job.ts";
 import { LogCopy } from "./log-copy.ts";
 import type { FinalLog, PartitionState } from "./source.ts";
 import { traitsOf } from "./target-traits.ts";
@@ -20,16 +18,10 @@ import { traitsOf } from "./target-traits.ts";
 const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [2_000, 5_000];
 const FETCH_BYTES = 2 * 1024 * 1024;
 const CONSUMER_REPLICA_ID = -1;
-const READ_COMMITTED = 1;
-/** The bytes of a batch up to its magic byte, which all message formats have in the same position. */
-const MAGIC_END = 17;
 
 /** Older versions would not check the leader epoch (ListOffsets) or the topic id (Fetch). */
 const HOLDFAST_VERSIONS = { listOffsets: { first: 4, last: 5 }, fetch: { first: 13, last: 13 } };
-/**
- * Kafka 0.11 and later support these. From Fetch version 11 on, a Kafka leader may refer any client to a follower
- * (KIP-392), and a follower serves it.
- */
+/** From Fetch version 11 on, a Kafka leader may refer any client to a follower (KIP-392), and a follower serves it. */
 const KAFKA_VERSIONS = { listOffsets: { first: 2, last: 5 }, fetch: { first: 4, last: 10 } };
 
 const clock = new SystemClock();
@@ -43,21 +35,10 @@ export class NotFinalError extends Error {}
 /** A reason why a log cannot be copied, which waiting does not remove. Its message goes on with the remedy. */
 export class UnreadableError extends NotFinalError {}
 
-/** Returns the error for a topic that the ACLs hide from the audit. */
-export function notAuthorized(topic: string): UnreadableError {
-  return new UnreadableError(
-    `the audit is not authorized to read it. Allow the user of --command-config to Describe and Read the topic ${topic}`,
-  );
-}
-
-/**
- * Reads logs from their leaders, over one connection per broker. On Kafka, its requests need only the Describe and
- * Read operations on the topic, also with the debugging replica id. Its methods reject with NotFinalError.
- */
+/** Reads logs from their leaders, over one connection per broker. Its methods reject with NotFinalError. */
 export class Copier {
   readonly #job: AuditJob;
   readonly #versions: typeof KAFKA_VERSIONS;
-  readonly #brokers: Map<number, BrokerAddress>;
   /** After one request to a broker has failed or timed out, the others fail at once. */
   readonly #connections = new Map<number, Promise<Connection>>();
   /** The log end offset that each partition had when it was first seen in a leader epoch. */
@@ -66,26 +47,17 @@ export class Copier {
   constructor(job: AuditJob) {
     this.#job = job;
     this.#versions = traitsOf(job.target).isProxied ? KAFKA_VERSIONS : HOLDFAST_VERSIONS;
-    this.#brokers = new Map(job.brokers.map((broker) => [broker.nodeId, broker]));
   }
 
-  /** Notes the addresses in a Metadata response. Those of the job take precedence, because they bypass the proxy. */
-  addBrokers(brokers: readonly Omit<BrokerAddress, "security">[]): void {
-    const { security } = must(this.#job.brokers[0], "a broker has sent the response");
-    for (const { nodeId, host, port } of brokers) {
-      if (this.#job.brokers.some((each) => each.nodeId === nodeId)) continue;
-      this.#brokers.set(nodeId, { nodeId, host, port, security });
-    }
-  }
-
-  /** Copies the batches from `startOffset`, or from the log start offset if that is higher, up to `endOffset`. */
-  async copy(state: LedPartition, startOffset: number, endOffset: number): Promise<FinalLog> {
+  /** Copies the batches from the log start offset up to the high watermark. */
+  async copy(state: LedPartition): Promise<FinalLog> {
+    const endOffset = await this.#committedEndOffset(state);
     const { topic, topicId, partition } = state;
-    let logStartOffset = await this.offsetAt(state, EARLIEST_TIMESTAMP);
+    let logStartOffset = await this.#listOffset(state, EARLIEST_TIMESTAMP);
     const name = `${encodeURIComponent(topicId)}.${partition}`;
     const copy = new LogCopy(join(this.#job.copyDirectory, name));
-    // Fetch even from an empty log: of these requests, only Fetch checks the topic id and the Read operation.
-    let offset = Math.max(startOffset, logStartOffset);
+    // Fetch even from an empty log: of these requests, only Fetch checks the topic id.
+    let offset = logStartOffset;
     do {
       const fetched = await this.#fetch(state, offset);
       logStartOffset = Math.max(logStartOffset, fetched.logStartOffset);
@@ -108,27 +80,18 @@ export class Copier {
   }
 
   /** Returns the high watermark, once it covers the records that the leader had at the first call. */
-  async committedEndOffset(state: LedPartition): Promise<number> {
+  async #committedEndOffset(state: LedPartition): Promise<number> {
     const key = `${state.topicId} ${state.partition} ${String(state.leader)} ${state.leaderEpoch}`;
     const logEndOffset =
       this.#endOffsets.get(key) ??
-      (await this.#listOffset(state, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID, 0));
+      (await this.#listOffset(state, LATEST_TIMESTAMP, DEBUGGING_REPLICA_ID));
     this.#endOffsets.set(key, logEndOffset);
-    const highWatermark = await this.offsetAt(state, LATEST_TIMESTAMP);
+    const highWatermark = await this.#listOffset(state, LATEST_TIMESTAMP);
     if (highWatermark >= logEndOffset) return highWatermark;
     throw new NotFinalError(
       `its records from offset ${highWatermark} on are not committed yet ` +
         `(the leader is node ${String(state.leader)}, and the ISR is ${state.isr.join(", ")})`,
     );
-  }
-
-  /** Returns the offset that ListOffsets gives a consumer. */
-  offsetAt(state: LedPartition, timestamp: bigint): Promise<number> {
-    return this.#listOffset(state, timestamp, CONSUMER_REPLICA_ID, 0);
-  }
-
-  lastStableOffset(state: LedPartition): Promise<number> {
-    return this.#listOffset(state, LATEST_TIMESTAMP, CONSUMER_REPLICA_ID, READ_COMMITTED);
   }
 
   /** Returns the function that sends requests to a broker. `subject` names the broker in errors. */
@@ -154,13 +117,12 @@ export class Copier {
   async #listOffset(
     state: LedPartition,
     timestamp: bigint,
-    replicaId: number,
-    isolationLevel: number,
+    replicaId = CONSUMER_REPLICA_ID,
   ): Promise<number> {
     const { topic: name, partition: partitionIndex, leaderEpoch: currentLeaderEpoch } = state;
     const response = await this.#leaderOf(state)(APIS.listOffsets, this.#versions.listOffsets, {
       replicaId,
-      isolationLevel,
+      isolationLevel: 0,
       topics: [{ name, partitions: [{ partitionIndex, currentLeaderEpoch, timestamp }] }],
       timeoutMs: 0,
     });
@@ -197,9 +159,7 @@ export class Copier {
       }
       if (throttleTimeMs > 0) await delay(clock, throttleTimeMs);
       if (throttleTimeMs > 0 && responses.length === 0) continue;
-      const result = checked(state, responses[0]?.partitions[0]);
-      checkFormat(result.records);
-      return result;
+      return checked(state, responses[0]?.partitions[0]);
     }
   }
 
@@ -209,7 +169,7 @@ export class Copier {
   }
 
   #connect(nodeId: number, subject: string): Promise<Connection> {
-    const broker = this.#brokers.get(nodeId);
+    const broker = this.#job.brokers.find((each) => each.nodeId === nodeId);
     if (broker === undefined) throw new NotFinalError(`${subject} has no known address`);
     const { security, ...address } = broker;
     const timeoutMs = Math.max(MIN_REQUEST_MS, Math.min(this.#job.timeoutMs, MAX_REQUEST_MS));
@@ -219,18 +179,10 @@ export class Copier {
 
 /** Returns a partition's part of a response. Throws NotFinalError if it has an error. */
 function checked<Result extends { readonly errorCode: number }>(
-  { topic, leader }: LedPartition,
+  { leader }: LedPartition,
   result: Result | undefined,
 ): Result {
   if (result?.errorCode === 0) return result;
   const error = result === undefined ? "no result" : errorName(result.errorCode);
-  if (error === "TOPIC_AUTHORIZATION_FAILED") throw notAuthorized(topic);
   throw new NotFinalError(`its leader, node ${String(leader)}, returned ${error}`);
-}
-
-function checkFormat(records: Buffer | null): void {
-  if (records === null || records.length < MAGIC_END || batchMagic(records) === MAGIC_V2) return;
-  throw new UnreadableError(
-    "its records are in a message format older than Kafka 0.11. Use a topic without message.format.version",
-  );
 }

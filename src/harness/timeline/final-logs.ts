@@ -3,7 +3,6 @@ import { Copier, NotFinalError, UnreadableError } from "./copier.ts";
 import type { AuditJob } from "./job.ts";
 import { TimelineReader } from "./reader.ts";
 import type { FinalLog, LedgerTopic } from "./source.ts";
-import { traitsOf } from "./target-traits.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:
 //
@@ -14,7 +13,7 @@ import { traitsOf } from "./target-traits.ts";
 //
 // Neither needs all nodes to run. A log that does not get there in time is left out.
 
-const RETRY_MS = { holdfast: 50, kafka: 200, external: 1_000 };
+const RETRY_MS = { holdfast: 50, kafka: 200 };
 /** Max partitions that the problems name one by one. */
 const MAX_PROBLEMS = 10;
 
@@ -42,7 +41,7 @@ export function copyFinalLogs(job: AuditJob): Promise<LogCopies> {
   return copyUntilFinal(job, (copier) => {
     const attempts = new TimelineReader(job.timeline).metadata().currentStates.map((state) => ({
       ...state,
-      copy: async () => copier.copy(state, 0, await copier.committedEndOffset(state)),
+      copy: () => copier.copy(state),
     }));
     return Promise.resolve(attempts);
   });
@@ -89,11 +88,8 @@ function abridged(problems: readonly string[]): readonly string[] {
   return [...problems.slice(0, MAX_PROBLEMS), `More partitions were not audited: ${omitted}.`];
 }
 
-function adviceFor({ target, timeoutMs }: AuditJob): string {
-  const remedy = traitsOf(target).isShared
-    ? "Wait until the cluster is healthy"
-    : "Start or resume the nodes, heal the network and remove the disk faults";
-  return `The audit waited ${timeoutMs} ms for these partitions. ${remedy}, then audit again.`;
+function adviceFor({ timeoutMs }: AuditJob): string {
+  return `The audit waited ${timeoutMs} ms for these partitions. Start or resume the nodes, heal the network and remove the disk faults, then audit again.`;
 }
 
 function keyOf({ topicId, partition }: CopyAttempt): string {

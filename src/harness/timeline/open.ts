@@ -12,10 +12,7 @@ export async function copyLogs(job: AuditJob): Promise<LogCopies> {
   const timeline = new TimelineReader(job.timeline);
   const sampled = timeline.metadata();
   const { partitions, topics } = findUsed(timeline);
-  // On a cluster that the test owns, a deletion is the test's own, as it is on Holdfast.
-  const deleted = traitsOf(job.target).isShared
-    ? []
-    : sampled.topics.filter((each) => each.deletedMs !== null);
+  const deleted = sampled.topics.filter((each) => each.deletedMs !== null);
   const wanted = partitions.filter(
     ({ topicId }) => !deleted.some((each) => each.topicId === topicId),
   );

@@ -1,21 +1,12 @@
 import { isUuid, ZERO_UUID } from "../../base/ids.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
-import { LATEST_TIMESTAMP } from "../../protocol/messages/02-list-offsets.ts";
 import type { MetadataResponse } from "../../protocol/messages/03-metadata.ts";
-import {
-  type Copier,
-  type LedPartition,
-  notAuthorized,
-  NotFinalError,
-  UnreadableError,
-} from "./copier.ts";
+import { type Copier, type LedPartition, NotFinalError, UnreadableError } from "./copier.ts";
 import { copyUntilFinal, type LogCopies } from "./final-logs.ts";
 import type { AuditJob } from "./job.ts";
 import type { MetadataHistory } from "./metadata-history.ts";
-import type { FinalLog } from "./source.ts";
 import type { UsedPartition } from "./used-partitions.ts";
-import { traitsOf } from "./target-traits.ts";
 
 /** Before version 4, a Metadata request cannot forbid the creation of the topics that it names. */
 const METADATA_VERSIONS = { first: 4, last: 12 };
@@ -47,8 +38,7 @@ export function copyProxiedLogs(
         copy: async () => {
           const minEpoch = sampledEpochs.get(`${used.topicId}.${used.partition}`) ?? -1;
           const state = locate(views, used, minEpoch);
-          if (traitsOf(job.target).isShared) return copySharedLog(job, copier, state, used);
-          return copier.copy(state, 0, await copier.committedEndOffset(state));
+          return copier.copy(state);
         },
       }));
   });
@@ -77,7 +67,6 @@ async function describeTopics(
           `no broker has described its topic, and node ${nodeId}`,
         );
         const response = await send(APIS.metadata, METADATA_VERSIONS, request);
-        copier.addBrokers(response.brokers);
         return [new Map(response.topics.map((topic) => [topic.name, topic]))];
       } catch (error) {
         if (!(error instanceof NotFinalError)) throw error;
@@ -112,8 +101,6 @@ function locate(views: Views, used: UsedPartition, minEpoch: number): LedPartiti
   }
   if (isUnknown(views, used)) throw new UnreadableError(DELETED);
   const described = views.flatMap((view) => view.get(topic) ?? []);
-  const errors = described.map(({ errorCode }) => errorName(errorCode));
-  if (errors.includes("TOPIC_AUTHORIZATION_FAILED")) throw notAuthorized(topic);
   const sameTopic = described.filter((each) => !isOtherIncarnation(each, used));
   if (sameTopic.length === 0) throw new UnreadableError(DELETED);
   const [newest] = sameTopic
@@ -130,36 +117,4 @@ function locate(views: Views, used: UsedPartition, minEpoch: number): LedPartiti
 function isOtherIncarnation(described: TopicMetadata, { topic, topicId }: UsedPartition): boolean {
   const hasIds = described.topicId !== ZERO_UUID && topicId !== topic && isUuid(topicId);
   return hasIds && described.topicId !== topicId;
-}
-
-/** Copies only the part of a log that can hold records which were sent through the proxy. */
-async function copySharedLog(
-  job: AuditJob,
-  copier: Copier,
-  state: LedPartition,
-  used: UsedPartition,
-): Promise<FinalLog> {
-  const { topic, topicId, partition } = state;
-  if (!used.hasUnknownOffsets && used.startOffset === Infinity) {
-    const end = await copier.offsetAt(state, LATEST_TIMESTAMP);
-    const shared = { startOffset: end, endOffset: end, lastStableOffset: end };
-    const log = { topic, topicId, partition, logStartOffset: 0, endOffset: end, shared };
-    return { ...log, openTransactions: [], batches: () => [] };
-  }
-  const highWatermark = await copier.committedEndOffset(state);
-  const lastStableOffset = await copier.lastStableOffset(state);
-  const runStart = used.hasUnknownOffsets ? startOffsetOf(job, used) : Infinity;
-  const startOffset = Math.min(runStart, used.startOffset, highWatermark);
-  const endOffset = Math.min(used.hasUnknownOffsets ? Infinity : used.endOffset, highWatermark);
-  const log = await copier.copy(state, startOffset, endOffset);
-  return { ...log, endOffset: highWatermark, shared: { startOffset, endOffset, lastStableOffset } };
-}
-
-/** Returns the offset at which the run began. Timestamps cannot replace it, because producers choose them. */
-function startOffsetOf({ startOffsets }: AuditJob, { topic, partition }: UsedPartition): number {
-  const listed = startOffsets?.find((each) => each.topic === topic && each.partition === partition);
-  if (startOffsets !== undefined && listed?.offset !== null) return listed?.offset ?? 0;
-  throw new UnreadableError(
-    "its end offset could not be listed when the run began, and the audit reads no older records. Run again when it has a leader",
-  );
 }

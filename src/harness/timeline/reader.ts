@@ -14,6 +14,8 @@ import {
 } from "./files.ts";
 import { mergeMetadata, type MetadataHistory } from "./metadata-history.ts";
 import type { RunEvent } from "./run-events.ts";
+import { TARGET_KINDS } from "./target-traits.ts";
+import { ClusterError } from "../../client/errors.ts";
 
 /** The part of a timeline that an audit reads. */
 export interface TimelineRange {
@@ -56,6 +58,12 @@ export class TimelineReader {
     if (this.cluster.start === undefined)
       throw damaged(this.files.pathOf(SUPERVISOR_FILE), "is truncated");
     this.start = this.cluster.start;
+    if (!TARGET_KINDS.includes(this.start.target.kind)) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `${directory} was recorded on ${this.start.target.name}, a target that this Holdfast does not have. Run it again with --target ${TARGET_KINDS.join(" or ")}.`,
+      );
+    }
     for (const process of this.cluster.processes) {
       const { nodeId, failure, eventBytes, metadataBytes, mayBeTorn } = process;
       this.#measured

@@ -37,7 +37,6 @@ export type RunFact =
   | OtherServerEvent
   | TopicConfigEvent
   | GroupLagEvent
-  | GroupMembersEvent
   | DescriptionEvent
   | InputEvent
   | InputRepeatEvent
@@ -56,8 +55,6 @@ export interface RunBeginEvent {
   readonly isService: boolean;
   /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
   readonly survivesKill: boolean;
-  /** Whether other clients may use the cluster. */
-  readonly isClusterShared: boolean;
   /** Such as `PLAINTEXT` or `SASL_SSL`. */
   readonly securityProtocol: string;
   /** The address at which the containers of a Compose project reach the brokers. */
@@ -387,18 +384,8 @@ export interface GroupLagEvent {
   readonly pending: number;
   /** The sum of its committed offsets. */
   readonly committed: number;
-  /** On a shared cluster, a sum that grows while the group works off the records from before the run. */
-  readonly committedBacklog?: number | undefined;
   /** Its committed offsets. Older timelines lack them. */
   readonly offsets?: readonly CommittedOffset[] | undefined;
-}
-
-/** A group of the application on a shared cluster has been found stable, with these members. */
-export interface GroupMembersEvent {
-  readonly kind: "group-members";
-  readonly group: string;
-  /** `client` is the client id and the host. */
-  readonly members: readonly { readonly memberId: string; readonly client: string }[];
 }
 
 /** The options say where the application's input comes from, and where it must arrive. It precedes the first phase. */

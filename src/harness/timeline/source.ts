@@ -6,8 +6,8 @@ export type { TopicDurability };
 
 /** The brokers that a target consists of. */
 export interface TargetInfo {
-  readonly kind: "holdfast" | "kafka" | "external";
-  /** For sentences: "Holdfast", "Apache Kafka 4.3.1" or "the cluster at staging:9093". */
+  readonly kind: "holdfast" | "kafka";
+  /** For sentences: "Holdfast" or "Apache Kafka 4.3.1". */
   readonly name: string;
 }
 
@@ -27,7 +27,7 @@ export interface TargetInfo {
  * times are late, leader epochs may be missing, and `isUnclean` is always false.
  */
 export interface AuditSource {
-  /** On any target but Holdfast, a proxy has recorded the events, and has only sampled the cluster's metadata. */
+  /** On Apache Kafka, a proxy has recorded the events, and has only sampled the cluster's metadata. */
   readonly target: TargetInfo;
   /** When the cluster started and when the audit began, on the clock of the events. */
   readonly startMs: number;
@@ -130,18 +130,8 @@ export interface FinalLog {
   readonly endOffset: number;
   /** The transactions without a marker below `endOffset`, oldest first. */
   readonly openTransactions: readonly OpenTransaction[];
-  /** Set on an external target, where clients that bypass the proxy write to the same log. */
-  readonly shared?: SharedLog | undefined;
   /** The batches in offset order. The first may begin below `logStartOffset`. */
   batches(): Iterable<FinalBatch>;
-}
-
-/** The part of a log that has been copied. The records outside it were not sent through the proxy. */
-export interface SharedLog {
-  readonly startOffset: number;
-  readonly endOffset: number;
-  /** It also shows a transaction that began below `startOffset`. */
-  readonly lastStableOffset: number;
 }
 
 /** A transaction that holds back the last stable offset of a partition. */
@@ -157,6 +147,4 @@ export interface FinalBatch {
   readonly batch: Buffer;
   /** The state of the batch's transaction. Null for a marker and for a non-transactional batch. */
   readonly transaction: "committed" | "aborted" | "open" | null;
-  /** Whether it was not sent through the proxy. `batch` is then only its header. */
-  readonly isForeign?: boolean | undefined;
 }

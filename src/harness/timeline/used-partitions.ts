@@ -1,6 +1,5 @@
-import { BATCH_OVERHEAD, batchRecordCount } from "../../protocol/records/batch.ts";
 import { isInternalTopic } from "../../protocol/topic-names.ts";
-import type { LedgerEvent, PartitionRef, ProduceEvent, ProduceResultEvent } from "./events.ts";
+import type { LedgerEvent, PartitionRef, ProduceResultEvent } from "./events.ts";
 import type { LedgerTopic } from "./source.ts";
 
 /** A partition that a client has used through the proxy. */
@@ -10,16 +9,11 @@ export interface UsedPartition {
   readonly partition: number;
   /** Whether a broker has acknowledged, delivered or assigned anything, which shows that the partition existed. */
   hasExisted: boolean;
-  /** The lowest acknowledged offset, and the one after the highest. Infinity and -Infinity if there are none. */
-  startOffset: number;
-  endOffset: number;
-  /** Whether records or transaction markers of the clients may be at offsets that no response has named. */
-  hasUnknownOffsets: boolean;
 }
 
 /**
- * Completes the topics of events. The proxy may learn of a topic after a request for it, and old brokers have no
- * topic ids. A topic that it has never seen gets its name as its id.
+ * Completes the topics of events. The proxy may learn of a topic after a request for it. A topic that it has never
+ * seen gets its name as its id.
  */
 export class TopicResolver {
   readonly #topics: LedgerTopic[];
@@ -69,14 +63,17 @@ export function findUsedPartitions(
   const use = (ref: PartitionRef, timeMs: number): UsedPartition => {
     const { topic, topicId, partition } = resolver.resolve(ref, timeMs);
     const key = `${topicId}.${partition}`;
-    const known = used.get(key) ?? { topic, topicId, partition, ...UNUSED };
+    const known = used.get(key) ?? { topic, topicId, partition, hasExisted: false };
     used.set(key, known);
     return known;
   };
-  const inFlight = new Map<number, readonly SentBatch[]>();
+  const inFlight = new Map<number, readonly UsedPartition[]>();
   for (const event of events) {
     if (event.kind === "produce") {
-      inFlight.set(event.requestId, noteRequest(event, use));
+      inFlight.set(
+        event.requestId,
+        event.partitions.map((ref) => use(ref, event.timeMs)),
+      );
     } else if (event.kind === "produce-result") {
       noteResult(event, inFlight.get(event.requestId) ?? []);
       inFlight.delete(event.requestId);
@@ -89,39 +86,7 @@ export function findUsedPartitions(
   return [...used.values()].filter(({ topic }) => !isInternalTopic(topic));
 }
 
-const UNUSED = {
-  hasExisted: false,
-  startOffset: Infinity,
-  endOffset: -Infinity,
-  hasUnknownOffsets: false,
-};
-
-interface SentBatch {
-  readonly used: UsedPartition;
-  readonly recordCount: number;
-}
-
-function noteRequest(
-  { partitions, timeMs, transactionalId }: ProduceEvent,
-  use: (ref: PartitionRef, timeMs: number) => UsedPartition,
-): SentBatch[] {
-  return partitions.map((produced) => {
-    const used = use(produced, timeMs);
-    used.hasUnknownOffsets ||= transactionalId !== null;
-    if (produced.batch.length < BATCH_OVERHEAD) return { used, recordCount: 0 };
-    return { used, recordCount: batchRecordCount(produced.batch) };
-  });
-}
-
-function noteResult({ partitions }: ProduceResultEvent, batches: readonly SentBatch[]): void {
-  for (const [index, { used, recordCount }] of batches.entries()) {
-    const baseOffset = partitions[index]?.baseOffset ?? -1;
-    if (baseOffset < 0) {
-      used.hasUnknownOffsets = true;
-      continue;
-    }
-    used.hasExisted = true;
-    used.startOffset = Math.min(used.startOffset, baseOffset);
-    used.endOffset = Math.max(used.endOffset, baseOffset + recordCount);
-  }
+function noteResult({ partitions }: ProduceResultEvent, sent: readonly UsedPartition[]): void {
+  for (const [index, used] of sent.entries())
+    used.hasExisted ||= (partitions[index]?.baseOffset ?? -1) >= 0;
 }

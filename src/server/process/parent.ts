@@ -21,12 +21,6 @@ export interface PartitionView {
   readonly elr: readonly number[];
 }
 
-/** The coordinator of a group or transactional id. */
-export interface CoordinatorView {
-  readonly key: { readonly group: string } | { readonly transactionalId: string };
-  readonly nodeId: number;
-}
-
 /** The cluster as one node sees it. It is the metadata that the node serves to clients. */
 export interface NodeView {
   /** The last applied offset of the metadata log. Of two views, the higher offset is the newer. */
@@ -39,8 +33,6 @@ export interface NodeView {
   /** The brokers that are not fenced. */
   readonly brokers: readonly { readonly id: number; readonly epoch: number }[];
   readonly partitions: readonly PartitionView[];
-  /** Only for an external cluster, whose internal topics are not among `partitions`. */
-  readonly coordinators?: readonly CoordinatorView[];
   /** One sentence for each readiness check that fails. */
   readonly failedChecks: readonly string[];
   /** One sentence for each problem that leaves the node ready, such as a full disk. Only Holdfast reports them. */

@@ -9,7 +9,7 @@ import { send, valuesIn } from "../kit/kafkajs.ts";
 import { test } from "../run/support.ts";
 import { FAST_START } from "./support.ts";
 
-const ONE_NODE = { target: "kafka", nodes: 1, config: FAST_START };
+const ONE_NODE = { target: "kafka", nodes: 1, config: FAST_START } as const;
 
 /** Returns the state letter and the parent of a process, or null if it does not exist. */
 function statOf(pid: number): { state: string; parentPid: number } | null {

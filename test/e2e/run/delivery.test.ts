@@ -107,33 +107,6 @@ test("an id behind a transaction that was open before the run is hidden, not mis
   ]);
 });
 
-test("a lag with a scope leaves out old records, and those that the feed has not written", async () => {
-  const [topic, groupId] = ["shared-orders", "shared-billing"];
-  await cluster.createTopic(topic, { partitions: 1 });
-  const producer = kafkaClient(...cluster.brokers).producer();
-  await producer.connect();
-  onTestFinished(() => producer.disconnect());
-  await producer.send({ topic, messages: Array.from({ length: 10 }, () => ({ value: "" })) });
-  const client = connect("test");
-  const committing = await transactionalProducer(groupId);
-  const fed = { topic, partitions: [0, 0], offsets: [5, 7] };
-  for (const [offset, records, expected] of [
-    [1, null, { pending: 6, committed: 0, committedBacklog: 1 }],
-    [6, null, { pending: 4, committed: 2, committedBacklog: 4 }],
-    [6, fed, { pending: 1, committed: 1, committedBacklog: 4 }],
-    [8, fed, { pending: 0, committed: 2, committedBacklog: 4 }],
-  ] as const) {
-    const transaction = await committing.transaction();
-    const topics = [{ topic, partitions: [{ partition: 0, offset: `${offset}` }] }];
-    await transaction.sendOffsets({ consumerGroupId: groupId, topics });
-    await transaction.commit();
-    const scope = { startOffsetsOf: () => new Map([[0, 4]]), recordsOf: () => records };
-    await expect
-      .poll(() => groupLag(client, groupId, [topic], scope), { timeout: 30_000 })
-      .toMatchObject(expected);
-  }
-});
-
 test("the topic feed stores each accepted id once and in order, across a leader kill and a power loss", async () => {
   const feeding = await prepare({ feed: "topic:orders", rate: 500, expect: ["stdout:(.+)"] });
   const reading = await prepare({ accepted: "stdout:(.+)", expect: ["topic:orders"] });

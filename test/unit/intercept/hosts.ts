@@ -126,10 +126,7 @@ export interface Host {
   close(): Promise<void>;
 }
 
-export async function startBroker(
-  interceptor: InterceptorHost | null,
-  overrides: Record<string, string | number> = {},
-): Promise<Host> {
+async function startBroker(interceptor: InterceptorHost | null): Promise<Host> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-"));
   const values = {
     listeners: "PLAINTEXT://127.0.0.1:0",
@@ -137,7 +134,6 @@ export async function startBroker(
     "offsets.topic.num.partitions": 1,
     "transaction.state.log.num.partitions": 1,
     "group.initial.rebalance.delay.ms": 0,
-    ...overrides,
   };
   const { config } = resolveConfigWithoutFile(
     Object.entries(values).map(([key, value]) => ({ key, value: String(value), where: "test" })),
@@ -154,29 +150,29 @@ export async function startBroker(
 }
 
 /** Starts a proxy that does not poll, so that a test sees only what the proxy learns in time by itself. */
-export function startProxy(
+export async function startProxy(
   upstream: Address,
   interceptor: InterceptorHost,
   options: Partial<ProxyOptions> = {},
-): Promise<KafkaProxy> {
-  return KafkaProxy.start({
-    bootstrapServers: [upstream],
-    security: {},
+) {
+  const proxy = new KafkaProxy({
     host: "127.0.0.1",
     logger: SILENT_LOGGER,
     pollIntervalMs: Infinity,
-    onBroker: () => Promise.resolve({ port: 0, interceptor }),
     ...options,
   });
+  const listener = proxy.addBroker({ nodeId: 1, ...upstream }, 0);
+  await listener.open(interceptor);
+  return { proxy, listener };
 }
 
 export const HOSTS: Record<"broker" | "proxy", (host: InterceptorHost) => Promise<Host>> = {
   broker: startBroker,
   async proxy(interceptor) {
     const broker = await startBroker(null);
-    const proxy = await startProxy(broker.address, interceptor);
+    const { proxy, listener } = await startProxy(broker.address, interceptor);
     return {
-      address: proxy.listeners[0]!.address,
+      address: listener.address,
       refresh: () => proxy.refresh(),
       close: () => proxy.close().then(() => broker.close()),
     };

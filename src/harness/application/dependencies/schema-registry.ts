@@ -52,19 +52,15 @@ export interface SchemaRegistrySpec {
   readonly setsVariables: boolean;
 }
 
-/** `isShared` tells whether others use the cluster too. Throws INVALID_ARGUMENT. */
-export function schemaRegistrySpecOf(
-  options: SchemaRegistryOptions,
-  isShared: boolean,
-): SchemaRegistrySpec {
+/** Throws INVALID_ARGUMENT. */
+export function schemaRegistrySpecOf(options: SchemaRegistryOptions): SchemaRegistrySpec {
   const { schemaRegistry: url, schemaRegistryPort: port = 0, dependencies = [] } = options;
   if (url !== undefined && !(/^https?:\/\/[^,]+$/.test(url) && URL.canParse(url))) {
     const message = "--schema-registry needs one HTTP URL, such as http://localhost:8081.";
     throw new ClusterError("INVALID_ARGUMENT", message);
   }
   const isDependency = dependencies.some((each) => URL_VARIABLE.test(longFormOf(each).name));
-  // The other readers of a shared cluster could not resolve the ids of a registry that ends with the run.
-  const setsVariables = url !== undefined || !(isShared || isDependency);
+  const setsVariables = url !== undefined || !isDependency;
   // The programs of a Compose project are checked when it has been read.
   if (options.compose === undefined)
     checkFeedIsReadable(options, programsOf(options), setsVariables);

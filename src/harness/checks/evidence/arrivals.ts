@@ -8,7 +8,6 @@ import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type IdFinder, IdMatcher, isSerial } from "./id-matcher.ts";
 import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
-import type { LogIndexes } from "./log-index.ts";
 import { InputOrder, type OrderedOutputs } from "./order.ts";
 
 const NO_ID = -1;
@@ -27,7 +26,7 @@ export class Arrivals implements IdSearch {
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
   /** The owed inputs whose outputs were not found, ascending, without those that `excuse` has removed. */
-  absent: readonly number[];
+  readonly absent: readonly number[];
   /** The reasons why absent inputs may have arrived nevertheless. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
   /** The absent inputs that a gap concerns. */
@@ -35,8 +34,6 @@ export class Arrivals implements IdSearch {
   /** The number of inputs that have arrived, and of those that are owed or have arrived. */
   readonly arrivedCount: number;
   readonly acceptedCount: number;
-  /** The number of inputs that are only in other clients' records, in topics that the application writes to. */
-  readonly foreignOnlyCount: number;
   /** The newest input whose outputs are in the sinks, or -1. */
   readonly newestArrived: number = -1;
   /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
@@ -64,24 +61,19 @@ export class Arrivals implements IdSearch {
       else ignoredCount += 1;
     }
     this.absent = absent;
-    this.excuse(this.#findCompacted(evidence));
+    const compacted = this.#findCompacted(evidence);
+    this.absent = absent.filter((input) => !compacted.has(input));
     this.acceptedCount = ids.length - ignoredCount;
     this.arrivedCount = this.acceptedCount - this.absent.length;
     for (const sink of sinks) this.#addGaps(sink);
     this.sinks = sinks.flatMap((sink) =>
       sink.contents?.error === null
-        ? ownArrivalsOf(sink, withoutInvalid(sink.contents, deliveries), evidence.logs)
+        ? sinkArrivalsOf(sink, withoutInvalid(sink.contents, deliveries))
         : [],
     );
-    this.foreignOnlyCount = this.#countForeignOnly();
     const areIdsComplete = source?.isFed === true || inputError === null;
     this.areAllRead = this.sinks.length === sinks.length && areIdsComplete;
     this.isFinal = this.areAllRead && deliveries.hasComeThrough;
-  }
-
-  /** Removes inputs from `absent`. */
-  excuse(inputs: ReadonlySet<number>): void {
-    if (inputs.size > 0) this.absent = this.absent.filter((input) => !inputs.has(input));
   }
 
   /** Returns the expected sinks that lack an output of an input. */
@@ -196,16 +188,6 @@ export class Arrivals implements IdSearch {
       ({ topic, isCompacted }) => isCompacted && topic === sink.topic,
     );
   }
-
-  #countForeignOnly(): number {
-    const { ids, sinks, irregular } = this.deliveries;
-    const isForeign = new Uint8Array(ids.length);
-    for (const { contents } of sinks)
-      for (const input of contents?.error === null ? contents.inputs : []) isForeign[input] = 1;
-    for (const { inputs } of this.sinks) for (const input of inputs) isForeign[input] = 0;
-    for (const { input } of irregular.all) isForeign[input] = 0;
-    return isForeign.reduce((sum, each) => sum + each, 0);
-  }
 }
 
 /** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
@@ -242,12 +224,10 @@ function countBeforeCompaction(
  * Finds the duplicates in a sink: the identical outputs of an input, and those beyond the number that each input had in
  * the baseline (rule `learned-shape`).
  */
-function ownArrivalsOf(
+function sinkArrivalsOf(
   { name, topic, shape, owedCount }: SinkOutputs,
-  contents: SinkContentsEvent,
-  logs: LogIndexes,
+  { inputs, partitions, offsets, digests }: SinkContentsEvent,
 ): SinkArrivals {
-  const { inputs, partitions, offsets, digests } = withoutForeignRecords(topic, contents, logs);
   const counter = new OutputCounter();
   const repeats = new Map<number, number[]>();
   for (const [position, input] of inputs.entries()) {
@@ -256,24 +236,6 @@ function ownArrivalsOf(
       getOrCreate(repeats, input, () => []).push(position);
   }
   return { name, topic, owedCount, inputs, partitions, offsets, repeats };
-}
-
-/** A record that another client has written is no duplicate of the application's, and has no order with them. */
-function withoutForeignRecords(
-  topic: string | null,
-  contents: SinkContentsEvent,
-  logs: LogIndexes,
-): SinkContentsEvent {
-  const byPartition = new Map(
-    logs.all.filter((log) => log.topic === topic).map((log) => [log.partition, log]),
-  );
-  // If the application does not write to the sink itself, all of its records come from further downstream.
-  if (![...byPartition.values()].some((log) => log.isShared && log.recordCount() > 0))
-    return contents;
-  return outputsWhere(contents, (position) => {
-    const log = byPartition.get(contents.partitions[position] ?? -1);
-    return log !== undefined && log.slotAt(contents.offsets[position] ?? -1) !== "foreign";
-  });
 }
 
 /** No guarantee covers what an application makes of an invalid input, such as an error record for each attempt. */

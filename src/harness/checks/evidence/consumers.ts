@@ -53,8 +53,6 @@ export interface Commit {
   lowestOffsetSince: number;
   readonly clientId: string;
   readonly isByMember: boolean;
-  /** Whether it bypassed the proxy. Its time and client id are those of the OffsetFetch that revealed it. */
-  readonly isForeign: boolean;
   readonly transaction: TransactionalProducer | null;
 }
 
@@ -98,13 +96,9 @@ export class Consumers {
   readonly #joinsMs = new Map<string, number>();
   /** For each topic, the times at which a group received records of it again, in ascending order. */
   readonly #redeliveriesMs = new Map<string, number[]>();
-  /** For each group, the partitions that its most recent generation has assigned through the proxy. */
-  readonly #generations = new Map<string, { readonly id: number; readonly logs: Set<LogIndex> }>();
-  readonly #hasForeignClients: boolean;
 
-  constructor(logs: LogIndexes, hasForeignClients: boolean) {
+  constructor(logs: LogIndexes) {
     this.#logs = logs;
-    this.#hasForeignClients = hasForeignClients;
   }
 
   readFetch(event: FetchEvent): void {
@@ -124,13 +118,10 @@ export class Consumers {
     }
   }
 
-  readAssignment({ partitions, group, generationId, clientId, timeMs }: AssignmentEvent): void {
-    if (this.#generations.get(group)?.id !== generationId)
-      this.#generations.set(group, { id: generationId, logs: new Set() });
+  readAssignment({ partitions, group, clientId, timeMs }: AssignmentEvent): void {
     for (const partition of partitions) {
       const log = this.#logs.of(partition);
       if (log === undefined) continue;
-      this.#generations.get(group)?.logs.add(log);
       this.#group(log, group).assignees.add(clientId);
       getOrCreate(this.#joinsMs, `${log.topicId}/${group}`, () => timeMs);
     }
@@ -153,7 +144,6 @@ export class Consumers {
         ...positionAt(offset, timeMs),
         clientId,
         isByMember: memberId !== "",
-        isForeign: false,
         transaction,
       };
       if (!isAcknowledged) {
@@ -172,8 +162,8 @@ export class Consumers {
     }
   }
 
-  /** Learns of the commits whose response the ledger lacks, and of those that have bypassed the proxy. */
-  readOffsetFetch({ partitions, clientId, timeMs }: OffsetFetchEvent): void {
+  /** Learns of the commits whose response the ledger lacks. */
+  readOffsetFetch({ partitions }: OffsetFetchEvent): void {
     for (const fetched of partitions) {
       const { group, offset } = fetched;
       const log = this.#logs.of(fetched);
@@ -182,23 +172,7 @@ export class Consumers {
       if (commits.findLast((commit) => commit.offset === offset) !== undefined) continue;
       const own = unconfirmed.get(offset);
       if (own !== undefined) commits.push(own);
-      else if (this.#hasForeignClients) {
-        const origin = { clientId, isByMember: true, isForeign: true, transaction: null };
-        commits.push({ ...positionAt(offset, timeMs), ...origin });
-      }
     }
-  }
-
-  /**
-   * Returns a group that reads a partition's topic or has no partition at all, and whose most recent generation has
-   * assigned the partition to no member behind the proxy.
-   */
-  groupWithoutAssignment(log: LogIndex): string | undefined {
-    const generations = [...this.#generations];
-    if (generations.some(([, { logs }]) => logs.has(log))) return undefined;
-    return generations.find(
-      ([group, { logs }]) => logs.size === 0 || this.#joinsMs.has(`${log.topicId}/${group}`),
-    )?.[0];
   }
 
   /** Whether a group received records again between the two times, from a topic other than `topic`. */
@@ -246,8 +220,7 @@ export class Consumers {
     return [...(this.#groups.get(log) ?? [])]
       .filter(
         ([, { assignees, commits }]) =>
-          assignees.has(clientId) ||
-          commits.some((commit) => !commit.isForeign && commit.clientId === clientId),
+          assignees.has(clientId) || commits.some((commit) => commit.clientId === clientId),
       )
       .map(([group]) => group);
   }
@@ -259,11 +232,9 @@ export class Consumers {
         ({ transaction, timeMs }) =>
           transaction === null || transactions.isCommitted(transaction, timeMs),
       );
-      // An admin client may look up the offsets of any group.
-      if (commits.length === 0 || (assignees.size === 0 && commits.every((each) => each.isForeign)))
-        return [];
+      if (commits.length === 0) return [];
       noteRewinds(commits);
-      const committers = commits.filter((each) => !each.isForeign && each.transaction === null);
+      const committers = commits.filter((each) => each.transaction === null);
       const clientIds = new Set([...assignees, ...committers.map(({ clientId }) => clientId)]);
       // Without membership, as in Flink or Spark, any client may have fetched for the group.
       const isMembershipKnown = assignees.size > 0;

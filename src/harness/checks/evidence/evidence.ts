@@ -1,8 +1,6 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
-import type { OffsetRange } from "../types.ts";
 import type { DeleteRecordsEvent, LedgerEvent, OffsetFetchEvent } from "../../timeline/events.ts";
 import type { AuditSource } from "../../timeline/source.ts";
-import { traitsOf } from "../../timeline/target-traits.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
@@ -43,8 +41,6 @@ export class Evidence {
   readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
   /** For a sampled history, the arrival of the first stored send of each leader epoch. */
   readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
-  /** For a sampled history, the acknowledged offsets whose records are missing, including the feed's. */
-  readonly #missingOffsets = new Map<LogIndex, OffsetSet>();
   readonly #sends: SendReader;
   #failedCalls: FailedCalls | undefined;
   #repeatedCalls: RepeatedCalls | undefined;
@@ -54,7 +50,7 @@ export class Evidence {
     this.cluster = new ClusterHistory(source);
     this.logs = new LogIndexes(source);
     this.overwrites = new Overwrites(this.cluster);
-    this.consumers = new Consumers(this.logs, traitsOf(source.target).isShared);
+    this.consumers = new Consumers(this.logs);
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
@@ -92,11 +88,6 @@ export class Evidence {
       ? this.#firstWritesMs.get(log)?.get(epoch)
       : this.cluster.startOfEpoch(log, epoch)?.timeMs;
     return timeMs ?? -Infinity;
-  }
-
-  /** Returns the offsets within `range` at which a record that went through the proxy was acknowledged and lost. */
-  missingOffsets(log: LogIndex, range: OffsetRange): OffsetRange[] {
-    return this.#missingOffsets.get(log)?.within(range) ?? [];
   }
 
   /** Whether the final log lacks a record that was acknowledged, for no reason that excuses it. */
@@ -186,10 +177,6 @@ export class Evidence {
 
   #readProxiedSend(log: LogIndex, send: Send, identities: readonly number[]): void {
     const { baseOffset, arrivalMs } = send;
-    for (const [index, identity] of identities.entries()) {
-      if (!this.isMissing(send, index, identity)) continue;
-      getOrCreate(this.#missingOffsets, log, () => new OffsetSet()).add(baseOffset + index);
-    }
     if (log.identityAt(baseOffset) !== identities[0]) return;
     const writesMs = getOrCreate(this.#firstWritesMs, log, () => new Map<number | null, number>());
     const epoch = log.epochAt(baseOffset);

@@ -3,7 +3,6 @@ import {
   batchLastOffset,
   batchLeaderEpoch,
   batchProducerId,
-  batchRecordCount,
   isControl,
 } from "../../../protocol/records/batch.ts";
 import type { AuditSource, FinalBatch, FinalLog, OpenTransaction } from "../../timeline/source.ts";
@@ -14,12 +13,9 @@ import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { OffsetRange } from "../types.ts";
 
-/**
- * The content of a final log at an offset. A non-transactional record counts as `committed`. `foreign` is anything
- * that was not sent through the proxy, and no check looks at it.
- */
+/** The content of a final log at an offset. A non-transactional record counts as `committed`. */
 export type Slot = (typeof SLOTS)[number];
-const SLOTS = ["absent", "committed", "aborted", "open", "marker", "foreign"] as const;
+const SLOTS = ["absent", "committed", "aborted", "open", "marker"] as const;
 
 /** The final logs of all partitions. */
 export class LogIndexes {
@@ -56,13 +52,11 @@ export class LogIndex {
   readonly topic: string;
   readonly topicId: string;
   readonly partition: number;
-  /** The log start offset, or in a shared log the first offset that was copied. */
+  /** The log start offset. */
   readonly startOffset: number;
   readonly endOffset: number;
   /** Whether the topic has ever been compacted, so that an absent record proves nothing. */
   readonly isCompacted: boolean;
-  /** Whether clients that bypass the proxy may have written to it. */
-  readonly isShared: boolean;
   /** The identity of the record at `startOffset + index`, or 0 where there is none. */
   readonly identities: Float64Array;
   readonly openTransactions: readonly OpenTransaction[];
@@ -71,25 +65,22 @@ export class LogIndex {
   readonly #epochs: { readonly first: number; last: number; readonly leaderEpoch: number }[] = [];
   readonly #log: FinalLog;
   #recordCount = 0;
-  #hasForeignGaps = false;
   #deletedEndOffset = 0;
 
   constructor(log: FinalLog, compaction: "configured" | "if-gaps" | "never") {
     this.topic = log.topic;
     this.topicId = log.topicId;
     this.partition = log.partition;
-    this.startOffset = Math.max(log.logStartOffset, log.shared?.startOffset ?? 0);
+    this.startOffset = log.logStartOffset;
     this.endOffset = log.endOffset;
     this.openTransactions = log.openTransactions;
-    this.isShared = log.shared !== undefined;
     this.#log = log;
-    const length = Math.max(0, (log.shared ?? log).endOffset - this.startOffset);
+    const length = Math.max(0, log.endOffset - this.startOffset);
     this.identities = new Float64Array(length);
     this.#slots = new Uint8Array(length);
     for (const batch of log.batches()) this.#add(batch);
     this.isCompacted =
-      compaction === "configured" ||
-      (compaction === "if-gaps" && (this.#hasForeignGaps || this.#slots.includes(0)));
+      compaction === "configured" || (compaction === "if-gaps" && this.#slots.includes(0));
   }
 
   recordCount(): number {
@@ -111,19 +102,11 @@ export class LogIndex {
 
   /** Whether the log still has every record of the run that was committed to it and not lost. */
   isWhole(): boolean {
-    return this.retainedFrom() <= (this.#log.shared?.startOffset ?? 0) && !this.isCompacted;
+    return this.retainedFrom() === 0 && !this.isCompacted;
   }
 
   slotAt(offset: number): Slot {
-    const slot = this.#slots[offset - this.startOffset];
-    if (slot !== undefined) return SLOTS[slot] ?? "absent";
-    return this.#log.logStartOffset <= offset && offset < this.endOffset ? "foreign" : "absent";
-  }
-
-  /** Returns the offset from which another client's open transaction blocks read_committed consumers, or Infinity. */
-  foreignOpenOffset(): number {
-    const offset = this.#log.shared?.lastStableOffset ?? Infinity;
-    return this.slotAt(offset) === "foreign" ? offset : Infinity;
+    return SLOTS[this.#slots[offset - this.startOffset] ?? 0] ?? "absent";
   }
 
   identityAt(offset: number): number {
@@ -170,19 +153,13 @@ export class LogIndex {
     return keys;
   }
 
-  #add({ batch, transaction, isForeign }: FinalBatch): void {
+  #add({ batch, transaction }: FinalBatch): void {
     const baseOffset = batchBaseOffset(batch);
     const leaderEpoch = batchLeaderEpoch(batch);
     const last = batchLastOffset(batch);
     const epoch = this.#epochs.at(-1);
     if (epoch?.leaderEpoch === leaderEpoch) epoch.last = last;
     else this.#epochs.push({ first: baseOffset, last, leaderEpoch });
-    if (isForeign === true) {
-      const [start, end] = [baseOffset - this.startOffset, last + 1 - this.startOffset];
-      this.#slots.fill(SLOTS.indexOf("foreign"), Math.max(0, start), Math.max(0, end));
-      this.#hasForeignGaps ||= batchRecordCount(batch) < end - start;
-      return;
-    }
     if (transaction === "open") {
       getOrCreate(this.#openRecords, batchProducerId(batch), () => new OffsetSet()).add(
         baseOffset,

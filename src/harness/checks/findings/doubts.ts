@@ -3,7 +3,6 @@ import type { AuditOptions, FindingKind } from "../types.ts";
 import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { doubtForeignInput } from "./other-clients.ts";
 import { doubtOrder } from "./reordered.ts";
 import type { CodedDoubt } from "../doubt.ts";
 
@@ -62,7 +61,6 @@ export function findDoubts(
         ]
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),
     ...doubtCommits(options, results.uncheckedGroups),
-    ...doubtForeignInput(evidence, options, arrivals !== null),
   ];
   return run === undefined ? doubts : run.fatalExits.unanswered(doubts);
 }

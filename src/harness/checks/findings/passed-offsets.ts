@@ -15,8 +15,7 @@ export function passedOffsetsOf(evidence: Evidence, progress: GroupProgress): Of
   const passed = new OffsetSet();
   let first = 0;
   for (const commit of commits.filter((each) => isAboutFinalLog(evidence, progress, each))) {
-    if (!commit.isForeign && !isOffsetReset(progress, commit))
-      passed.add(first, commit.lowestOffsetSince - 1);
+    if (!isOffsetReset(progress, commit)) passed.add(first, commit.lowestOffsetSince - 1);
     first = commit.lowestOffsetSince;
   }
   return passed;

@@ -12,9 +12,7 @@ export function findReadThenLost(evidence: Evidence, log: LogIndex, findings: Fi
   for (const { clientId, vanished } of evidence.consumers.readersOf(log)) {
     for (const deliveries of vanished.values()) {
       const { nodeId, startMs, endMs } = deliveries;
-      const ranges = unexcused(log, deliveries, lost).flatMap((range) =>
-        log.isShared ? evidence.missingOffsets(log, range) : range,
-      );
+      const ranges = unexcused(log, deliveries, lost);
       const offset = ranges[0]?.first;
       if (offset === undefined) continue;
       const tally = findings.tally({

@@ -3,7 +3,6 @@ import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../warning.ts";
 import type { CheckResults } from "./doubts.ts";
 import { findExposures } from "./exposures.ts";
-import { topicsWithoutOwnRecords } from "./other-clients.ts";
 
 /** Returns what the checks had to leave out, and then what could lose or duplicate records. */
 export function findWarnings(
@@ -22,7 +21,6 @@ export function findWarnings(
     ["topic-deleted", topicsWhere((each) => typeof topicOf(each)?.deletedMs === "number")],
     ["records-removed", topicsWhere(isTrimmed)],
     ["configs-unreadable", topicsWhere((each) => topicOf(each)?.configs.length === 0)],
-    ["foreign-records-only", topicsWithoutOwnRecords(evidence)],
   ] as const;
   const wasIdle = source.faults.length > 0 && !source.faults.some((fault) => traffic.hasMet(fault));
   const areSinksUnique =

@@ -1,5 +1,5 @@
 import { must } from "../../../base/assert.ts";
-import type { GroupMembersEvent, RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
+import type { RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
 import type { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { Blocks } from "./blocks.ts";
@@ -38,8 +38,6 @@ export interface FinalSinks {
   readonly arrivedCount: number;
   readonly absentCount: number;
   readonly isReadable: boolean;
-  /** Whether a part of a sink was hidden, as by an open transaction. */
-  readonly hasGaps: boolean;
 }
 
 /**
@@ -53,8 +51,6 @@ export class Liveness {
   readonly #completion = new Completion(this.#work);
   readonly #blocks = new Blocks(this.#work.deliveries.irregular);
   readonly #pauses: Pause[] = [];
-  /** The members of each of the application's groups when it was last stable, on a shared cluster. */
-  readonly #members = new Map<string, GroupMembersEvent["members"]>();
   #current: Wait | null = null;
   /** Its wait reads the events after its end too, in case the application goes on by itself. */
   #afterFault: AfterFault | null = null;
@@ -107,7 +103,6 @@ export class Liveness {
     if (event.kind === "wait-begin") this.#current = this.#beginWait(event, event.timeMs);
     else if (event.kind === "wait-end") this.#endWait(event.timeMs);
     else if (event.kind === "phase" && event.phase === "faults") this.#atEnd = null;
-    else if (event.kind === "group-members") this.#members.set(event.group, event.members);
     else if (event.kind === "cluster-health") this.#clusterProblems = event.problems;
   }
 
@@ -151,11 +146,10 @@ export class Liveness {
 
   /**
    * Whether inputs may have arrived unseen, which is a doubt about the sink and no stall. A read that hangs reports
-   * its error only later, and on a shared cluster another producer's open transaction can hide the output.
+   * its error only later.
    */
   #mayHideOutput(sinks: FinalSinks | null): boolean {
-    if (sinks === null) return false;
-    return !sinks.isReadable || (this.#work.run.isClusterShared && sinks.hasGaps);
+    return sinks?.isReadable === false;
   }
 
   /** An application that writes in batches keeps the last one until it is stopped. That is no block. */
@@ -243,14 +237,7 @@ export class Liveness {
 
   /** Returns the reasons why the application is not to blame for a lack of progress, or for inputs that it never got. */
   #excuses(): LivenessDoubt[] {
-    const foreign = [...this.#members].flatMap(([group, members]): LivenessDoubt[] => {
-      const own = this.#work.traffic.groups.get(group)?.memberIds;
-      const clients = members
-        .filter(({ memberId }) => !own?.has(memberId))
-        .map(({ client }) => client);
-      return clients.length === 0 ? [] : [{ code: "foreign-members", group, clients }];
-    });
     const problems = this.#clusterProblems;
-    return problems.length > 0 ? [...foreign, { code: "cluster-unhealthy", problems }] : foreign;
+    return problems.length > 0 ? [{ code: "cluster-unhealthy", problems }] : [];
   }
 }

@@ -142,14 +142,14 @@ export class Progress {
     return this.#counters.add(this.#readCounters()).size > size;
   }
 
-  /** A replay is progress until new input arrives. So are the awaited commits, and the work on a backlog. */
+  /** A replay is progress until new input arrives. So are the awaited commits. */
   #readCounters(): string {
-    const { deliveries, traffic } = this.work;
+    const { deliveries } = this.work;
     const maxCount = this.#firstOutputCount + MAX_REPLAY_COUNT * this.firstNewInput;
     const hasNewArrival = [...this.#hasDelivered.values()].includes(true);
     const outputCount = hasNewArrival ? -1 : Math.min(deliveries.arrivalCount, maxCount);
     const lagging = this.#awaitsCommits ? this.laggingGroups : [];
-    return [outputCount, traffic.backlogProgress, ...lagging.map((lag) => lag.committed)].join();
+    return [outputCount, ...lagging.map((lag) => lag.committed)].join();
   }
 
   /**

@@ -80,11 +80,6 @@ export type LivenessDoubt =
   | { readonly code: "output-held-back" }
   | { readonly code: "command-cut-off"; readonly timeoutMs: number }
   | { readonly code: "cluster-unhealthy"; readonly problems: readonly string[] }
-  | {
-      readonly code: "foreign-members";
-      readonly group: string;
-      readonly clients: readonly string[];
-    }
   | { readonly code: "unused-group"; readonly group: string };
 
 /** A reason why a run could not be carried out. */

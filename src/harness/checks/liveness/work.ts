@@ -9,11 +9,6 @@ import { Starts } from "./starts.ts";
 
 /** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
 const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
-/**
- * The default of `group.consumer.session.timeout.ms`. A member of the consumer protocol (KIP-848) announces no session
- * timeout, and on an external cluster nothing removes a killed member sooner.
- */
-const BROKER_SESSION_TIMEOUT_MS = 45_000;
 
 /** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
 export class Work {
@@ -70,12 +65,7 @@ export class Work {
   get timeoutMs(): number {
     const { marginMs, minMs, maxMs } = RECOVERY_TIMEOUT;
     const { run, traffic } = this;
-    const sessionMs =
-      run.isClusterShared && traffic.intervalOf(["ConsumerGroupHeartbeat"]) !== null
-        ? BROKER_SESSION_TIMEOUT_MS
-        : 0;
-    const clientMs =
-      Math.max(traffic.maxTimeoutMs, this.#requestTimeout.timeoutMs, sessionMs) + marginMs;
+    const clientMs = Math.max(traffic.maxTimeoutMs, this.#requestTimeout.timeoutMs) + marginMs;
     const ownMs = Math.max(
       minMs,
       clientMs,

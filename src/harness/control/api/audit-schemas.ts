@@ -9,6 +9,7 @@ import {
   TRACE_STEP_KINDS,
 } from "../../report/types.ts";
 import { faultKind } from "../../faults/table.ts";
+import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 
 // The runtime form of the audit's report (src/harness/report/types.ts), for the OpenAPI document.
 
@@ -109,7 +110,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     .optional(),
   findings: z.array(finding),
   warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),
-  target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
+  target: z.object({ kind: z.enum(TARGET_KINDS), name: z.string() }),
   profile: z.enum(["durable", "kafka"]),
   totals: z.object({
     clientIds: texts,

@@ -26,7 +26,6 @@ interface Login {
   readonly username: string;
   readonly password: string;
   readonly tokenUrl: string;
-  readonly scope: string | undefined;
 }
 
 export const JAVA_SECURITY_PACKAGE = "org.apache.kafka.common.security";
@@ -51,7 +50,7 @@ export function clientConfigOf<Client extends keyof ClientConfigs>(
   {
     nodes,
     controlUrl,
-    security: { protocol, mechanism, users: names },
+    security: { protocol, mechanism },
   }: Pick<ClusterInfo, "nodes" | "controlUrl" | "security">,
   { ca, users }: Credentials,
   { client, user: name }: { readonly client: Client; readonly user?: string | undefined },
@@ -62,14 +61,8 @@ export function clientConfigOf<Client extends keyof ClientConfigs>(
       `clientConfig: unknown client ${JSON.stringify(client)}; the choices are ${Object.keys(BUILDERS).join(", ")}`,
     );
   }
-  if (users.length < names.length) {
-    throw new ClusterError(
-      "FORBIDDEN",
-      "clientConfig: the control API reveals the credentials of --command-config only if it requires a token. Start the cluster with control.token or HOLDFAST_CONTROL_TOKEN.",
-    );
-  }
   const user = name === undefined ? users[0] : userNamed(users, name);
-  const { url: tokenUrl = `${controlUrl}${TOKEN_PATH}`, scope } = user?.tokenEndpoint ?? {};
+  const tokenUrl = `${controlUrl}${TOKEN_PATH}`;
   return BUILDERS[client]({
     brokers: nodes.flatMap(({ advertisedAddress }) => advertisedAddress ?? []),
     protocol,
@@ -77,7 +70,7 @@ export function clientConfigOf<Client extends keyof ClientConfigs>(
     identity: user?.identity ?? null,
     sasl:
       user && mechanism !== null
-        ? { mechanism, username: user.name, password: user.password, tokenUrl, scope }
+        ? { mechanism, username: user.name, password: user.password, tokenUrl }
         : null,
   });
 }
@@ -117,10 +110,10 @@ export function propertiesText(properties: Readonly<Record<string, string>>): st
 function kafkajsConfig({ brokers, ca, identity, sasl }: Access): ClientConfigs["kafkajs"] {
   const transport = { brokers, ...(ca !== null && { ssl: { ca, ...identity } }) };
   if (sasl === null) return transport;
-  const { mechanism, username, password, tokenUrl: url, scope } = sasl;
+  const { mechanism, username, password, tokenUrl: url } = sasl;
   if (mechanism !== "oauthbearer") return { ...transport, sasl: { mechanism, username, password } };
   const oauthBearerProvider = async () => ({
-    value: await fetchToken({ url, clientId: username, clientSecret: password, scope }),
+    value: await fetchToken({ url, clientId: username, clientSecret: password }),
   });
   return { ...transport, sasl: { mechanism, oauthBearerProvider } };
 }
@@ -140,7 +133,6 @@ function librdkafkaLogin({
   username,
   password,
   tokenUrl,
-  scope,
 }: Login): Record<string, string> {
   if (mechanism !== "oauthbearer") return { "sasl.username": username, "sasl.password": password };
   return {
@@ -148,7 +140,6 @@ function librdkafkaLogin({
     "sasl.oauthbearer.token.endpoint.url": tokenUrl,
     "sasl.oauthbearer.client.id": username,
     "sasl.oauthbearer.client.secret": password,
-    ...(scope !== undefined && { "sasl.oauthbearer.scope": scope }),
   };
 }
 
@@ -166,13 +157,7 @@ function javaConfig({ brokers, protocol, ca, identity, sasl }: Access) {
   };
 }
 
-function javaLogin({
-  mechanism,
-  username,
-  password,
-  tokenUrl,
-  scope,
-}: Login): Record<string, string> {
+function javaLogin({ mechanism, username, password, tokenUrl }: Login): Record<string, string> {
   if (mechanism !== "oauthbearer")
     return { "sasl.jaas.config": jaasConfig(mechanism, { username, password }) };
   return {
@@ -180,7 +165,6 @@ function javaLogin({
     "sasl.jaas.config": jaasConfig(mechanism, {
       clientId: username,
       clientSecret: password,
-      ...(scope !== undefined && { scope }),
     }),
     "sasl.login.callback.handler.class": `${JAVA_SECURITY_PACKAGE}.oauthbearer.OAuthBearerLoginCallbackHandler`,
     "sasl.oauthbearer.token.endpoint.url": tokenUrl,

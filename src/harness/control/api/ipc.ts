@@ -1,5 +1,5 @@
 // What a supervisor and its owner, the process that started it, call on each other (decision 0036).
-import type { BrokerAddress, StartOffset } from "../../timeline/job.ts";
+import type { BrokerAddress } from "../../timeline/job.ts";
 import type { AuditOptions } from "../../checks/types.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { AuditReport } from "../../report/types.ts";
@@ -43,10 +43,6 @@ export interface SupervisorCalls {
   readonly auditAndSave: (options: AuditOptions) => Promise<AuditReport>;
   /** Returns the brokers' addresses with the supervisor's credentials, which only the owner may have. */
   readonly brokers: () => Promise<readonly BrokerAddress[]>;
-  /** Returns the offsets at which the run began on an external cluster. With `relists`, it begins now. */
-  readonly startOffsets: (options: {
-    readonly relists: boolean;
-  }) => Promise<readonly StartOffset[]>;
 }
 
 /**

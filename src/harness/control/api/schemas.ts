@@ -13,6 +13,7 @@ import type {
   NodeInfo,
   RequestFaultRule,
 } from "./types.ts";
+import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 
 // The runtime form of types.ts. Those types are written by hand, because the package's declarations must not
 // refer to zod. The annotations here keep the two in agreement.
@@ -61,10 +62,9 @@ const profile = oneOf("profile", PROFILES);
 
 /** The schema of a ClusterSpec. */
 export const clusterSpec = input({
-  target: name.optional(),
+  target: oneOf("target", TARGET_KINDS).optional(),
   kafkaHome: name.optional(),
   kafkaVersion: name.optional(),
-  commandConfig: name.optional(),
   nodes: z
     .union(
       [positive, z.array(nodeOptions).min(1)],
@@ -156,7 +156,7 @@ export const faultInfo: z.ZodType<FaultInfo> = z.discriminatedUnion("kind", [
 ]);
 
 export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
-  target: z.object({ kind: z.enum(["holdfast", "kafka", "external"]), name: z.string() }),
+  target: z.object({ kind: z.enum(TARGET_KINDS), name: z.string() }),
   controlUrl: z.string(),
   schemaRegistryUrl: z.string(),
   dataDir: z.string(),

@@ -62,5 +62,4 @@ export const userCredentials = z.object({
   name,
   password: z.string(),
   identity: identity.nullable(),
-  tokenEndpoint: z.object({ url: z.string(), scope: z.string().optional() }).optional(),
 });

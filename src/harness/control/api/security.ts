@@ -79,10 +79,6 @@ export interface UserCredentials {
   readonly password: string;
   /** The client certificate and its private key. Null without mutual TLS. */
   readonly identity: { readonly cert: string; readonly key: string } | null;
-  /** With OAUTHBEARER on the target `HOST:PORT`, the issuer of the tokens. Otherwise the control API issues them. */
-  readonly tokenEndpoint?:
-    | { readonly url: string; readonly scope?: string | undefined }
-    | undefined;
 }
 
 /** The result of {@link Cluster.clientConfig} for each kind of client. */

@@ -46,18 +46,12 @@ export interface TopicOptions {
 
 /** The shape of a cluster. Every field is optional. */
 export interface ClusterSpec {
-  /**
-   * The brokers to use: `"holdfast"`, `"kafka"` for Apache Kafka nodes that are started behind a proxy, or the
-   * `HOST:PORT` of a running cluster, of which only the connections through the proxy get faults.
-   * Default: `"holdfast"`.
-   */
-  readonly target?: string | undefined;
+  /** The brokers to use: `"holdfast"` (default), or `"kafka"` for Apache Kafka nodes that are started behind a proxy. */
+  readonly target?: "holdfast" | "kafka" | undefined;
   /** For the target `"kafka"`, the directory of an Apache Kafka installation. Default: Apache's Maven artifacts. */
   readonly kafkaHome?: string | undefined;
   /** For the target `"kafka"`, the version to download: `"4.3.1"` (default) or `"3.9.1"`. For another, use `kafkaHome`. */
   readonly kafkaVersion?: string | undefined;
-  /** For the target `HOST:PORT`, the path of a Java client's properties file with its TLS and SASL configs. */
-  readonly commandConfig?: string | undefined;
   /**
    * The number of nodes, each both broker and controller, or the options of each node. Default: the
    * nodes of the cluster in `dataDir`, or else 3.
@@ -146,7 +140,7 @@ export interface NodeInfo {
   readonly address: string | null;
   /** The `host:port` that the node advertises to clients, or null if it is not a broker. */
   readonly advertisedAddress: string | null;
-  /** The `host:port` on which the node accepts other nodes. Empty for the target `HOST:PORT`. */
+  /** The `host:port` on which the node accepts other nodes. */
   readonly controllerAddress: string;
   /** The base URL of the node's `/livez`, `/readyz` and `/metrics`. Empty unless it is a Holdfast broker. */
   readonly adminUrl: string;

@@ -69,7 +69,7 @@ export interface RotateCertificateOptions {
  * @group Classes
  */
 export class Cluster {
-  readonly #nodes: ClusterNode[] = [];
+  readonly #nodes: readonly ClusterNode[];
   readonly #connection: Connection;
   readonly #credentials: Credentials;
   #closing: Promise<void> | null = null;
@@ -77,6 +77,7 @@ export class Cluster {
   private constructor(connection: Connection, credentials: Credentials) {
     this.#credentials = credentials;
     this.#connection = connection;
+    this.#nodes = connection.info.nodes.map(({ id }) => new ClusterNode(connection, id));
   }
 
   /** @internal */
@@ -84,10 +85,8 @@ export class Cluster {
     return new Cluster(connection, await connection.call("credentials", {}));
   }
 
-  /** All nodes, in the order of the `nodes` option. On the target `HOST:PORT`, a broker that joins is added. */
+  /** All nodes, in the order of the `nodes` option. */
   get nodes(): readonly ClusterNode[] {
-    for (const { id } of this.#connection.info.nodes.slice(this.#nodes.length))
-      this.#nodes.push(new ClusterNode(this.#connection, id));
     return this.#nodes;
   }
 

@@ -1,6 +1,5 @@
 import type { FastifyInstance } from "fastify";
 import { ClusterError } from "../../../client/errors.ts";
-import { clientConfigOf } from "../api/client-config.ts";
 import { pathOf } from "../api/names.ts";
 import { invoke, OPERATION_NAMES, OPERATIONS, type Operations } from "../api/operations.ts";
 import { OPENAPI_PATH, READY_PATH } from "./routes.ts";
@@ -8,7 +7,6 @@ import type { ControlOptions } from "../api/types.ts";
 import { checkControlOptions } from "./access.ts";
 import { type HttpServer, inputOf, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
-import { traitsOf } from "../../timeline/target-traits.ts";
 
 /**
  * Serves `operations` over HTTP (docs/testing/control-api.md). Rejects with INVALID_ARGUMENT if the
@@ -27,13 +25,12 @@ export async function startControlServer(
 }
 
 function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boolean): void {
-  const served = needsToken ? operations : withoutRealCredentials(operations);
   for (const name of OPERATION_NAMES) {
     const { allowsGet = false } = OPERATIONS[name];
     app.route({
       method: allowsGet ? ["GET", "POST"] : "POST",
       url: pathOf(name),
-      handler: (request) => invoke(served, name, inputOf(request)),
+      handler: (request) => invoke(operations, name, inputOf(request)),
     });
   }
 
@@ -55,21 +52,4 @@ function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boo
       `The control API has no route ${method} ${path}. ${remedy}`,
     );
   });
-}
-
-/** Any user of the machine can call a server without a token, and an external cluster's credentials outlive the run. */
-function withoutRealCredentials(operations: Operations): Operations {
-  const isShared = async (): Promise<boolean> =>
-    traitsOf((await operations.info({})).target).isShared;
-  const credentials: Operations["credentials"] = async (input) => {
-    const all = await operations.credentials(input);
-    return (await isShared()) ? { ca: all.ca, users: [] } : all;
-  };
-  const clientConfig: Operations["clientConfig"] = async (input) =>
-    (await isShared())
-      ? clientConfigOf(await operations.info({}), await credentials({}), input)
-      : operations.clientConfig(input);
-  const own = OPERATION_NAMES.map((name) => [name, operations[name].bind(operations)]);
-  // `own` has an entry for each operation.
-  return { ...(Object.fromEntries(own) as Operations), credentials, clientConfig };
 }

@@ -11,6 +11,7 @@ import * as save from "./saving.ts";
 import type { RunOptions } from "../options.ts";
 import type { SchemaKit } from "./schema-kit.ts";
 import * as values from "./values.ts";
+import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 
 const MAX_JOBS = 64;
 
@@ -319,9 +320,9 @@ export const FAULT_OPTIONS = {
 /** The options that choose the brokers. */
 export const TARGET_OPTIONS = {
   target: {
-    type: values.text,
+    type: values.choiceOf("target", TARGET_KINDS),
     flag: "--target <target>",
-    help: "The brokers: holdfast, kafka (three Apache Kafka nodes; needs Java), or the HOST:PORT of a running cluster",
+    help: "The brokers: Holdfast's own, or three Apache Kafka nodes, which need Java",
     defaultHelp: "holdfast",
     save: save.asIs,
   },
@@ -342,12 +343,6 @@ export const TARGET_OPTIONS = {
     help: "For --target kafka, the version to download: 4.3.1 (default) or 3.9.1. For another, use --kafka-home",
     overrides: ["kafkaHome"],
     save: save.asIs,
-  },
-  commandConfig: {
-    type: values.text,
-    flag: "--command-config <file>",
-    help: "For --target HOST:PORT, a Java client's properties file with the TLS and SASL configs",
-    save: save.withheld,
   },
 };
 

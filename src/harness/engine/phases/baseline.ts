@@ -17,7 +17,6 @@ export interface BaselineDependencies {
     DeliveryTracker,
     "startFeed" | "pauseFeed" | "feedControl" | "deliveries" | "check"
   >;
-  readonly startTimeoutMs: number;
   /** When the application must be working, in ms since the epoch. */
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
@@ -27,17 +26,11 @@ export interface BaselineDependencies {
 
 /** Sends probes until they come through (rule `learned-shape`). Resolves with whether the application works. */
 export async function waitForBaseline(dependencies: BaselineDependencies): Promise<boolean> {
-  const { state, tracker, startTimeoutMs, signal, onWait } = dependencies;
+  const { state, tracker, deadlineMs, signal, onWait } = dependencies;
   const [{ deliveries }, { traffic }] = [tracker, state];
-  let [{ deadlineMs }, { backlogProgress }] = [dependencies, traffic];
   const waitFor = (subject: string, condition: () => boolean): Promise<boolean> => {
     onWait(subject);
-    return state.until((nowMs) => {
-      // A group reaches the input only after the records that it had not read before the run.
-      if (traffic.backlogProgress > backlogProgress) deadlineMs = nowMs + startTimeoutMs;
-      ({ backlogProgress } = traffic);
-      return condition() || nowMs > deadlineMs;
-    }, signal);
+    return state.until((nowMs) => condition() || nowMs > deadlineMs, signal);
   };
   const hasOnlyCheck = tracker.check !== undefined && deliveries.sinks.length === 0;
   if (hasOnlyCheck) tracker.pauseFeed(true);

@@ -37,14 +37,11 @@ interface LifetimeDependencies extends Pick<BaselineDependencies, "tracker"> {
 }
 
 export function lifetimeOf(dependencies: LifetimeDependencies, config: RunConfig): Lifetime {
-  return (config.situation.isService ? service : command)(dependencies, config);
+  return config.situation.isService ? service(dependencies) : command(dependencies, config);
 }
 
 /** A service runs until it is stopped, so it first shows in a baseline that it works without faults. */
-function service(
-  { state, tracker, faults }: LifetimeDependencies,
-  { startTimeoutMs }: RunConfig,
-): Lifetime {
+function service({ state, tracker, faults }: LifetimeDependencies): Lifetime {
   return {
     prepare: () => faults.arm(isAtStartup),
     async waitForWork(wait) {
@@ -52,7 +49,7 @@ function service(
       const leftMs = wait.deadlineMs - state.nowMs;
       await faults.waitForArmedSteps();
       const deadlineMs = state.nowMs + leftMs;
-      return await waitForBaseline({ ...wait, state, tracker, startTimeoutMs, deadlineMs });
+      return await waitForBaseline({ ...wait, state, tracker, deadlineMs });
     },
     end: "the last records",
   };

@@ -9,7 +9,6 @@ import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervi
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { Setup } from "../../application/processes/setup.ts";
-import { type SharedCluster, stableMembersOf } from "./shared-cluster.ts";
 import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
 
@@ -17,7 +16,6 @@ const TRAFFIC_POLL_MS = 50;
 const DELIVERY_POLL_MS = 100;
 const LAG_POLL_MS = 500;
 const TOPIC_POLL_MS = 250;
-const MEMBER_POLL_MS = 1_000;
 const SERVER_POLL_MS = 1_000;
 /** A crawler connects to any number of servers. */
 const MAX_SERVER_COUNT = 100;
@@ -31,8 +29,8 @@ const clock = new SystemClock();
 
 export interface MonitorDependencies {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
-  /** Returns the path of each node's request log. A later call may add paths at the end. */
-  readonly requestLogPaths: () => readonly string[];
+  /** The path of each node's request log. */
+  readonly requestLogPaths: readonly string[];
   readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
   /** Returns the ports at which the run serves the application now: those of the brokers, the relays and the control API. */
   readonly ownPorts: () => readonly number[];
@@ -40,8 +38,6 @@ export interface MonitorDependencies {
   readonly setup?: Pick<Setup, "wasRunningAt">;
   /** A client whose requests get no faults. The monitor closes it. */
   readonly client: ClusterClient;
-  /** Set if other clients may use the cluster. */
-  readonly shared?: SharedCluster | undefined;
 }
 
 /** The live state of the application, on which the phases of a run base their decisions. */
@@ -62,7 +58,7 @@ export class Monitor implements LiveState {
   readonly sparedConsumers = new Set<string>();
   deliveryPollMs = 0;
   readonly #dependencies: MonitorDependencies;
-  readonly #tails: RequestLogTail[] = [];
+  readonly #tails: readonly RequestLogTail[];
   readonly #ownPorts = new Set<number>();
   /** The client ports of the commands of `check` and `setup`. A search for the owner of a port is slow. */
   readonly #commandPorts = new Set<number>();
@@ -76,13 +72,13 @@ export class Monitor implements LiveState {
   /** Starts to poll. Call `stop` in the end. */
   constructor(dependencies: MonitorDependencies) {
     this.#dependencies = dependencies;
+    this.#tails = dependencies.requestLogPaths.map((path) => new RequestLogTail(path));
     dependencies.timeline.follow(this.traffic);
     this.#loops = Promise.all([
       this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
       this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),
       this.#every(LAG_POLL_MS, () => this.#readLags()),
       this.#every(TOPIC_POLL_MS, () => this.#readTopicConfigs()),
-      this.#every(MEMBER_POLL_MS, () => this.#readMembers()),
       this.#every(SERVER_POLL_MS, () => this.#readServers()),
     ]);
   }
@@ -140,9 +136,6 @@ export class Monitor implements LiveState {
   }
 
   async #readTraffic(): Promise<void> {
-    const { requestLogPaths } = this.#dependencies;
-    const newPaths = requestLogPaths().slice(this.#tails.length);
-    this.#tails.push(...newPaths.map((path) => new RequestLogTail(path)));
     const requests = this.#tails.flatMap((tail) => [...tail.read()]);
     const seenMs = clock.nowMs();
     for (const request of requests) {
@@ -191,10 +184,10 @@ export class Monitor implements LiveState {
   }
 
   async #readLags(): Promise<void> {
-    const { client, shared } = this.#dependencies;
+    const { client } = this.#dependencies;
     for (const { name: group, topics } of this.traffic.committingGroups) {
       const startMs = this.nowMs;
-      const lag = await groupLag(client, group, [...topics], shared?.lagScope(this.traffic));
+      const lag = await groupLag(client, group, [...topics]);
       if (lag !== null) this.append({ kind: "group-lag", group, startMs, ...lag });
     }
   }
@@ -209,14 +202,6 @@ export class Monitor implements LiveState {
       if (this.#servers.has(address) || this.#servers.size >= MAX_SERVER_COUNT) continue;
       this.#servers.add(address);
       this.append({ kind: "other-server", address });
-    }
-  }
-
-  async #readMembers(): Promise<void> {
-    const { client, shared } = this.#dependencies;
-    for (const group of shared === undefined ? [] : this.traffic.groups.values()) {
-      const members = await stableMembersOf(client, group, this.#stopped.signal);
-      if (members !== null) this.append({ kind: "group-members", group: group.name, members });
     }
   }
 }

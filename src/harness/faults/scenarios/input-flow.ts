@@ -55,8 +55,7 @@ export const ABORTED_INPUT: Scenario = {
   ...INPUT_SCENARIO,
   description: "Some input comes in transactions, most of which are aborted.",
   estimatedMs: 4_000,
-  // Holdfast begins no transaction on a cluster that it has not started.
-  needs: ["admin", "application"],
+  needs: ["application"],
   isDefault: isFedByTopic,
   appliesTo: isFedByTopic,
   play: withFeed(async (run, feed) => {

@@ -71,8 +71,7 @@ function scenarioOf(
     isOnInput: true,
     mayBlock: true,
     isLast: true,
-    // The record would stay on a shared cluster, where it can block other consumers and the next run.
-    appliesTo: (situation) => canFeed(situation) && !situation.isClusterShared,
+    appliesTo: canFeed,
     async play(run) {
       const { feed } = run;
       const left = variants.filter((each) => feed?.variants.includes(each));

@@ -68,7 +68,7 @@ function limitsOf(report: ExplorationReport): string[] {
   const notReached = countIn(points, "not-reached");
   const ending = verdict === "failed" && end !== "failed-without-faults" ? ENDINGS[end] : null;
   const passing = [
-    report.breakage !== undefined && describeBreakage(report.breakage, target),
+    report.breakage !== undefined && describeBreakage(report.breakage),
     report.skipped.length > 0 && `Left out with --skip: ${report.skipped.join(", ")}.`,
     ...passLimitsOf(target),
     notReached > 0 &&

@@ -23,7 +23,6 @@ const BRIEF_MS = 250;
 const SLOT_REMARKS = {
   committed: "",
   marker: "",
-  foreign: "",
   absent: ", until retention or compaction removed it",
   aborted: ", in an aborted transaction",
   open: ", in a transaction that is still open",

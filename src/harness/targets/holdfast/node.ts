@@ -21,14 +21,15 @@ import { type ClusterLayout, planCluster } from "../nodes/layout.ts";
 import { checkConfigKeys, overridesOf, resolveOverrides } from "../nodes/node-config.ts";
 import { exitReasonIn, parseLogLine } from "../nodes/node-log.ts";
 import { NodeProcess } from "./process.ts";
-import { type NodeListeners, type SupervisedNode, VIEW_TIMEOUT_MS } from "../nodes/node.ts";
-import { LOOPBACK } from "../nodes/ports.ts";
 import {
   type BrokerProgram,
+  type NodeListeners,
   type NodePlan,
   type NodeSettings,
-  ProcessNode,
-} from "../nodes/process-node.ts";
+  SupervisedNode,
+  VIEW_TIMEOUT_MS,
+} from "../nodes/node.ts";
+import { LOOPBACK } from "../nodes/ports.ts";
 
 /** How long a node may take to confirm a call. Only a hung process takes that long. */
 const CALL_TIMEOUT_MS = 15_000;
@@ -70,7 +71,7 @@ export async function openHoldfast(context: BackendContext, spec: ClusterSpec): 
 }
 
 /** A Holdfast broker. It alone can lose power, and have faults on its disk and its clock. */
-export class HoldfastNode extends ProcessNode<NodeProcess> {
+export class HoldfastNode extends SupervisedNode<NodeProcess> {
   #config: BrokerConfig;
   #runsOtherBuild = false;
   #clockSkewMs = 0;

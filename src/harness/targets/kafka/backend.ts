@@ -61,7 +61,7 @@ class KafkaBackend implements Backend {
 
   async start(listeners: NodeListeners): Promise<void> {
     const [kafka, cluster, spec, relays] = [this.#kafka, this.#cluster, this.#spec, this.#relays];
-    const proxy = (this.#proxy = await this.#startProxy());
+    const proxy = (this.#proxy = this.#startProxy());
     const wired = await Promise.all(cluster.nodes.map((layout) => this.#wire(layout)));
     const voters = wired
       .filter(({ layout }) => layout.roles.includes("controller"))
@@ -80,7 +80,9 @@ class KafkaBackend implements Backend {
         controller,
       };
       const isBroker = roles.includes("broker");
-      const listener = isBroker ? await proxy.addBroker({ nodeId, ...direct }) : null;
+      const listener = isBroker
+        ? proxy.addBroker({ nodeId, ...direct }, layout.ports.client)
+        : null;
       const dependencies = { kafka, relays, wiring, direct, listener };
       this.#nodes.push(new KafkaNode(listeners, { cluster, layout, spec }, dependencies));
     }
@@ -98,17 +100,11 @@ class KafkaBackend implements Backend {
     await this.#relays.close();
   }
 
-  #startProxy(): Promise<KafkaProxy> {
-    const portOf = (nodeId: number): number =>
-      this.#cluster.nodes.find(({ id }) => id === nodeId)?.ports.client ?? 0;
-    return KafkaProxy.start({
-      bootstrapServers: [],
-      security: {},
+  #startProxy(): KafkaProxy {
+    return new KafkaProxy({
       host: this.#cluster.host,
       // The proxy's messages belong to no node, so they go to the first broker's log.
       logger: loggerOf((line) => this.#nodes.find(({ isBroker }) => isBroker)?.onLine(line)),
-      watchesAllTopics: true,
-      onBroker: ({ nodeId }) => Promise.resolve({ port: portOf(nodeId) }),
     });
   }
 

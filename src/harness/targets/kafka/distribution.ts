@@ -91,7 +91,7 @@ function checkVersion(version: string): void {
     throw new ClusterError(
       "INVALID_ARGUMENT",
       `Apache Kafka ${version} needs ZooKeeper, and Holdfast starts only KRaft nodes. ` +
-        `Use ${MIN_VERSION} or later, or start the cluster yourself and use --target HOST:PORT.`,
+        `Use ${MIN_VERSION} or later.`,
     );
   }
 }

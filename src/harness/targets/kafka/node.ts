@@ -23,18 +23,15 @@ import { KafkaViewer } from "./view.ts";
 import { checkOwnedKeys } from "../nodes/node-config.ts";
 import { loggerOf, parseLogLine } from "../nodes/node-log.ts";
 import {
+  type BrokerProgram,
   type NodeConfig,
   type NodeListeners,
-  type PartitionOffset,
-  type SupervisedNode,
-  VIEW_TIMEOUT_MS,
-} from "../nodes/node.ts";
-import {
-  type BrokerProgram,
   type NodePlan,
   type NodeSettings,
-  ProcessNode,
-} from "../nodes/process-node.ts";
+  type PartitionOffset,
+  SupervisedNode,
+  VIEW_TIMEOUT_MS,
+} from "../nodes/node.ts";
 import { ProxyHost } from "../nodes/proxy-host.ts";
 
 /** The exit code of a JVM that has run its shutdown hooks after SIGTERM. */
@@ -71,7 +68,7 @@ export interface KafkaNodeDependencies {
 }
 
 /** An Apache Kafka node. The proxy hosts its interceptor, and relays apply the faults of its links. */
-export class KafkaNode extends ProcessNode<KafkaProcess> {
+export class KafkaNode extends SupervisedNode<KafkaProcess> {
   readonly acceptsCalls = true;
   readonly endpoint: SupervisedNode["endpoint"];
   protected readonly locations: Pick<NodeInfo, "adminUrl" | "dataDir">;
@@ -166,7 +163,7 @@ export class KafkaNode extends ProcessNode<KafkaProcess> {
     return this.#read(timeoutMs, (viewer) => viewer.replica(id));
   }
 
-  async highWatermarks(
+  override async highWatermarks(
     ids: readonly NodeCallInput<"replica">[],
   ): Promise<readonly PartitionOffset[]> {
     return (await this.#read(VIEW_TIMEOUT_MS, (viewer) => viewer.highWatermarks(ids))) ?? [];

@@ -2,8 +2,8 @@ import { messageOf } from "../../../client/errors.ts";
 import type { InterceptorHost, ProxyListener } from "../../wire/kafka/types.ts";
 import type { KafkaJvm } from "./jvm.ts";
 import type { KafkaViewer } from "./view.ts";
-import type { BrokerProcess } from "../nodes/process-node.ts";
 import type { ProxyHost } from "../nodes/proxy-host.ts";
+import type { BrokerProcess } from "../nodes/node.ts";
 
 /** The proxy's part of a broker: its listener, the port to open it on, and the host of its interceptor. */
 export interface ProxyPart {

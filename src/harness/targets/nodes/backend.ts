@@ -1,7 +1,4 @@
-import type { StartOffset } from "../../timeline/job.ts";
-import type { ConnectionSecurity } from "../../../client/socket.ts";
 import type { TargetInfo } from "../../faults/target.ts";
-import type { Credentials, SecurityInfo } from "../../control/api/security.ts";
 import type { ClusterProfile } from "../../control/api/types.ts";
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import type { DataDirectory } from "./data-directory.ts";
@@ -20,17 +17,6 @@ export interface BackendContext {
   readonly onProgress: (sentence: string) => void;
 }
 
-/** The access to a cluster that Holdfast has not started. */
-export interface ExternalAccess {
-  /** How applications connect to the proxy. */
-  readonly info: SecurityInfo;
-  readonly credentials: Credentials;
-  /** How the owner's own clients connect to the proxy. It allows only reads. */
-  readonly connection: ConnectionSecurity;
-  /** Returns the offsets at which the run began. With `relists`, the run begins now. */
-  startOffsets(options: { readonly relists: boolean }): Promise<readonly StartOffset[]>;
-}
-
 /** The part of a cluster that depends on its target. Opening one takes no time from the start timeout. */
 export interface Backend {
   /** Its `kind` decides which operations the supervisor accepts (`TARGET_CAPABILITIES`). */
@@ -38,10 +24,9 @@ export interface Backend {
   readonly profile: ClusterProfile;
   /** The users and certificates that the supervisor manages, if any. */
   readonly security: ClusterSecurity | null;
-  readonly external?: ExternalAccess;
   /** The default time limit for the cluster to become healthy. */
   readonly startTimeoutMs: number;
-  /** Creates the nodes and starts them, without waiting until they serve. More may be added at any later time. */
+  /** Creates the nodes and starts them, without waiting until they serve. */
   start(listeners: NodeListeners): Promise<void>;
   /** Brings the metadata in the ledger up to date before an audit. */
   refreshLedger?(): Promise<void>;

@@ -10,9 +10,8 @@ import type {
 } from "../../control/api/types.ts";
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import { securityFilesOf } from "../security/files.ts";
-import type { BackendContext } from "./backend.ts";
 import type { DataDirectory, Manifest } from "./data-directory.ts";
-import type { NodePorts } from "./ports.ts";
+import type { NodePorts, PortReservations } from "./ports.ts";
 
 const ROLES: readonly NodeRole[] = ["broker", "controller"];
 /** Each node is a process of about 100 MB, so a mistyped count must not reach `spawn`. */
@@ -46,7 +45,15 @@ type NodeShape = Pick<NodeLayout, "id" | "roles">;
  * ports if they are free. Rejects with ClusterError.
  */
 export async function planCluster(
-  { directory, ports, host }: BackendContext,
+  {
+    directory,
+    ports,
+    host,
+  }: {
+    readonly directory: DataDirectory;
+    readonly ports: PortReservations;
+    readonly host: string;
+  },
   spec: ClusterSpec & Pick<ClusterLayout, "profile"> & Pick<Manifest, "target">,
 ): Promise<ClusterLayout> {
   const earlier = directory.readManifest();

@@ -8,7 +8,7 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { Config } from "../../control/api/types.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
 import { LOOPBACK } from "./ports.ts";
-import type { NodeSettings } from "./process-node.ts";
+import type { NodeSettings } from "./node.ts";
 
 /** The configs that the supervisor sets, each with what to use instead. */
 const OWNED_KEYS: ReadonlyMap<string, string> = new Map([

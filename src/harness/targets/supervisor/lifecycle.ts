@@ -9,7 +9,6 @@ import type { Backend, BackendContext } from "../nodes/backend.ts";
 import { DataDirectory } from "../nodes/data-directory.ts";
 import { openHoldfast } from "../holdfast/node.ts";
 import { LOOPBACK, PortReservations } from "../nodes/ports.ts";
-import { isProcessNode } from "../nodes/process-node.ts";
 import { Supervisor } from "./supervisor.ts";
 import { Deadline } from "../../../client/wait.ts";
 import { Watchdog } from "../watchdog.ts";
@@ -121,7 +120,7 @@ export class ClusterLifecycle {
   async #endNodes(): Promise<void> {
     // A clean shutdown is wasted on data that is about to be deleted.
     const isDataKept = this.#directory?.isTemporary === false;
-    const nodes = this.#supervisor?.nodes.filter(isProcessNode) ?? [];
+    const nodes = this.#supervisor?.nodes ?? [];
     await Promise.all(nodes.map((node) => (isDataKept ? node.stop() : node.kill())));
     await this.#starting;
   }
@@ -135,10 +134,8 @@ export class ClusterLifecycle {
   }
 }
 
-/** Opens the backend of the spec's target. Those with a proxy are loaded only when they are used. */
+/** Opens the backend of the spec's target. That of Apache Kafka is loaded only when it is used. */
 async function openBackend(context: BackendContext, spec: ClusterSpec): Promise<Backend> {
-  const { target = "holdfast" } = spec;
-  if (target === "holdfast") return openHoldfast(context, spec);
-  if (target === "kafka") return (await import("../kafka/backend.ts")).openKafka(context, spec);
-  return (await import("../external/backend.ts")).openExternal(context, spec);
+  if (spec.target !== "kafka") return openHoldfast(context, spec);
+  return (await import("../kafka/backend.ts")).openKafka(context, spec);
 }

@@ -51,7 +51,6 @@ export async function locate(
     node,
   };
   if (server === "any") return { ...common, ...NO_PARTITION, leader: node, replicas: [node] };
-  request.node.watch?.({ topics: topics.map(({ topic }) => topic), groups, transactionalIds });
   const snapshot = await takeView();
   const location = locationOf({ ...request, topics }, server, query, snapshot);
   return location && { ...common, ...location };
@@ -66,10 +65,6 @@ function locationOf(
 ): Pick<HeldRequest, "topic" | "partition" | "leader" | "replicas"> | null {
   const node = request.node.id;
   const key = coordinatorKeyOf(server, request);
-  if (server !== "leader" && snapshot.isExternal)
-    return snapshot.findCoordinator(key) === request.node
-      ? { ...NO_PARTITION, leader: node, replicas: [node] }
-      : null;
   const named = server === "leader" ? request.topics : coordinatorTopicsOf(key, snapshot);
   const views = snapshot.partitions.filter(
     (each) => each.partition === (query.partition ?? each.partition) && names(named, each),

@@ -1,8 +1,7 @@
 import { ClusterError } from "../../../client/errors.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import type { CoordinatorKey } from "../../control/api/types.ts";
-import type { PartitionId, Subjects, SupervisedNode } from "../nodes/node.ts";
-import { asProcessNode, type ProcessNode } from "../nodes/process-node.ts";
+import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { Pending } from "../../../client/wait.ts";
 
@@ -28,8 +27,6 @@ export class Selection {
   ): Promise<Selection | Pending> {
     const found = new Map<NodeSelector, readonly SupervisedNode[]>();
     let snapshot: Snapshot | undefined;
-    for (const each of selectors)
-      if (typeof each === "string" && each !== "all") nodes[0]?.watch?.(subjectsOf(roleOf(each)));
     for (const selector of selectors) {
       if (selector === "all") found.set(selector, nodes);
       else if (typeof selector === "number") found.set(selector, [nodeWithId(nodes, selector)]);
@@ -84,8 +81,8 @@ export function withProcesses(
   action: string,
   selection: Selection,
   selectors: readonly NodeSelector[],
-): readonly ProcessNode[] {
-  const nodes = selection.many(selectors, ({ hasProcess }) => hasProcess).map(asProcessNode);
+): readonly SupervisedNode[] {
+  const nodes = selection.many(selectors, ({ hasProcess }) => hasProcess);
   const down = nodes.find(({ hasProcess }) => !hasProcess);
   if (down !== undefined) throw invalidState(action, down, "Start it first.");
   return nodes;
@@ -112,15 +109,4 @@ function roleOf(selector: string): Role {
     return { topic: name.slice(0, slash), partition: Number(name.slice(slash + 1)) };
   }
   return role === "coordinator" ? { group: name } : { transactionalId: name };
-}
-
-function subjectsOf(role: Role): Subjects {
-  if (role === "controller") {
-    throw new ClusterError(
-      "INVALID_STATE",
-      "The controller of a cluster that Holdfast has not started is not known. Name a node by its id.",
-    );
-  }
-  if ("topic" in role) return { topics: [role.topic] };
-  return "group" in role ? { groups: [role.group] } : { transactionalIds: [role.transactionalId] };
 }

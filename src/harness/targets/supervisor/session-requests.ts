@@ -203,8 +203,7 @@ export class SessionRequests {
   }
 
   async #viewOf(node: SupervisedNode): Promise<Snapshot> {
-    // An external node reuses its own view for as long as that has the request's topics.
-    const last = this.#repeated === null || "watch" in node ? undefined : this.#views.get(node.id);
+    const last = this.#repeated === null ? undefined : this.#views.get(node.id);
     if (last !== undefined && clock.nowMs() < last.takenMs + VIEW_REUSE_MS) return last.snapshot;
     // A busy node may be slow to report its view.
     const snapshot = await Snapshot.take([node], [], DEFAULT_TIMEOUT_MS);

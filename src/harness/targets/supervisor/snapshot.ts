@@ -45,11 +45,6 @@ export class Snapshot {
     return new Snapshot(nodes, links, new Map(entries));
   }
 
-  /** Whether the cluster is not ours. Its controllers and internal topics are then out of sight. */
-  get isExternal(): boolean {
-    return this.#nodes.some((node) => "watch" in node);
-  }
-
   get partitions(): readonly PartitionView[] {
     return this.#newest?.partitions ?? [];
   }
@@ -95,11 +90,6 @@ export class Snapshot {
 
   /** Returns a running broker that can forward a request to the active controller. */
   findBroker(): SupervisedNode | Pending {
-    if (this.isExternal) {
-      const listed = this.#newest?.brokers ?? [];
-      const broker = this.#nodes.find((node) => listed.some(({ id }) => id === node.id));
-      return broker ?? new Pending("No broker responds.");
-    }
     const { controller } = this;
     if (controller === undefined) return new Pending(this.#noController());
     if (controller.isBroker) return controller;
@@ -130,13 +120,8 @@ export class Snapshot {
 
   /** Returns the coordinator if it is running and the brokers agree on it. */
   findCoordinator(key: CoordinatorKey): SupervisedNode | Pending {
-    if (!this.isExternal) {
-      const id = this.findCoordinatorPartition(key);
-      return id instanceof Pending ? id : this.findLeader(id);
-    }
-    const found = this.#newest?.coordinators?.find((each) => isDeepStrictEqual(each.key, key));
-    const node = this.#nodes.find(({ id }) => id === found?.nodeId);
-    return node ?? new Pending("The cluster names no coordinator.");
+    const id = this.findCoordinatorPartition(key);
+    return id instanceof Pending ? id : this.findLeader(id);
   }
 
   /** Returns a partition's leader if it is running and the brokers agree on it. Throws NOT_FOUND. */
@@ -202,7 +187,6 @@ export class Snapshot {
 
   /** Returns the problems that a start waits out. A full disk is not one: only a started cluster can free it. */
   startProblems(): readonly string[] {
-    if (this.isExternal) return this.#externalProblems();
     const disagreement = this.#disagreement(({ brokers, partitions }) => ({ brokers, partitions }));
     return [
       ...this.#nodes.flatMap((node) => this.#problemsOf(node)),
@@ -214,15 +198,6 @@ export class Snapshot {
       ...this.#partitionProblems(),
       ...(disagreement === null ? [] : [disagreement.reason]),
     ];
-  }
-
-  /** Others operate the cluster. A broker that is down or out of sync matters only if the application lacks a leader. */
-  #externalProblems(): readonly string[] {
-    if (this.#newest === undefined) return ["No broker responds."];
-    return this.partitions
-      .filter(({ leader }) => leader === null)
-      .slice(0, MAX_PARTITION_PROBLEMS)
-      .map((partition) => `${nameOf(partition)} has no leader.`);
   }
 
   #problemsOf(node: SupervisedNode): readonly string[] {
@@ -266,10 +241,6 @@ export class Snapshot {
     if (this.#newest === undefined) return new Pending("No node is running.");
     const partitions = this.partitions.filter((partition) => partition.topic === topic);
     if (partitions.length > 0) return partitions;
-    if (this.isExternal) {
-      const message = `Topic ${JSON.stringify(topic)} does not exist, or the user may not describe it`;
-      throw new ClusterError("NOT_FOUND", message);
-    }
     const topics = [...new Set(this.partitions.map((partition) => partition.topic))];
     throw new ClusterError(
       "NOT_FOUND",

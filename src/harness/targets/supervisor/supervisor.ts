@@ -33,7 +33,6 @@ import { asHoldfastNode } from "../holdfast/node.ts";
 import { Links } from "./links.ts";
 import type { NodeListeners, SupervisedNode } from "../nodes/node.ts";
 import { withLeaderMetrics } from "./partition-metrics.ts";
-import { asProcessNode, isProcessNode, type ProcessNode } from "../nodes/process-node.ts";
 import { checkApi } from "./request-fault.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
@@ -71,7 +70,6 @@ interface Launch {
 /** The operations on one cluster. `Cluster` and `ClusterNode` document what they do. */
 export class Supervisor implements Operations {
   readonly security: Backend["security"];
-  readonly external: Backend["external"];
   readonly target: ClusterTarget;
   /** The URLs of the control API and the schema registry. Each is empty until its server has started. */
   controlUrl = "";
@@ -100,7 +98,6 @@ export class Supervisor implements Operations {
     this.#backend = backend;
     this.#capabilities = new Capabilities(backend.info, this.#nodes);
     this.security = backend.security;
-    this.external = backend.external;
     this.#securityOperations = new SecurityOperations(backend.security, this.#history);
     this.#timeline = new ClusterTimeline(host, backend, spec.ledger);
     this.#requestFaults = new RequestFaults({ registry: this.#faults, dataDir: host.dataDir });
@@ -133,7 +130,7 @@ export class Supervisor implements Operations {
       schemaRegistryUrl: this.schemaRegistryUrl,
       dataDir: this.#host.dataDir,
       profile: this.#backend.profile,
-      security: (this.security ?? this.external)?.info ?? {
+      security: this.security?.info ?? {
         protocol: "PLAINTEXT",
         mechanism: null,
         users: [],
@@ -185,7 +182,6 @@ export class Supervisor implements Operations {
 
   /** Waits for the nodes of a new cluster, creates its users and topics, and waits until it is healthy. */
   async bootstrap(topics: ClusterSpec["topics"] = {}, deadline: Deadline): Promise<void> {
-    if (this.external !== undefined) return;
     await this.#waitUntilServing(this.nodes, deadline);
     const { partitions } = await this.#snapshot();
     const admin = new Admin(() => this.#snapshotWhileUp(this.nodes), deadline);
@@ -206,9 +202,7 @@ export class Supervisor implements Operations {
   }
 
   credentials(): Promise<OutputOf<"credentials">> {
-    return Promise.resolve(
-      (this.security ?? this.external)?.credentials ?? { ca: null, users: [] },
-    );
+    return Promise.resolve(this.security?.credentials ?? { ca: null, users: [] });
   }
 
   async clientConfig(input: InputOf<"clientConfig">): Promise<OutputOf<"clientConfig">> {
@@ -258,7 +252,6 @@ export class Supervisor implements Operations {
       target: this.currentInfo.target,
       timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun },
       brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
-      startOffsets: await this.external?.startOffsets({ relists: false }),
       timeoutMs: deadline.remainingMs,
       request: options,
       evidence: endsRun ? this.#host.evidence : undefined,
@@ -369,7 +362,7 @@ export class Supervisor implements Operations {
   async advertise({ addresses }: InputOf<"advertise">): Promise<AffectedNodes> {
     this.#capabilities.check("advertise", "processes");
     const changes = Object.entries(addresses).map(([id, advertisedAddress]) => ({
-      node: asProcessNode(this.#brokerWithId(Number(id))),
+      node: this.#brokerWithId(Number(id)),
       advertisedAddress,
     }));
     const restarted = await this.#mutate([], async () => {
@@ -390,7 +383,7 @@ export class Supervisor implements Operations {
   async changeAddress({ node, ...options }: InputOf<"changeAddress">): Promise<AffectedNodes> {
     this.#capabilities.checkFault("change-address");
     return this.#launch([node], options, async (selection) => {
-      const broker = asProcessNode(this.#brokerWithId(selection.one(node).id));
+      const broker = this.#brokerWithId(selection.one(node).id);
       await broker.changePort(this.#host.reservePort);
       this.#record("change-address", { node: broker.id }, [broker]);
       return { nodes: [broker], toSpawn: [broker] };
@@ -619,11 +612,11 @@ export class Supervisor implements Operations {
   async #forEach(
     kind: ClusterFaultKind,
     selectors: readonly NodeSelector[],
-    action: (node: ProcessNode) => Promise<void>,
+    action: (node: SupervisedNode) => Promise<void>,
   ): Promise<AffectedNodes> {
     this.#capabilities.checkFault(kind);
     return this.#mutate(selectors, async (selection) => {
-      const nodes = selection.many(selectors).map(asProcessNode);
+      const nodes = selection.many(selectors);
       await Promise.all(nodes.map(action));
       return infoOf(nodes);
     });
@@ -641,8 +634,7 @@ export class Supervisor implements Operations {
     }
     const deadline = this.#deadline(options);
     const spawn = async (selection: Selection): Promise<NodeList> => {
-      const { nodes, toSpawn: planned } = await plan(selection);
-      const toSpawn = planned.map(asProcessNode);
+      const { nodes, toSpawn } = await plan(selection);
       for (const node of toSpawn) node.validate({ config });
       for (const node of toSpawn) node.configure({ config });
       await this.#respawn(toSpawn, program);
@@ -656,7 +648,7 @@ export class Supervisor implements Operations {
     return infoOf(nodes);
   }
 
-  async #respawn(nodes: readonly ProcessNode[], program?: string): Promise<void> {
+  async #respawn(nodes: readonly SupervisedNode[], program?: string): Promise<void> {
     await Promise.all(nodes.map((node) => node.stop()));
     this.#host.signal.throwIfAborted();
     for (const node of nodes) node.spawn(program);
@@ -720,7 +712,7 @@ export class Supervisor implements Operations {
   /** Takes a snapshot during a start. Rejects with the reason of the first of `nodes` that has exited. */
   async #snapshotWhileUp(nodes: NodeList): Promise<Snapshot> {
     const snapshot = await this.#snapshot();
-    const exited = nodes.filter(isProcessNode).find(({ hasProcess }) => !hasProcess);
+    const exited = nodes.find(({ hasProcess }) => !hasProcess);
     if (exited !== undefined) throw exited.startError();
     return snapshot;
   }
@@ -761,7 +753,6 @@ export class Supervisor implements Operations {
   /** Rejects with NOT_FOUND if the topic or partition does not exist, unless the API creates topics. */
   async #checkTopic({ api, topic, partition = 0 }: RequestMatch): Promise<void> {
     if (topic === undefined || api === "CreateTopics" || api === "Metadata") return;
-    this.nodes[0]?.watch?.({ topics: [topic] });
     (await this.#snapshot()).findPartition({ topic, partition });
   }
 

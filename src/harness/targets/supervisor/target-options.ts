@@ -4,14 +4,11 @@ import { parse } from "../../../client/validate.ts";
 import { clusterSpec } from "../../control/api/schemas.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
 import type { TargetInfo } from "../../faults/target.ts";
-import { externalTargetOf } from "../external/options.ts";
 
-/** Returns the target that the options name. Throws INVALID_ARGUMENT if it is neither a name nor an address. */
+/** Returns the target that the options name. */
 export function targetOf({ target = "holdfast", kafkaVersion }: ClusterSpec): TargetInfo {
   if (target === "holdfast") return { kind: target, name: "Holdfast" };
-  if (target === "kafka")
-    return { kind: target, name: `Apache Kafka ${kafkaVersion ?? ""}`.trim() };
-  return externalTargetOf(target);
+  return { kind: target, name: `Apache Kafka ${kafkaVersion ?? ""}`.trim() };
 }
 
 /** Validates the options of a new cluster. Throws ClusterError with the code INVALID_ARGUMENT. */
@@ -27,8 +24,6 @@ function targetProblemOf(spec: ClusterSpec): string | null {
   const { target = "holdfast", kafkaHome, kafkaVersion } = spec;
   if (target !== "kafka" && (kafkaHome ?? kafkaVersion) !== undefined)
     return "kafkaHome and kafkaVersion apply only to the target kafka. Remove them, or set that target.";
-  if (["holdfast", "kafka"].includes(target) && spec.commandConfig !== undefined)
-    return "commandConfig applies only to a target HOST:PORT. Remove it, or set such a target.";
   return target === "kafka" ? kafkaProblemOf(spec) : null;
 }
 
@@ -40,7 +35,7 @@ function kafkaProblemOf(spec: ClusterSpec): string | null {
   if (spec.security !== undefined) {
     return (
       "The target kafka starts Apache Kafka without TLS, SASL and ACLs. Remove the security options, " +
-      "or give the HOST:PORT of a secured cluster as the target."
+      "or use the target holdfast."
     );
   }
   return null;

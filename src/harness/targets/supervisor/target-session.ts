@@ -261,10 +261,6 @@ export class ClusterSession implements TargetSession {
     await this.#cluster.waitUntilHealthy(RECOVERY);
   }
 
-  capabilities(): Promise<readonly Capability[]> {
-    return Promise.resolve(this.#dependencies.capabilities());
-  }
-
   async nodeIds(): Promise<readonly number[]> {
     return (await this.#cluster.info({})).nodes.map(({ id }) => id);
   }
@@ -309,8 +305,6 @@ export class ClusterSession implements TargetSession {
   }
 
   async expireClients({ clientPorts, abortsTransactions }: ClientExpiry): Promise<string[]> {
-    // On an external cluster, the coordinators wait for the client's timeouts.
-    if (!this.#dependencies.capabilities().includes("admin")) return [];
     // A request enters the log only when it has been released.
     const held = this.#requests.all.filter(({ sender }) => clientPorts.includes(sender.port));
     const requests = [...(await this.#dependencies.readRequestLog()), ...held];

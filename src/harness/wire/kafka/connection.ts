@@ -8,7 +8,7 @@ import { FrameDecoder } from "../../../protocol/frame.ts";
 import { decodeRequestHeader } from "../../../protocol/header.ts";
 import { relayedApi, unsupportedApiVersions } from "./api-versions.ts";
 import { Exchange } from "./exchange.ts";
-import { framed, Upstream, writeChunks } from "./upstream.ts";
+import { Upstream, writeChunks } from "./upstream.ts";
 
 /** The default of `socket.request.max.bytes`. */
 export const MAX_REQUEST_BYTES = 100 * 1024 * 1024;
@@ -18,8 +18,6 @@ export const MAX_IN_FLIGHT_BYTES = 8 * 1024 * 1024;
 /** The limits of the requests that wait to start, beyond which the client's socket is not read. */
 const MAX_WAITING_REQUESTS = 256;
 const MAX_WAITING_BYTES = 1024 * 1024;
-/** Max SASL tokens without Kafka headers, in both directions together. GSSAPI needs six. */
-const MAX_RAW_TOKENS = 16;
 /** How long one side gets to finish after the other side has closed. */
 const LINGER_MS = 30_000;
 
@@ -78,8 +76,6 @@ export class ProxyConnection {
   #isEnding = false;
   #isUpstreamClosed = false;
   #isClientClosed = false;
-  /** The tokens that may still pass. It is above 0 from SaslHandshake v0 until the next request. */
-  #rawTokensLeft = 0;
   #linger: Timer | null = null;
 
   constructor(dependencies: ProxyConnectionDependencies, connectionId: string) {
@@ -123,11 +119,6 @@ export class ProxyConnection {
 
   #onConnected(socket: Socket): void {
     this.#upstream = new Upstream(socket, {
-      onUnpaired: (frame) => {
-        if (this.#rawTokensLeft === 0) throw new ProtocolError("malformed", "Unexpected response");
-        this.#rawTokensLeft -= 1;
-        writeChunks(this.#client, framed([frame]));
-      },
       onInvalid: (error) => this.#warn("the broker sent an invalid frame", error),
       onClose: () => this.#onUpstreamClose(),
     });
@@ -167,12 +158,6 @@ export class ProxyConnection {
     if (upstream === null || frame === undefined || !this.#mayStart(frame)) return false;
     this.#waiting.shift();
     this.#waitingBytes -= frame.length;
-    if (this.#rawTokensLeft > 0 && !looksLikeRequest(frame)) {
-      this.#rawTokensLeft -= 1;
-      upstream.send([frame]);
-      return true;
-    }
-    this.#rawTokensLeft = 0;
     try {
       this.#start(upstream, frame);
     } catch (error) {
@@ -235,7 +220,6 @@ export class ProxyConnection {
       }
       const result = await handler.serve(exchange, this);
       outcome = typeof result === "symbol" ? result : exchange.encode(result);
-      if (startsRawTokens(exchange, result)) this.#rawTokensLeft = MAX_RAW_TOKENS;
     } catch (error) {
       this.#warn(`the ${exchange.api.name} response cannot be relayed`, error);
       // The broker's later responses may belong to other requests.
@@ -287,7 +271,7 @@ export class ProxyConnection {
   }
 
   /**
-   * The client still gets the responses that the broker has sent, such as a SASL error. One that a fault delays
+   * The client still gets the responses that the broker has sent. One that a fault delays
    * counts as not yet sent, and is lost: otherwise a broker could not crash between a request's effect and its response.
    */
   #onUpstreamClose(): void {
@@ -332,19 +316,4 @@ export class ProxyConnection {
       `Closing a connection through the proxy because ${reason}: ${detail}`,
     );
   }
-}
-
-/** After SaslHandshake v0, both sides send SASL tokens without Kafka headers. */
-function startsRawTokens({ api, apiVersion }: Exchange, result: CallResult): boolean {
-  if (api !== APIS.saslHandshake || apiVersion !== 0) return false;
-  return typeof result !== "symbol" && result["errorCode"] === 0;
-}
-
-/**
- * Distinguishes the first request from a SASL token, because the number of tokens depends on the mechanism.
- * Read as an API key and version, the text of PLAIN, SCRAM and OAUTHBEARER and the headers of GSSAPI are
- * too large.
- */
-function looksLikeRequest(frame: Buffer): boolean {
-  return frame.length >= 8 && frame.readUInt16BE(0) < 1024 && frame.readUInt16BE(2) < 32;
 }

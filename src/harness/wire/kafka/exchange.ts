@@ -13,7 +13,7 @@ import type { Struct } from "../../../protocol/requests/layout.ts";
 import { UNSUPPORTED_VERSION } from "./api-versions.ts";
 import { framed, type Upstream } from "./upstream.ts";
 
-/** The proxy does not read SASL exchanges. Only fetch sessions use the principal, and the broker checks those. */
+/** Only fetch sessions use the principal, and the broker checks those. */
 const UNKNOWN_PRINCIPAL = { name: "" };
 
 /** A decoded message and its frame, which has no size prefix. */

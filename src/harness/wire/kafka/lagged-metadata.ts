@@ -11,7 +11,7 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol
 // the client's permissions, and these functions put the leaders of a snapshot into its response.
 
 /** The topic of each FindCoordinator key type. */
-export const COORDINATOR_TOPICS = [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC] as const;
+const COORDINATOR_TOPICS = [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC] as const;
 
 export function laggedMetadata(
   snapshot: MetadataResponse,

@@ -1,11 +1,9 @@
-import type { X509Certificate } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { type SecureContext, TLSSocket } from "node:tls";
-import { type Address, addressText } from "../../../base/address.ts";
+import type { Address } from "../../../base/address.ts";
 import { ignore } from "../../../base/ignore.ts";
 import type { Logger } from "../../../base/logger.ts";
-import { type ConnectionSecurity, openSocket } from "../../../client/socket.ts";
+import { openSocket } from "../../../client/socket.ts";
 import { ProxyConnection } from "./connection.ts";
 import { Relay, type RelayDependencies } from "./relay.ts";
 import type { InterceptorHost, ProxyListener, UpstreamBroker } from "./types.ts";
@@ -16,11 +14,6 @@ const CONNECT_TIMEOUT_MS = 30_000;
 export interface ListenerDependencies extends RelayDependencies {
   readonly logger: Pick<Logger, "warn">;
   readonly host: string;
-  readonly security: ConnectionSecurity;
-  /** Undefined if clients connect without TLS. */
-  readonly secureContext: SecureContext | undefined;
-  /** The issuer of the certificates that clients must present, if they must. */
-  readonly clientAuthority: X509Certificate | undefined;
 }
 
 /** The state of a listener between `open` and `close`. */
@@ -33,26 +26,18 @@ interface Opening {
 /** Accepts the clients of one broker. */
 export class Listener implements ProxyListener {
   readonly nodeId: number;
+  readonly upstream: UpstreamBroker;
   advertisedAddress: Address | undefined;
   readonly #dependencies: ListenerDependencies;
-  #broker: UpstreamBroker;
-  /** Every address that the broker has had. */
-  readonly #knownAddresses = new Set<string>();
-  /** The address that each broker has last reported for this one. */
-  readonly #reports = new Map<number, string>();
-  #port = 0;
+  #port: number;
   #opening: Opening | null = null;
   #connectionCount = 0;
 
-  constructor(dependencies: ListenerDependencies, { nodeId, host, port }: UpstreamBroker) {
+  constructor(dependencies: ListenerDependencies, upstream: UpstreamBroker, port: number) {
     this.#dependencies = dependencies;
-    this.nodeId = nodeId;
-    this.#broker = { nodeId, host, port };
-    this.#knownAddresses.add(addressText(this.#broker));
-  }
-
-  get upstream(): UpstreamBroker {
-    return this.#broker;
+    this.nodeId = upstream.nodeId;
+    this.upstream = upstream;
+    this.#port = port;
   }
 
   get address(): Address {
@@ -63,29 +48,6 @@ export class Listener implements ProxyListener {
     return this.#opening !== null;
   }
 
-  /** Makes further connections go to `address`. */
-  moveTo({ host, port }: Address): void {
-    this.#broker = { nodeId: this.nodeId, host, port };
-    this.#knownAddresses.add(addressText(this.#broker));
-  }
-
-  /** Follows the broker to a reported address, unless the reporter has only missed the move away from it. */
-  onReport(reporterId: number, address: Address): void {
-    const text = addressText(address);
-    const hasChanged = (this.#reports.get(reporterId) ?? text) !== text;
-    this.#reports.set(reporterId, text);
-    if (hasChanged || !this.#knownAddresses.has(text)) this.moveTo(address);
-  }
-
-  /** Chooses the port of a listener that stays closed for now. */
-  async reserve(port: number): Promise<void> {
-    this.#port = port;
-    if (port !== 0) return;
-    const server = createServer((socket) => socket.destroy());
-    await this.#listen(server, 0);
-    await once(server.close(), "close");
-  }
-
   async open(
     host: InterceptorHost,
     { port = this.#port }: { readonly port?: number | undefined } = {},
@@ -93,7 +55,7 @@ export class Listener implements ProxyListener {
     if (this.#opening !== null) await this.close();
     const opening: Opening = {
       server: createServer({ noDelay: true }, (socket) => this.#accept(opening, socket)),
-      relay: new Relay(this.#dependencies, () => this.#broker, host),
+      relay: new Relay(this.#dependencies, this.upstream, host),
       connections: new Set(),
     };
     this.#opening = opening;
@@ -124,7 +86,7 @@ export class Listener implements ProxyListener {
   async lagMetadata(isLagging: boolean): Promise<void> {
     const relay = this.#opening?.relay;
     if (relay === undefined) return;
-    relay.snapshot = isLagging ? await this.#dependencies.watcher.snapshot(this.#broker) : null;
+    relay.snapshot = isLagging ? await this.#dependencies.watcher.snapshot(this.upstream) : null;
   }
 
   recordMetadata(): void {
@@ -146,18 +108,16 @@ export class Listener implements ProxyListener {
   }
 
   #accept({ relay, connections }: Opening, socket: Socket): void {
-    const { clock, logger, security, secureContext, clientAuthority } = this.#dependencies;
+    const { clock, logger } = this.#dependencies;
     const local = `${socket.localAddress}:${socket.localPort}`;
     const connectionId = `${local}-${socket.remoteAddress}:${socket.remotePort}-${this.#connectionCount++}`;
     // A close follows every error. An error without a listener would crash the process.
     socket.on("error", ignore);
-    const client = secureContext ? acceptTls(socket, secureContext, clientAuthority) : socket;
-    client.on("error", () => client.destroy());
     const connection = new ProxyConnection(
       {
-        client,
+        client: socket,
         connect: (signal) =>
-          openSocket(this.#broker, { security, timeoutMs: CONNECT_TIMEOUT_MS, signal, clock }),
+          openSocket(this.upstream, { timeoutMs: CONNECT_TIMEOUT_MS, signal, clock }),
         handler: relay,
         clock,
         logger,
@@ -168,19 +128,4 @@ export class Listener implements ProxyListener {
     connections.add(connection);
     connection.start();
   }
-}
-
-function acceptTls(
-  socket: Socket,
-  secureContext: SecureContext,
-  clientAuthority: X509Certificate | undefined,
-): TLSSocket {
-  const requestCert = clientAuthority !== undefined;
-  const client = new TLSSocket(socket, { isServer: true, secureContext, requestCert });
-  if (clientAuthority === undefined) return client;
-  // Only a tls.Server verifies the client's certificate by itself. This event comes before any data.
-  return client.once("secure", () => {
-    if (client.getPeerX509Certificate()?.verify(clientAuthority.publicKey) !== true)
-      client.destroy();
-  });
 }

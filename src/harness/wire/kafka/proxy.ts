@@ -1,5 +1,3 @@
-import { X509Certificate } from "node:crypto";
-import { createSecureContext } from "node:tls";
 import type { Address } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
 import { SystemClock } from "../../../base/clock.ts";
@@ -16,143 +14,60 @@ const DEFAULT_POLL_INTERVAL_MS = 250;
 
 /** A proxy in front of a Kafka cluster, with one listener for each broker. */
 export class KafkaProxy {
-  readonly #options: ProxyOptions;
-  readonly #client: ClusterClient;
+  readonly #client = new ClusterClient({
+    clientId: SUPERVISOR_CLIENT_ID,
+    timeoutMs: REQUEST_TIMEOUT_MS,
+  });
   readonly #watcher: MetadataWatcher;
   readonly #shared: ListenerDependencies;
-  /** `ready` resolves when the listener has its address. */
-  readonly #listeners = new Map<number, { listener: Listener; ready: Promise<void> }>();
-  #isClosed = false;
+  readonly #listeners: Listener[] = [];
 
-  private constructor(options: ProxyOptions) {
-    const { bootstrapServers, security, host, logger, tls } = options;
-    const { watchesAllTopics = false, pollIntervalMs = DEFAULT_POLL_INTERVAL_MS } = options;
+  /** Call `close` in the end. */
+  constructor({ host, logger, pollIntervalMs = DEFAULT_POLL_INTERVAL_MS }: ProxyOptions) {
     const clock = new SystemClock();
-    const onBrokers = (reporterId: number, brokers: readonly UpstreamBroker[]): Promise<void> =>
-      this.#onBrokers(reporterId, brokers);
-    this.#options = options;
-    this.#client = new ClusterClient({
-      bootstrapServers,
-      security,
-      clientId: SUPERVISOR_CLIENT_ID,
-      timeoutMs: REQUEST_TIMEOUT_MS,
-    });
-    this.#watcher = new MetadataWatcher(
-      {
-        clock,
-        logger,
-        senderTo: (address) => this.#client.senderTo(address),
-        brokers: () => this.#all().flatMap(({ isOpen, upstream }) => (isOpen ? upstream : [])),
-        onBrokers,
-        onSample: () => {
-          for (const { listener } of this.#listeners.values()) listener.recordMetadata();
-        },
+    this.#watcher = new MetadataWatcher({
+      clock,
+      logger,
+      senderTo: (address) => this.#client.senderTo(address),
+      brokers: () => this.#listeners.flatMap(({ isOpen, upstream }) => (isOpen ? upstream : [])),
+      onSample: () => {
+        for (const listener of this.#listeners) listener.recordMetadata();
       },
-      { bootstrapServers, watchesAllTopics, pollIntervalMs },
-    );
+    });
     this.#shared = {
       clock,
       logger: new RateLimitedLogger({ clock, logger }),
       host,
-      security,
-      secureContext: tls && createSecureContext(tls),
-      clientAuthority: tls?.ca === undefined ? undefined : new X509Certificate(tls.ca),
       watcher: this.#watcher,
       protocolTypes: new Map(),
-      onBrokers,
       addressOf: (nodeId) => this.#addressOf(nodeId),
     };
+    this.#watcher.pollEvery(pollIntervalMs);
   }
 
-  /**
-   * Resolves when each broker that the bootstrap servers list has a listener. Rejects with ClusterError if
-   * none of them responds, and with the system's error if a port cannot be bound.
-   */
-  static async start(options: ProxyOptions): Promise<KafkaProxy> {
-    const proxy = new KafkaProxy(options);
-    try {
-      if (options.bootstrapServers.length > 0) {
-        const { brokers } = await proxy.#client.metadata([]);
-        for (const broker of brokers.toSorted((a, b) => a.nodeId - b.nodeId)) {
-          await proxy.addBroker(broker);
-        }
-      }
-    } catch (error) {
-      await proxy.close();
-      throw error;
-    }
-    proxy.#watcher.start();
-    return proxy;
-  }
-
-  /** The listeners of all brokers that have been seen, by node id. A broker that leaves keeps its listener. */
-  get listeners(): readonly ProxyListener[] {
-    return this.#all().toSorted((a, b) => a.nodeId - b.nodeId);
-  }
-
-  listener(nodeId: number): ProxyListener | undefined {
-    return this.#listeners.get(nodeId)?.listener;
-  }
-
-  /** Sets a broker's address, which may be a new one, before the cluster advertises it. */
-  async addBroker(broker: UpstreamBroker): Promise<ProxyListener> {
-    const listener = await this.#listenerOf(broker);
-    listener.moveTo(broker);
+  /** Returns the listener for a broker, which is not open yet. Add each broker before a response can name it. */
+  addBroker(broker: UpstreamBroker, port: number): ProxyListener {
+    const listener = new Listener(this.#shared, broker, port);
+    this.#listeners.push(listener);
     return listener;
   }
 
-  /**
-   * Samples the metadata of every broker whose listener is open, and writes the changes to the ledgers.
-   * `topics` are followed from now on, even if no client uses them. Never rejects.
-   */
-  refresh(topics: readonly string[] = []): Promise<void> {
-    return this.#watcher.refresh(topics);
+  /** Samples the metadata of every broker whose listener is open, and writes the changes to the ledgers. Never rejects. */
+  refresh(): Promise<void> {
+    return this.#watcher.refresh();
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
     this.#watcher.close();
     this.#client.close();
-    await Promise.all(this.#all().map((listener) => listener.close()));
-  }
-
-  async #onBrokers(reporterId: number, brokers: readonly UpstreamBroker[]): Promise<void> {
-    for (const broker of brokers) (await this.#listenerOf(broker)).onReport(reporterId, broker);
-  }
-
-  async #listenerOf(broker: UpstreamBroker): Promise<Listener> {
-    let entry = this.#listeners.get(broker.nodeId);
-    if (entry === undefined) {
-      if (this.#isClosed) throw new Error("The proxy has been closed.");
-      const listener = new Listener(this.#shared, broker);
-      // `onBroker` may look for the listener, so it runs after the listener has been added.
-      entry = { listener, ready: Promise.resolve().then(() => this.#setUp(listener)) };
-      this.#listeners.set(broker.nodeId, entry);
-    }
-    await entry.ready;
-    return entry.listener;
-  }
-
-  async #setUp(listener: Listener): Promise<void> {
-    try {
-      const options = await this.#options.onBroker(listener.upstream, listener);
-      const { port, advertisedAddress, interceptor } = options;
-      listener.advertisedAddress = advertisedAddress;
-      if (this.#isClosed || listener.isOpen) return;
-      if (interceptor === undefined) await listener.reserve(port);
-      else await listener.open(interceptor, { port });
-    } catch (error) {
-      this.#listeners.delete(listener.nodeId);
-      throw error;
-    }
+    await Promise.all(this.#listeners.map((listener) => listener.close()));
   }
 
   #addressOf(nodeId: number): Address {
-    const listener = must(this.listener(nodeId), "a broker that a response names has a listener");
+    const listener = must(
+      this.#listeners.find((each) => each.nodeId === nodeId),
+      "a broker that a response names has a listener",
+    );
     return listener.advertisedAddress ?? listener.address;
-  }
-
-  #all(): Listener[] {
-    return Array.from(this.#listeners.values(), ({ listener }) => listener);
   }
 }

@@ -13,7 +13,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type { ProduceResponse } from "../../../protocol/messages/00-produce.ts";
 import type { FetchRequest, FetchResponse } from "../../../protocol/messages/01-fetch.ts";
-import type { MetadataRequest, MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
+import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import type {
   FindCoordinatorRequest,
   FindCoordinatorResponse,
@@ -39,8 +39,6 @@ export interface RelayDependencies {
   readonly watcher: MetadataWatcher;
   /** The protocol type of each group's last JoinGroup, least recent first. */
   readonly protocolTypes: Map<string, string>;
-  /** Resolves when the brokers that the broker `reporterId` has named have listeners. */
-  readonly onBrokers: (reporterId: number, brokers: readonly UpstreamBroker[]) => Promise<void>;
   /** Returns the address that clients are given for a broker that has a listener. */
   readonly addressOf: (nodeId: number) => Address;
 }
@@ -55,17 +53,13 @@ export class Relay implements ExchangeHandler {
   /** The metadata to report instead of the broker's current one. */
   snapshot: MetadataResponse | null = null;
   readonly #dependencies: RelayDependencies;
-  readonly #broker: () => UpstreamBroker;
+  readonly #broker: UpstreamBroker;
   readonly #fetchSessions = new FetchSessionMirror();
   readonly #injector: FaultInjector;
   readonly #recorder: LedgerRecorder | undefined;
   #isClosed = false;
 
-  constructor(
-    dependencies: RelayDependencies,
-    broker: () => UpstreamBroker,
-    host: InterceptorHost,
-  ) {
+  constructor(dependencies: RelayDependencies, broker: UpstreamBroker, host: InterceptorHost) {
     this.#dependencies = dependencies;
     this.#broker = broker;
     const { view } = dependencies.watcher;
@@ -86,7 +80,7 @@ export class Relay implements ExchangeHandler {
         injector,
         fetchSessions,
         metadataFeed: view.newFeed(),
-        nodeId: broker().nodeId,
+        nodeId: broker.nodeId,
         topics: view,
       });
   }
@@ -127,8 +121,6 @@ export class Relay implements ExchangeHandler {
     const { view } = this.#dependencies.watcher;
     await this.#lookUp(topicsReplacedBy(api, response).filter((key) => view.find(key)));
     if (brokersIn(api, response).length === 0) return response;
-    // A lagged response has the addresses of its snapshot, which the brokers may have left.
-    await this.#dependencies.onBrokers(this.#broker().nodeId, brokersIn(api, served));
     return withAddresses(api, response, this.#dependencies.addressOf);
   }
 
@@ -159,7 +151,7 @@ export class Relay implements ExchangeHandler {
       case APIS.apiVersions.key:
         return limitApiVersions(response as ApiVersionsResponse);
       case APIS.metadata.key:
-        await this.#learnTopics(request as MetadataRequest, response as MetadataResponse);
+        await this.#learnTopics(response as MetadataResponse);
         return snapshot ? laggedMetadata(snapshot, response as MetadataResponse) : response;
       case APIS.findCoordinator.key:
         if (snapshot === null) return response;
@@ -192,23 +184,19 @@ export class Relay implements ExchangeHandler {
     if (protocolTypes.size > MAX_GROUPS) protocolTypes.delete(oldest);
   }
 
-  /** A request for all topics shows no use of any, so it updates only those that are followed already. */
-  async #learnTopics(request: MetadataRequest, response: MetadataResponse): Promise<void> {
+  async #learnTopics(response: MetadataResponse): Promise<void> {
     const { watcher } = this.#dependencies;
-    const isFollowed = ({ name }: MetadataResponse["topics"][number]): boolean =>
-      watcher.view.topicByName(name ?? "") !== undefined;
-    const isForAll = request.topics === null || request.topics.length === 0;
-    const used = response.topics.filter((t) => t.errorCode === 0 && (!isForAll || isFollowed(t)));
+    const used = response.topics.filter((t) => t.errorCode === 0);
     // Without ids, the response does not show whether a topic has been created again.
     const hasIds = used.every(({ topicId }) => topicId !== ZERO_UUID);
     await (hasIds ? this.#lookUpUnknown(used.map(keyOf)) : this.#lookUp(used.map(keyOf)));
-    watcher.learn(this.#broker().nodeId, used);
+    watcher.learn(this.#broker.nodeId, used);
   }
 
   /** The audit needs the leader of an acknowledgement, which the last poll may not have shown yet. */
   #confirmLeadership({ responses }: ProduceResponse): Promise<void> | undefined {
     const { watcher } = this.#dependencies;
-    const broker = this.#broker();
+    const broker = this.#broker;
     const surprising = responses.filter((topic) => {
       const partitions = watcher.view.find(topic)?.partitions;
       return topic.partitionResponses.some(
@@ -226,7 +214,7 @@ export class Relay implements ExchangeHandler {
   #lookUp(keys: readonly TopicKey[]): Promise<void> | undefined {
     const recorded = keys.filter(isRecorded);
     if (recorded.length === 0) return undefined;
-    return this.#dependencies.watcher.lookUp(this.#broker(), recorded);
+    return this.#dependencies.watcher.lookUp(this.#broker, recorded);
   }
 }
 

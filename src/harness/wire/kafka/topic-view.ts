@@ -1,6 +1,5 @@
-import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { UUID_BYTES, type Uuid, uuidFromBytes, ZERO_UUID } from "../../../base/ids.ts";
+import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
 import type {
   ChangedPartition,
   MetadataFeed,
@@ -54,9 +53,8 @@ export class TopicView implements Topics {
 
   /** Applies the report of a topic that exists, from the broker `reporterId`. */
   update(reporterId: number, reported: ReportedTopic): void {
-    const { name } = reported;
+    const { name, topicId } = reported;
     if (name === null) return;
-    const topicId = reported.topicId === ZERO_UUID ? standInIdOf(name) : reported.topicId;
     if (this.#deleted.has(topicId)) return;
     const topic = this.#byId.get(topicId) ?? this.#create(name, topicId);
     topic.reporters.add(reporterId);
@@ -78,8 +76,6 @@ export class TopicView implements Topics {
 
   /** Applies a broker's report that a topic does not exist. */
   remove(reporterId: number, topic: ViewedTopic): void {
-    // Without ids, a topic that is created again could not be told from a late report of the old one.
-    if (topic.topicId === standInIdOf(topic.name)) return;
     if (topic.reporters.has(reporterId) && this.#byId.has(topic.topicId)) this.#delete(topic);
   }
 
@@ -144,11 +140,5 @@ function isNewer(
   if (known === undefined) return true;
   if (state.leaderEpoch !== known.leaderEpoch) return state.leaderEpoch > known.leaderEpoch;
   if (isDeepStrictEqual({ ...state, partitionEpoch: known.partitionEpoch }, known)) return false;
-  // Brokers before 2.1 report no leader epochs.
-  return state.leaderEpoch < 0 || known.leader === null || known.leader === reporterId;
-}
-
-/** Derives an id for a topic of a broker before 2.8, which has none. */
-function standInIdOf(name: string): Uuid {
-  return uuidFromBytes(createHash("sha256").update(name).digest().subarray(0, UUID_BYTES));
+  return known.leader === null || known.leader === reporterId;
 }

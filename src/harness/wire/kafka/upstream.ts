@@ -6,8 +6,6 @@ import { FRAME_SIZE_BYTES, FrameDecoder } from "../../../protocol/frame.ts";
 export const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 export interface UpstreamEvents {
-  /** Receives a frame that responds to no request. Throws ProtocolError unless it is a SASL token. */
-  onUnpaired(frame: Buffer): void;
   onInvalid(error: ProtocolError): void;
   /** Called once, after all requests in flight have been resolved. */
   onClose(): void;
@@ -29,8 +27,8 @@ export class Upstream {
       try {
         for (const frame of this.#decoder.push(chunk)) {
           const resolve = this.#pending.shift();
-          if (resolve === undefined) events.onUnpaired(frame);
-          else resolve(frame);
+          if (resolve === undefined) throw new ProtocolError("malformed", "Unexpected response");
+          resolve(frame);
         }
       } catch (error) {
         if (!(error instanceof ProtocolError)) throw error;
@@ -52,12 +50,8 @@ export class Upstream {
   /** Sends a request. Resolves with the next response, or with null if the connection closes first. */
   request(parts: readonly Buffer[]): Promise<Buffer | null> {
     if (this.#isClosed) return Promise.resolve(null);
-    this.send(parts);
-    return new Promise((resolve) => this.#pending.push(resolve));
-  }
-
-  send(parts: readonly Buffer[]): void {
     writeChunks(this.#socket, framed(parts));
+    return new Promise((resolve) => this.#pending.push(resolve));
   }
 
   /** Closes the connection once the requests have been passed to the operating system. */

@@ -11,7 +11,6 @@ import { errorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../../protocol/topic-names.ts";
 import { describeDurability } from "./durability.ts";
-import { COORDINATOR_TOPICS } from "./lagged-metadata.ts";
 import { type ReportedTopic, TopicView } from "./topic-view.ts";
 import type { UpstreamBroker } from "./types.ts";
 
@@ -23,8 +22,6 @@ const CONFIG_INTERVAL_MS = 5_000;
 const LOOKUP_BACKOFF_MS = 1_000;
 /** Earlier versions cannot turn off the auto-creation of topics. */
 const METADATA_VERSIONS = { first: 4, last: 12 };
-/** The id of a bootstrap server that is not known as a broker. */
-const UNKNOWN_NODE = -1;
 
 export interface WatcherDependencies {
   readonly clock: Clock;
@@ -32,16 +29,8 @@ export interface WatcherDependencies {
   readonly senderTo: (address: Address) => SendRequest;
   /** The brokers to sample, which are those whose listeners are open. */
   readonly brokers: () => readonly UpstreamBroker[];
-  /** Receives the brokers that the broker `reporterId` has listed. */
-  readonly onBrokers: (reporterId: number, brokers: readonly UpstreamBroker[]) => Promise<void>;
   /** Called after the view may have changed. */
   readonly onSample: () => void;
-}
-
-export interface WatcherOptions {
-  readonly bootstrapServers: readonly Address[];
-  readonly watchesAllTopics: boolean;
-  readonly pollIntervalMs: number;
 }
 
 /**
@@ -51,9 +40,6 @@ export interface WatcherOptions {
 export class MetadataWatcher {
   readonly view = new TopicView();
   readonly #dependencies: WatcherDependencies;
-  readonly #options: WatcherOptions;
-  /** The topics to follow. They include deleted ones, which may be created again. */
-  readonly #watched = new Set<string>([GROUP_METADATA_TOPIC]);
   /** The brokers with a poll in flight. They get no other poll, so that none pile up on a paused broker. */
   readonly #polling = new Set<number>();
   /** The end of the backoff of each failed lookup, by broker and topics. */
@@ -61,18 +47,16 @@ export class MetadataWatcher {
   /** The lookups in flight, by broker and topics, each with the one that waits to follow it. */
   readonly #lookups = new Map<string, { readonly done: Promise<void>; next?: Promise<void> }>();
   #pollCount = 0;
-  #hasPollFailed = false;
   #configsDueMs = 0;
   #timer: Timer | null = null;
 
-  constructor(dependencies: WatcherDependencies, options: WatcherOptions) {
+  constructor(dependencies: WatcherDependencies) {
     this.#dependencies = dependencies;
-    this.#options = options;
   }
 
-  start(): void {
-    this.#timer = this.#dependencies.clock.after(this.#options.pollIntervalMs, () => {
-      this.start();
+  pollEvery(intervalMs: number): void {
+    this.#timer = this.#dependencies.clock.after(intervalMs, () => {
+      this.pollEvery(intervalMs);
       this.#pollNext();
     });
   }
@@ -81,17 +65,16 @@ export class MetadataWatcher {
     this.#timer?.cancel();
   }
 
-  /** Samples all brokers now, and follows `topics` from now on. Skips a broker that does not respond. */
-  async refresh(topics: readonly string[]): Promise<void> {
-    for (const name of topics) this.#watched.add(name);
+  /** Samples all brokers now. Skips a broker that does not respond. */
+  async refresh(): Promise<void> {
     const samples = this.#dependencies
       .brokers()
-      .map((broker) => this.#tryWithin(this.#sample(broker, this.#followed(), true)));
+      .map((broker) => this.#tryWithin(this.#sample(broker, null, true)));
     await Promise.all(samples);
   }
 
   /**
-   * Follows the topics that a client uses, as its broker knows them. Never rejects. Each concurrent request
+   * Samples the topics that a client uses, as its broker knows them. Never rejects. Each concurrent request
    * would open a connection, so the calls that arrive during an equal lookup share one that starts after it.
    */
   lookUp(broker: UpstreamBroker, keys: readonly TopicKey[]): Promise<void> {
@@ -124,7 +107,7 @@ export class MetadataWatcher {
         .filter(({ length }) => length > 0)
         .map((each) => this.#tryWithin(this.#sample(broker, each, false))),
     );
-    if (responses.some((response) => response?.topics.every(isDenied) ?? true)) {
+    if (responses.includes(undefined)) {
       this.#backoffs.set(lookup, clock.nowMs() + LOOKUP_BACKOFF_MS);
     }
   }
@@ -137,34 +120,21 @@ export class MetadataWatcher {
     this.#dependencies.onSample();
   }
 
-  /** Returns a broker's current metadata of the followed topics and the coordinators' topics. */
-  async snapshot(broker: UpstreamBroker): Promise<MetadataResponse> {
-    const followed = this.#followed();
-    const names = new Set([...this.#watched, ...COORDINATOR_TOPICS]);
-    const keys = followed && Array.from(names, (name) => ({ name }));
-    const response = await this.#request(broker, keys);
-    await this.#dependencies.onBrokers(broker.nodeId, response.brokers);
-    return response;
+  /** Returns a broker's current metadata of all topics. */
+  snapshot(broker: UpstreamBroker): Promise<MetadataResponse> {
+    return this.#request(broker, null);
   }
 
   #pollNext(): void {
     const { brokers, clock } = this.#dependencies;
-    // All brokers may have moved, in which case only a bootstrap server leads to them.
-    const fallback = this.#hasPollFailed ? this.#options.bootstrapServers : [];
-    const candidates = [
-      ...brokers(),
-      ...fallback.map(({ host, port }, index) => ({ nodeId: UNKNOWN_NODE - index, host, port })),
-    ].filter(({ nodeId }) => !this.#polling.has(nodeId));
+    const candidates = brokers().filter(({ nodeId }) => !this.#polling.has(nodeId));
     const broker = candidates[this.#pollCount++ % candidates.length];
     if (broker === undefined) return;
     const areConfigsDue = clock.nowMs() >= this.#configsDueMs;
     if (areConfigsDue) this.#configsDueMs = clock.nowMs() + CONFIG_INTERVAL_MS;
     this.#polling.add(broker.nodeId);
-    void this.#sample(broker, this.#followed(), areConfigsDue)
-      .then(
-        () => (this.#hasPollFailed = false),
-        () => (this.#hasPollFailed = true),
-      )
+    void this.#sample(broker, null, areConfigsDue)
+      .catch(ignore)
       .finally(() => this.#polling.delete(broker.nodeId));
   }
 
@@ -174,7 +144,7 @@ export class MetadataWatcher {
     keys: readonly TopicKey[] | null,
     readsAllConfigs: boolean,
   ): Promise<MetadataResponse> {
-    const { senderTo, onBrokers, onSample } = this.#dependencies;
+    const { senderTo, onSample } = this.#dependencies;
     // A topic that appears while the request is in flight is missing from the response, but not deleted.
     const expected = this.view.topics.filter(({ reporters }) => reporters.has(broker.nodeId));
     const response = await this.#request(broker, keys);
@@ -194,13 +164,11 @@ export class MetadataWatcher {
     for (const topic of existing) if (isNew(topic)) this.#apply(broker.nodeId, topic);
     for (const [name, config] of configs ?? []) this.view.setConfig(name, config);
     onSample();
-    await onBrokers(broker.nodeId, response.brokers);
     return response;
   }
 
   #apply(reporterId: number, topic: ReportedTopic): void {
     if (topic.errorCode !== 0 || topic.name === null || !isRecorded(topic)) return;
-    this.#watched.add(topic.name);
     this.view.update(reporterId, topic);
   }
 
@@ -211,10 +179,6 @@ export class MetadataWatcher {
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     });
-  }
-
-  #followed(): TopicKey[] | null {
-    return this.#options.watchesAllTopics ? null : Array.from(this.#watched, (name) => ({ name }));
   }
 
   /** Resolves with undefined if a sample fails or is slow. A slow one is still applied when it arrives. */
@@ -235,8 +199,4 @@ export function keyOf({ name, topicId }: ReportedTopic): TopicKey {
 /** The only internal topic in the ledger is `__consumer_offsets`. */
 export function isRecorded({ name }: { readonly name?: string | null | undefined }): boolean {
   return name === GROUP_METADATA_TOPIC || !isInternalTopic(name ?? "");
-}
-
-function isDenied({ errorCode }: ReportedTopic): boolean {
-  return errorName(errorCode) === "TOPIC_AUTHORIZATION_FAILED";
 }

@@ -109,7 +109,6 @@ export class SimTrial {
       kind: "run-begin",
       isService: true,
       survivesKill: true,
-      isClusterShared: false,
       securityProtocol: "PLAINTEXT",
       containerAddress: null,
       startTimeoutMs: RECOVERY_TIMEOUT_MS,

@@ -13,7 +13,6 @@ function useOf(origins: Record<string, DependencyDescription["origin"]>, ...fact
     timeMs: 0,
     isService: true,
     survivesKill: true,
-    isClusterShared: false,
     securityProtocol: "PLAINTEXT",
     containerAddress: null,
     startTimeoutMs: 1,

@@ -307,20 +307,14 @@ describe("slow-is-not-stalled", () => {
     expect([status, run.waitedMs]).toEqual([RECOVERED, 500_000]);
   });
 
-  test.for<[string, (run: ScriptedRun, second: number) => void]>([
-    [
-      "replays old input",
-      (run, second) => run.deliver(() => false, { repeatCount: second % 5 === 0 ? 1 : 0 }),
-    ],
-    [
-      "works off an older backlog",
-      (run, second) =>
-        run.lags.set("billing", { pending: 1, committed: 0, committedBacklog: second }),
-    ],
-  ])("a pipeline that %s makes progress", ([, step]) => {
+  test("a pipeline that replays old input makes progress", () => {
     const run = pipeline();
     run.accept(0);
-    run.wait("recovery", (second) => (second < 100 ? step(run, second) : work(run)));
+    run.wait("recovery", (second) =>
+      second < 100
+        ? run.deliver(() => false, { repeatCount: second % 5 === 0 ? 1 : 0 })
+        : work(run),
+    );
     expect([run.liveness.lastStatus, run.waitedMs]).toEqual([RECOVERED, 100_000]);
   });
 
@@ -390,15 +384,6 @@ describe("slow-is-not-stalled", () => {
       expect(run.wait({ goal: "failover", ...goal }, retry)).toEqual(RECOVERED);
       expect(run.liveness.timeoutMs).toBe(75_000);
     });
-  });
-
-  test("on a shared cluster, the timeout exceeds the session of a member of the consumer protocol", () => {
-    const timeoutsMs = [true, false].map((isClusterShared) => {
-      const run = new ScriptedRun({ isClusterShared });
-      run.send("ConsumerGroupHeartbeat", { group: "billing" });
-      return run.liveness.timeoutMs;
-    });
-    expect(timeoutsMs).toEqual([60_000, 30_000]);
   });
 });
 
@@ -616,26 +601,11 @@ describe("at the end, an input that has not arrived", () => {
       { kind: "sink-read", sink: "sink", arrived: [], arrivalCount: 3, error: "The query failed." },
     ],
     ["cluster-unhealthy", { kind: "cluster-health", problems: ["Node 2 is down."] }],
-    [
-      "foreign-members",
-      {
-        kind: "group-members",
-        group: "billing",
-        members: [{ memberId: "other", client: "a at b" }],
-      },
-    ],
   ])("is only the doubt %s if the application may not be to blame", ([code, fact]) => {
     const run = withGap(1);
     run.append(fact);
     run.wait("end");
     expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code }], hasRecoveryEnded: false });
-  });
-
-  test("is no stall on a shared cluster if a sink's records are hidden", () => {
-    const run = withGap(1, { isClusterShared: true });
-    run.wait("end");
-    expect(run.finish({ hasGaps: true }).stalls).toEqual([]);
-    expect(run.finish().stalls).toMatchObject([{ pending: "inputs" }]);
   });
 
   test("is no stall if the sink cannot be read in the end", () => {

@@ -18,7 +18,7 @@ const command = ["app"];
 const stepsOf = (...names: string[]) => names.map((scenario) => ({ scenario }));
 const planOf = (...names: string[]) => ({ version: 1, steps: stepsOf(...names) }) as const;
 /** A start of this target would fail, so a report shows that none was tried. */
-const KAFKA = { command, target: "kafka", kafkaHome: "/nonexistent" };
+const KAFKA = { command, target: "kafka", kafkaHome: "/nonexistent" } as const;
 
 describe("the saved options", () => {
   test("lose Holdfast's own configs and profile on Apache Kafka, with a warning", () => {
@@ -45,14 +45,6 @@ describe("the saved options", () => {
     });
   });
 
-  test("lose everything that would configure a running cluster", () => {
-    const saved = { command, nodes: 1, config: {}, topics: { orders: {} }, basePort: 9092 };
-    expect(retargeted(saved, { target: "staging:9093" })).toEqual({
-      options: { command, target: "staging:9093", basePort: 9092 },
-      warnings: [expect.stringMatching(/left out: topics, nodes\.$/)],
-    });
-  });
-
   test("keep their release of Apache Kafka unless another release or target is given", () => {
     expect(retargeted(KAFKA, {}).options).toEqual(KAFKA);
     expect(retargeted(KAFKA, { kafkaVersion: "3.9.1" }).options).toEqual({
@@ -64,12 +56,6 @@ describe("the saved options", () => {
       command,
       target: "holdfast",
     });
-  });
-
-  test("send traffic to a running cluster only if the user names it again", () => {
-    const saved = { command, target: "staging:9093" };
-    expect(() => retargeted(saved, {})).toThrow("Pass --target staging:9093");
-    expect(retargeted(saved, { target: "staging:9093" }).options).toEqual(saved);
   });
 });
 
@@ -112,17 +98,6 @@ describe("a fault that the target cannot do", () => {
     expect(withoutUnsupportedSteps(config).obstacles).toEqual([]);
   });
 });
-
-test("a misspelled target is not taken for a running cluster", () => {
-  expect(() => retargeted({ command }, { target: "kafak" })).toThrow('Invalid target "kafak"');
-});
-
-test.for(["kafka://alice:hunter22@staging", "alice:hunter22@staging:9093"])(
-  "the target %s is rejected without quoting its password",
-  (target) => {
-    expect(() => retargeted({ command, nodes: 1 }, { target })).toThrow(/^Invalid target\. Pass/);
-  },
-);
 
 test("only an error of the same kind reproduces a failure", () => {
   const kindsOf = (...findings: (typeof LOST)[]) =>

@@ -32,11 +32,13 @@ test("the timeline can be audited before the run has saved its options", async (
 });
 
 describe("the saved options", () => {
-  test("name the target, but not the file with its credentials", async () => {
-    const { path } = await save({ target: "staging:9093", commandConfig: "secret.properties" });
-    const { options, omitted } = readSavedRun(path);
-    expect(options).toEqual({ command, plan, target: "staging:9093" });
-    expect(omitted).toEqual(["commandConfig"]);
+  test("are rejected if they name an unknown target", async () => {
+    const { path } = await save({ target: "kafka" });
+    const file = join(path, "run.json");
+    fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"kafka"', '"staging:9093"'));
+    expect(() => readSavedRun(path)).toThrow(
+      /Cannot read the saved run.*staging:9093.*holdfast, kafka/,
+    );
   });
 
   test("have only the origins of dependencies, and their passwords nowhere", async () => {

@@ -1,10 +1,9 @@
 import { expect, test } from "vitest";
-import { jaasConfig, propertiesText } from "../../../../src/harness/control/api/client-config.ts";
+import { propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
 import { redactFact, redacting, redactorOf } from "../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
-import { propertiesFile } from "../../../support/properties-file.ts";
 
 const redact = redactorOf(
   {
@@ -73,21 +72,12 @@ test("no text of the timeline keeps a secret", () => {
   expect(facts).toHaveLength(5);
 });
 
-test.for(['p"a\\ss wörd', "pw1"])(
-  "hides the password %s of commandConfig in each spelling",
-  (password) => {
-    const properties = {
-      "sasl.jaas.config": jaasConfig("plain", { password }).replace("password=", "password = "),
-      "ssl.keystore.password": "of-the-store",
-    };
-    const hide = redactorOf({ commandConfig: propertiesFile(properties) }, {});
-    expect(hide(`${password}, ${JSON.stringify(password)}, of-the-store, pw10`)).toBe(
-      '[hidden], "[hidden]", [hidden], pw10',
-    );
-    expect(hide(JSON.stringify(properties))).toContain(String.raw`password = \"[hidden]\";`);
-    expect(hide(propertiesText(properties))).toContain('password = "[hidden]";');
-  },
-);
+test("hides a password in each spelling", () => {
+  const password = 'p"a\\ss wörd';
+  const hide = redactorOf({ env: { KAFKA_PASSWORD: password } }, {});
+  for (const text of [password, JSON.stringify(password), propertiesText({ login: password })])
+    expect(hide(text)).toMatch(/^(login=|")?\[hidden\]"?$/);
+});
 
 test.for([
   [

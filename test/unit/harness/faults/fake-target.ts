@@ -108,7 +108,6 @@ export class FakeTarget implements Target {
       failRequest: ({ id }, { action }) => log(`${action} ${id}`),
       keepHeld: ({ id }) => log(`hold ${id}`),
       endHold: ({ id }, fate) => log(`${fate} held ${id}`),
-      capabilities: () => this.capabilities(),
       releaseAll: () => log("release all"),
       waitForRequest: ({ id }, event) => log(`wait for the ${event} of ${id}`).then(() => true),
       inject: (fault) =>

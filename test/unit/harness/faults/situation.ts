@@ -7,7 +7,6 @@ export const COMMAND: Situation = {
   instanceCount: 1,
   survivesKill: false,
   brokerCount: 3,
-  isClusterShared: false,
   hasFeed: false,
   canVaryInput: false,
   isIdempotent: false,

@@ -23,37 +23,6 @@ test("Holdfast can do every scenario, and Apache Kafka those that need no power,
   ]);
 });
 
-test("a running cluster gets only the scenarios that leave its brokers and groups alone", () => {
-  const unsupported = unsupportedScenariosOf("external", scenarios);
-  expect([...scenarios.keys()].filter((name) => !unsupported.includes(name))).toEqual([
-    "lost-ack",
-    "retriable-errors",
-    "below-min-isr",
-    "throttling",
-    "long-below-min-isr",
-    "application-restart",
-    "application-crash",
-    "application-crash-before-commit",
-    "application-crash-after-early-commit",
-    "repeated-input",
-    "repeated-input-restart",
-    "backlog",
-    "long-backlog",
-    "unusual-input",
-    "invalid-input",
-  ]);
-});
-
-test.for(["application-freeze", "expire-member", "expire-transaction", "rebalance"] as const)(
-  "%s is left out on a running cluster, but not on Apache Kafka",
-  (kind) => {
-    const step = { trigger: { operation: "Heartbeat" }, fault: { kind } };
-    const { steps } = parsePlan("plan", { version: 1, steps: [step] });
-    expect(splitBySupport("external", steps, scenarios).leftOut).toEqual(steps);
-    expect(splitBySupport("kafka", steps, scenarios).kept).toEqual(steps);
-  },
-);
-
 test("steps that depend on an unsupported one are left out with it, and their pause stays", () => {
   const { steps } = parsePlan("plan", {
     version: 1,

@@ -25,12 +25,8 @@ interface View {
   readonly leaderId?: number;
   readonly leaderEpoch?: number;
   readonly topicError?: keyof typeof ERRORS;
-  readonly fetchError?: keyof typeof ERRORS;
-  /** The max versions of Metadata, ListOffsets and Fetch. */
-  readonly versions?: readonly [number, number, number];
   /** The number of Fetch requests that exceed the quota. */
   readonly throttledCount?: number;
-  readonly others?: readonly FakeBroker[];
 }
 
 function requestOf<Req extends Message>(api: Api<Req>, frame: Buffer): Infer<Req> {
@@ -39,34 +35,30 @@ function requestOf<Req extends Message>(api: Api<Req>, frame: Buffer): Infer<Req
 }
 
 async function startBroker(view: View = {}) {
-  const { leaderId = 1, leaderEpoch = 0, topicError = "NONE", fetchError = "NONE" } = view;
-  const [metadata, listOffsets, fetch] = view.versions ?? [13, 11, 18];
+  const { leaderId = 1, leaderEpoch = 0, topicError = "NONE" } = view;
   const fetchOffsets: number[] = [];
   const mayCreate: boolean[] = [];
   const broker = (await FakeBroker.start())
-    .on({ ...APIS.metadata, maxVersion: metadata }, ({ frame, respond }) => {
+    .on(APIS.metadata, ({ frame, respond }) => {
       mayCreate.push(requestOf(APIS.metadata, frame).allowAutoTopicCreation);
       const state = { partitionIndex: 0, leaderId, leaderEpoch, replicaNodes: [], isrNodes: [] };
       const partitions =
         topicError === "NONE" ? [{ errorCode: 0, offlineReplicas: [], ...state }] : [];
       respond({
-        brokers: (view.others ?? []).map(({ address }, index) => ({
-          nodeId: index + 2,
-          ...address,
-        })),
+        brokers: [],
         topics: [
           { errorCode: ERRORS[topicError][0], name: "orders", topicId: ZERO_UUID, partitions },
         ],
       });
     })
-    .on({ ...APIS.listOffsets, maxVersion: listOffsets }, ({ frame, respond }) => {
+    .on(APIS.listOffsets, ({ frame, respond }) => {
       const { timestamp } = requestOf(APIS.listOffsets, frame).topics[0]!.partitions[0]!;
       const offset = timestamp === -1n ? 10 : 0;
       respond({
         topics: [{ name: "orders", partitions: [{ partitionIndex: 0, errorCode: 0, offset }] }],
       });
     })
-    .on({ ...APIS.fetch, maxVersion: fetch }, ({ frame, respond }) => {
+    .on(APIS.fetch, ({ frame, respond }) => {
       const baseOffset = Number(requestOf(APIS.fetch, frame).topics[0]!.partitions[0]!.fetchOffset);
       if (fetchOffsets.push(baseOffset) <= (view.throttledCount ?? 0)) {
         respond({ throttleTimeMs: 1, responses: [] });
@@ -77,7 +69,7 @@ async function startBroker(view: View = {}) {
         baseOffset,
         timestampMs: 0,
       });
-      const result = { partitionIndex: 0, errorCode: ERRORS[fetchError][0], highWatermark: 10 };
+      const result = { partitionIndex: 0, errorCode: 0, highWatermark: 10 };
       const partitions = [{ ...result, abortedTransactions: null, records }];
       respond({ responses: [{ topic: "orders", topicId: ZERO_UUID, partitions }] });
     });
@@ -94,10 +86,9 @@ function copy(
   const copyDirectory = mkdtempSync(join(tmpdir(), "holdfast-proxied-logs-"));
   onTestFinished(() => rmSync(copyDirectory, { recursive: true, force: true }));
   const job: AuditJob = {
-    target: { kind: "external", name: "staging" },
+    target: { kind: "kafka", name: "Apache Kafka" },
     timeline: { directory: copyDirectory, endMs: 0 },
     brokers: brokers.map(({ address }, index) => ({ nodeId: index + 1, security: {}, ...address })),
-    startOffsets: [{ topic: "orders", partition: 0, offset: 5 }],
     copyDirectory,
     timeoutMs: 0,
     ...changes,
@@ -113,27 +104,18 @@ function sent(options: SendOptions = { ackAt: 7 }): Script {
   return script;
 }
 
-test.each([
-  ["the acknowledged offsets", { ackAt: 7 }, [7]],
-  ["from the start offset after a failed write", { result: "no-response" }, [5, 6, 7, 8, 9]],
-] as const)("reads of a shared log only %s", async (_, options, offsets) => {
+const OFFSETS = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9];
+
+test("copies a log from its leader, and creates no topic", async () => {
   const broker = await startBroker();
-  const { logs, problems } = await copy([broker], sent(options));
+  const { logs, problems } = await copy([broker], sent());
   expect(problems).toEqual([]);
-  expect(broker.fetchOffsets).toEqual(offsets);
-  expect(Array.from(logs[0]!.batches(), ({ batch }) => batchBaseOffset(batch))).toEqual(offsets);
+  expect(broker.fetchOffsets).toEqual(OFFSETS);
+  expect(Array.from(logs[0]!.batches(), ({ batch }) => batchBaseOffset(batch))).toEqual(OFFSETS);
   expect(logs[0]?.endOffset).toBe(10);
   expect(broker.mayCreate).toEqual([false]);
   // From version 11 on, a leader may refer the audit to a follower.
   expect(broker.requests).toContain("Fetch v10");
-});
-
-test("reads no record after a failed write if the start offset is not known", async () => {
-  const broker = await startBroker();
-  const startOffsets = [{ topic: "orders", partition: 0, offset: null }];
-  const { problems } = await copy([broker], sent({ result: "no-response" }), { startOffsets });
-  expect(problems).toEqual([expect.stringContaining("could not be listed when the run began")]);
-  expect(broker.fetchOffsets).toEqual([]);
 });
 
 test.each([
@@ -147,40 +129,22 @@ test.each([
   },
 );
 
-test("reads no record of a shared log that the application has only consumed", async () => {
-  const [broker, script] = [await startBroker(), new Script()];
-  script.join();
-  expect((await copy([broker], script)).logs).toHaveLength(1);
-  expect(broker.fetchOffsets).toEqual([]);
-});
-
-test("copies from a Kafka 0.11 broker, which has neither topic ids nor leader epochs", async () => {
-  const broker = await startBroker({ versions: [4, 2, 5] });
-  expect(await copy([broker], sent())).toMatchObject({ logs: [{ topic: "orders" }], problems: [] });
-});
-
-test("reaches a leader at the address in a Metadata response", async () => {
-  const leader = await startBroker();
-  await copy([await startBroker({ leaderId: 2, others: [leader] })], sent());
-  expect(leader.fetchOffsets).toEqual([7]);
-});
-
 test("does not copy from a leader that has been replaced", async () => {
   const [stale, leader] = [await startBroker(), await startBroker({ leaderId: 2, leaderEpoch: 1 })];
   await copy([stale, leader], sent());
   const sampled = { ...sent().source().partitionStates[0]!, leaderEpoch: 1 };
   const { problems } = await copy([stale], sent(), {}, [sampled]);
-  expect([stale.fetchOffsets, leader.fetchOffsets]).toEqual([[], [7]]);
+  expect([stale.fetchOffsets, leader.fetchOffsets]).toEqual([[], OFFSETS]);
   expect(problems[0]).toContain("knows of its leader epoch 1");
 });
 
-test.each([
-  [{ topicError: "TOPIC_AUTHORIZATION_FAILED" }, "Describe and Read the topic orders"],
-  [{ fetchError: "TOPIC_AUTHORIZATION_FAILED" }, "Describe and Read the topic orders"],
-  [{ topicError: "UNKNOWN_TOPIC_OR_PARTITION" }, "Audit before you delete a topic"],
-] as const)("names the remedy for %o without waiting", async (view, remedy) => {
-  const copies = await copy([await startBroker(view)], sent(), { timeoutMs: 3_600_000 });
-  expect(copies).toEqual({ logs: [], problems: [expect.stringContaining(remedy)] });
+test("does not wait for a topic that has been deleted", async () => {
+  const broker = await startBroker({ topicError: "UNKNOWN_TOPIC_OR_PARTITION" });
+  const copies = await copy([broker], sent(), { timeoutMs: 3_600_000 });
+  expect(copies).toEqual({
+    logs: [],
+    problems: [expect.stringContaining("Audit before you delete a topic")],
+  });
 });
 
 test("misses nothing if a write failed because its topic has never existed", async () => {

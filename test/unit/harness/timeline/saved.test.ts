@@ -54,6 +54,14 @@ describe("a saved timeline", () => {
     expect(report).toEqual(await auditCluster(original));
   });
 
+  test("is rejected if it was recorded on an unknown target", () => {
+    const source = lossySource();
+    Object.assign(source, { target: { kind: "external", name: "the cluster at staging:9093" } });
+    expect(() => openTimeline(record(source).directory)).toThrow(
+      "was recorded on the cluster at staging:9093, a target that this Holdfast does not have",
+    );
+  });
+
   test("has private files, and ignores what was appended after its audit", () => {
     const directory = ended();
     for (const name of fs.readdirSync(directory))

@@ -31,7 +31,6 @@ export interface EndpointContext {
   readonly clock: Clock;
   /** Creates a client for the cluster with this client id. Its user closes it. */
   readonly connect: (clientId: string) => ClusterClient;
-  readonly mayCreateTopics: boolean;
   /** The real address of the run's schema registry: the user's, which may have a login, or else the cluster's. */
   readonly schemaRegistryUrl: string;
   /** The variables that the run adds to the environment of a command. */

@@ -24,8 +24,7 @@ export const TOPIC_FEED: EndpointKind<FeedSpec> = {
     ...parseTopic(topic),
     carries: "record",
     isPiped: false,
-    open: (inputs, { connect, mayCreateTopics }) =>
-      new TopicFeed(connect(FEED_CLIENT_ID), topic, inputs, { mayCreate: mayCreateTopics }),
+    open: (inputs, { connect }) => new TopicFeed(connect(FEED_CLIENT_ID), topic, inputs),
   }),
 };
 
@@ -36,18 +35,16 @@ export class TopicFeed implements Feed {
   readonly chosenKeys = new Map<string, string>();
   readonly #client: ClusterClient;
   readonly #inputs: Inputs;
-  readonly #mayCreate: boolean;
   readonly #closed = new AbortController();
   readonly #producers: PartitionProducer[] = [];
 
-  constructor(client: ClusterClient, topic: string, inputs: Inputs, { mayCreate = true } = {}) {
-    this.#mayCreate = mayCreate;
+  constructor(client: ClusterClient, topic: string, inputs: Inputs) {
     this.#client = client;
     this.topic = topic;
     this.#inputs = inputs;
   }
 
-  /** Creates the topic if it does not exist, or rejects if it may not. */
+  /** Creates the topic if it does not exist. */
   async prepare(): Promise<void> {
     const [topic, { signal }] = [this.topic, this.#closed];
     const length = await new Deadline(signal).until(`topic ${topic}`, async () => {
@@ -112,11 +109,6 @@ export class TopicFeed implements Feed {
   }
 
   async #create(): Promise<void> {
-    if (!this.#mayCreate) {
-      throw new Error(
-        "the topic does not exist, and Holdfast creates none on a cluster that it has not started. Create it first",
-      );
-    }
     const topic = {
       name: this.topic,
       numPartitions: NEW_TOPIC_PARTITIONS,

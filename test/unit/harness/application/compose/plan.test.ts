@@ -398,7 +398,6 @@ describe("rejects", () => {
   test.each([
     [{ dependencies: ["db=localhost:5432"] }, "finds the services that the application calls"],
     [{ security: { tls: true } }, "cannot be combined with TLS and SASL"],
-    [{ target: "localhost:9092" }, "starts its own cluster"],
     [{ feed: "tcp:5140" }, "cannot tell whether a container has received"],
   ])("the options %j", (options, message) => {
     expect(() => configOf({ compose: ["compose.yaml"], ...options })).toThrow(message);

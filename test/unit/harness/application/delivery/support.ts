@@ -32,7 +32,6 @@ export function trackerOf(
     env: {},
     instanceCount: 1,
     hasDriver: false,
-    mayCreateTopics: true,
     connect: () => expect.unreachable(),
     schemaRegistryUrl: "",
     requestsTo: () => expect.unreachable(),

@@ -12,10 +12,10 @@ import { until } from "../../../../support/until.ts";
 
 const PROGRAM = { command: ["app", "--url={schema-registry}"], env: {} };
 
-async function setUp(options: RunOptions = {}, isShared = false) {
+async function setUp(options: RunOptions = {}) {
   const server = await startSchemaRegistry({}, null);
   const facts: RunFact[] = [];
-  const relay = new SchemaRegistryRelay(schemaRegistrySpecOf(options, isShared), {
+  const relay = new SchemaRegistryRelay(schemaRegistrySpecOf(options), {
     timeline: { append: (fact) => facts.push(fact) },
     clusterUrl: server.url,
     instanceAt: () => Promise.resolve(null),
@@ -43,7 +43,6 @@ test("the application reaches the registry through the relay, and a driver direc
 test("the variables do not override a registry that the application has, or may have", async () => {
   const env = { APP_SCHEMA_REGISTRY_URL: "http://own" };
   expect((await setUp()).relay.direct({ ...PROGRAM, env }).env).toEqual(env);
-  expect((await setUp({}, true)).relay.direct(PROGRAM).env).toEqual({});
   const { relay } = await setUp({ dependencies: ["SCHEMA_REGISTRY_URL"] });
   expect(relay.direct(PROGRAM).env).toEqual({});
 });
@@ -55,21 +54,20 @@ test("the user's registry must be a reachable URL, and its password stays secret
     `Cannot reach the schema registry at 127.0.0.1:${port} (ECONNREFUSED).`,
   );
   expect(redactorOf(options, {})("user.info=app:swordfish")).toBe("user.info=app:[hidden]");
-  expect(() => schemaRegistrySpecOf({ schemaRegistry: "localhost:1" }, false)).toThrow("HTTP URL");
+  expect(() => schemaRegistrySpecOf({ schemaRegistry: "localhost:1" })).toThrow("HTTP URL");
 });
 
 test("a feed does not register its schema where the application would not look for it", () => {
   const fed = { command: ["app"], feed: "topic:orders", schema: "order.avsc" };
   const own = { ...fed, env: { APP_SCHEMA_REGISTRY_URL: "http://own" } };
   const dependency = { ...fed, dependencies: ["SCHEMA_REGISTRY_URL"] };
-  expect(() => schemaRegistrySpecOf(fed, true)).toThrow("the application uses another");
   for (const options of [own, dependency])
-    expect(() => schemaRegistrySpecOf(options, false)).toThrow("the application uses another");
-  expect(() => schemaRegistrySpecOf(fed, false)).not.toThrow();
+    expect(() => schemaRegistrySpecOf(options)).toThrow("the application uses another");
+  expect(() => schemaRegistrySpecOf(fed)).not.toThrow();
   for (const remedy of [
     { schemaRegistry: "http://own" },
     { command: PROGRAM.command },
     { wireFormat: "plain" as const },
   ])
-    expect(() => schemaRegistrySpecOf({ ...own, ...remedy }, true)).not.toThrow();
+    expect(() => schemaRegistrySpecOf({ ...own, ...remedy })).not.toThrow();
 });

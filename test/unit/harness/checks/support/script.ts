@@ -3,7 +3,6 @@ import type { AuditOptions } from "../../../../../src/harness/checks/types.ts";
 import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/harness/report/audit.ts";
 import type { AuditReport } from "../../../../../src/harness/report/types.ts";
-import { hideForeignRecords } from "../../../../../src/harness/checks/evidence/foreign-records.ts";
 import type {
   EventOrigin,
   LedgerEvent,
@@ -47,8 +46,6 @@ export interface SendOptions {
   readonly compression?: CompressionType;
   /** Adds a batch for the other partition to the request, which fails. */
   readonly failedSibling?: string;
-  /** Whether the client bypasses the proxy, so that the ledger has no event. */
-  readonly isForeign?: boolean;
 }
 
 interface StoredRecord {
@@ -86,8 +83,6 @@ export class Script {
   profile: AuditSource["profile"] = "durable";
   /** Behind a proxy, the broker recompresses each batch and sets LogAppendTime. */
   target: AuditSource["target"]["kind"] = "holdfast";
-  /** For an external target, the offset of partition 0 at which the run began. */
-  runStartOffset = 0;
   /** How the proxy's samples differ from the true history. */
   sample: (history: Pick<AuditSource, "topics" | "partitionStates">) => Partial<AuditSource> =
     () => ({});
@@ -162,7 +157,6 @@ export class Script {
         this.#append(partition, record, options.isTransactional ? "open" : null, batch);
       }
     }
-    if (options.isForeign === true) return;
     const transactionalId = options.isTransactional ? PRODUCER.transactionalId : null;
     this.events.push(
       { kind: "produce", requestId, acks, transactionalId, partitions: produced, ...origin },
@@ -363,7 +357,7 @@ export class Script {
     ...options
   }: AuditOptions & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
     const source = { ...this.source(), runEvents: () => runEvents };
-    return auditCluster(await hideForeignRecords(source), options);
+    return auditCluster(source, options);
   }
 
   /** Returns each finding as a line such as "error lost orders-0 3 at 2-4". */
@@ -379,13 +373,12 @@ export class Script {
 
   #finalLog(partition: number): FinalLog {
     const { records, startOffset } = this.#logs[partition]!;
-    const runStart = partition === 0 ? this.runStartOffset : 0;
     const batches = records.flatMap(
       (
         { record, leaderEpoch, transaction, isRemoved, batch: stored },
         baseOffset,
       ): FinalBatch[] => {
-        if (isRemoved || stored === null || baseOffset < Math.max(startOffset, runStart)) return [];
+        if (isRemoved || stored === null || baseOffset < startOffset) return [];
         if (transaction === "marker") {
           const batch = buildMarkerBatch({ coordinatorEpoch: 0, isCommit: true, ...PRODUCER }, 0);
           batch.writeBigInt64BE(BigInt(baseOffset), 0);
@@ -408,11 +401,8 @@ export class Script {
       },
     );
     const firstOffset = records.findIndex(({ transaction }) => transaction === "open");
-    const lastStableOffset = firstOffset === -1 ? records.length : firstOffset;
-    const shared = { startOffset: runStart, endOffset: records.length, lastStableOffset };
     return {
       ...this.#ref(partition),
-      ...(this.target === "external" && { shared }),
       logStartOffset: startOffset,
       endOffset: records.length,
       openTransactions: firstOffset === -1 ? [] : [{ firstOffset, ...PRODUCER }],

@@ -70,7 +70,6 @@ const SERVICE: RunBeginEvent = {
   kind: "run-begin",
   isService: true,
   survivesKill: true,
-  isClusterShared: false,
   securityProtocol: "PLAINTEXT",
   containerAddress: null,
   startTimeoutMs: 60_000,
@@ -83,10 +82,7 @@ const MAX_TICK_COUNT = 5_000;
 export class ScriptedRun {
   readonly events: RunEvent[] = [];
   readonly liveness = new Liveness();
-  readonly lags = new Map<
-    string,
-    { pending: number; committed: number; committedBacklog?: number }
-  >();
+  readonly lags = new Map<string, { pending: number; committed: number }>();
   /** The partition of each input that has not arrived, by its number. */
   readonly pending = new Map<number, number>();
   nowMs: number;
@@ -181,7 +177,7 @@ export class ScriptedRun {
   }
 
   /** Stops the application, and returns the result of a new check that has read the events back, as an audit does. */
-  finish({ isReadable = true, hasGaps = false } = {}): LivenessResult {
+  finish({ isReadable = true } = {}): LivenessResult {
     this.append({ kind: "phase", phase: "stopping" });
     const check = new Liveness();
     for (const event of structuredClone(this.events)) check.read(event);
@@ -190,7 +186,6 @@ export class ScriptedRun {
       arrivedCount: this.#inputCount - absentCount,
       absentCount,
       isReadable,
-      hasGaps,
     };
     return check.result(this.#inputCount === 0 ? null : sinks);
   }

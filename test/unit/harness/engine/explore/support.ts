@@ -27,7 +27,7 @@ const PROVOKED: Readonly<Record<string, readonly string[]>> = {
 
 const RUN_BEGIN: RunFact = {
   kind: "run-begin",
-  ...{ isService: true, survivesKill: true, isClusterShared: false },
+  ...{ isService: true, survivesKill: true },
   ...{ securityProtocol: "PLAINTEXT", containerAddress: null },
   ...{ startTimeoutMs: 60_000, recoveryTimeoutMs: null, commandTimeoutMs: 60_000 },
 };

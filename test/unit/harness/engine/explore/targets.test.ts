@@ -4,20 +4,20 @@ import { exploreModel } from "./support.ts";
 
 const OPTIONS = { command: ["app"], report: "out" };
 
-test("an exploration of a running cluster plays only faults on requests and on the application", async () => {
-  const { report, runs } = await exploreModel({}, { target: "staging:9093" });
-  expect(report).toMatchObject({ verdict: "passed", target: { kind: "external" } });
-  expect(report.unsupportedScenarios).toContain("leader-crash");
+test("an exploration of Apache Kafka leaves out the faults that it cannot do", async () => {
+  const { report, runs } = await exploreModel({}, { target: "kafka" });
+  expect(report).toMatchObject({ verdict: "passed", target: { kind: "kafka" } });
+  expect(report.unsupportedScenarios).toContain("full-disk");
   expect(runs.flat()).toContain("Produce drop-response");
-  expect(runs.flat().join()).not.toMatch(/move|rebalance|kill|expire|freeze|leader-crash/);
+  expect(runs.flat().join()).not.toMatch(/power|disk/);
 });
 
-test.for(["leader-crash", "member-expired"])(
+test.for(["full-disk", "power-loss-all"])(
   "naming %s, which the target cannot do, is inconclusive without any run",
   async (name) => {
-    const { report, runs } = await exploreModel({}, { target: "staging:9093", faults: [name] });
+    const { report, runs } = await exploreModel({}, { target: "kafka", faults: [name] });
     expect(report).toMatchObject({ verdict: "inconclusive", end: "unsupported" });
-    expect(report.doubts[0]?.reason).toMatch(/cannot be played on the cluster at staging:9093/);
+    expect(report.doubts[0]?.reason).toMatch(/cannot be played on Apache Kafka/);
     expect(runs).toEqual([]);
   },
 );
@@ -36,13 +36,14 @@ test("a failure has a command for Apache Kafka only if Kafka can do its plan", a
 });
 
 test("each target and each version of Apache Kafka has its own fingerprint", () => {
-  const [implicit, ...hashes] = [
-    {},
-    { target: "holdfast" },
-    { target: "kafka" },
-    { target: "kafka", kafkaVersion: "3.9.1" },
-    { target: "staging:9093" },
-  ].map((each) => exploreConfigOf({ ...OPTIONS, ...each }).fingerprint.options);
+  const [implicit, ...hashes] = (
+    [
+      {},
+      { target: "holdfast" },
+      { target: "kafka" },
+      { target: "kafka", kafkaVersion: "3.9.1" },
+    ] as const
+  ).map((each) => exploreConfigOf({ ...OPTIONS, ...each }).fingerprint.options);
   expect(implicit).toBe(hashes[0]);
   expect(new Set(hashes).size).toBe(hashes.length);
 });

@@ -36,7 +36,6 @@ async function baseline(
       pauseFeed: () => undefined,
       startFeed: () => (isFeeding = true),
     },
-    startTimeoutMs: START_TIMEOUT_MS,
     deadlineMs: startMs + START_TIMEOUT_MS,
     signal: new AbortController().signal,
     onWait: () => undefined,
@@ -84,12 +83,3 @@ test.each([
     expect(result).toMatchObject({ works: false, seconds: 61, doubts: [doubt] });
   },
 );
-
-test("waits for the first input as long as the group works off an older backlog", async () => {
-  const result = await baseline((run, second, inputs) => {
-    run.send("Fetch");
-    run.lags.set("billing", { pending: 0, committed: 0, committedBacklog: second });
-    if (second >= 200) run.write(inputs);
-  });
-  expect(result.works).toBe(true);
-});

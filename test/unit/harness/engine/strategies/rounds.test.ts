@@ -243,14 +243,11 @@ test("the option skip leaves a scenario out of a set", () => {
   expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
 });
 
-test.for(["kafka", "staging:9093"])(
-  "a set has only the scenarios that the target %s can do",
-  (target) => {
-    const { fromSets } = setUp("all", { target, service: true }).rounds;
-    expect(fromSets).toContain("lost-ack");
-    expect(fromSets).not.toContain("full-disk");
-  },
-);
+test("a set has only the scenarios that the target can do", () => {
+  const { fromSets } = setUp("all", { target: "kafka", service: true }).rounds;
+  expect(fromSets).toContain("lost-ack");
+  expect(fromSets).not.toContain("full-disk");
+});
 
 describe("a dependency", () => {
   const options = { feed: "topic:in", expect: ["topic:out"], dependencies: ["db=localhost:1"] };

@@ -3,10 +3,8 @@ import { parseSpec } from "../../../../../src/harness/targets/supervisor/target-
 
 test.each([
   [{ kafkaVersion: "3.9.1" }, "apply only to the target kafka"],
-  [{ target: "staging:9092", kafkaHome: "/opt/kafka" }, "apply only to the target kafka"],
+  [{ target: "staging:9092" }, "holdfast, kafka"],
   [{ target: "kafka", kafkaHome: "/opt/kafka", kafkaVersion: "3.9.1" }, "exclude each other"],
-  [{ commandConfig: "client.properties" }, "only to a target HOST:PORT"],
-  [{ target: "kafka", commandConfig: "client.properties" }, "only to a target HOST:PORT"],
   [{ target: "kafka", profile: "durable" }, 'no profile "durable"'],
   [{ target: "kafka", security: { tls: true } }, "without TLS, SASL and ACLs"],
 ])("rejects %o", (spec, message) => {

@@ -1,10 +1,7 @@
-import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { mergeMetadata } from "../../../../../src/harness/timeline/metadata-history.ts";
-import type { Address } from "../../../../../src/base/address.ts";
-import { ZERO_UUID } from "../../../../../src/base/ids.ts";
-import { Connection } from "../../../../../src/client/connection.ts";
+import { uuidFromBytes } from "../../../../../src/base/ids.ts";
 import { APIS } from "../../../../../src/protocol/apis.ts";
 import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
 import { UNKNOWN_TAGS } from "../../../../../src/protocol/codec/reader.ts";
@@ -18,7 +15,7 @@ import type { ProxyOptions } from "../../../../../src/harness/wire/kafka/types.t
 import { framed, MAX_RESPONSE_BYTES } from "../../../../../src/harness/wire/kafka/upstream.ts";
 import { until } from "../../../../support/until.ts";
 import { FakeBroker } from "../../../client/fake-broker.ts";
-import { newInterceptorHost, startBroker, startProxy } from "../../../intercept/hosts.ts";
+import { newInterceptorHost, startProxy } from "../../../intercept/hosts.ts";
 import {
   metadataOf,
   produceFrame,
@@ -50,14 +47,22 @@ async function setUp(options: Partial<ProxyOptions> = {}) {
       cluster.requests.push({ names, createsTopics: request.allowAutoTopicCreation });
     const replicas = { replicaNodes: [1, 2], isrNodes: [1, 2] };
     const partitions = [{ errorCode: 0, partitionIndex: 0, ...replicas, ...cluster.partition }];
-    const topics = (names ?? ["t", "foreign"]).map((name) => ({ errorCode: 0, name, partitions }));
+    const topics = (names ?? ["t", "__consumer_offsets"]).map((name) => ({
+      errorCode: 0,
+      name,
+      topicId: uuidFromBytes(Buffer.alloc(16, name!)),
+      partitions,
+    }));
     respond({ brokers: cluster.brokers, topics });
   });
   const { faults, ledger } = newInterceptorHost();
   const logger = new RecordingLogger();
-  const proxy = await startProxy(broker.address, { faults, ledger }, { logger, ...options });
+  const { proxy, listener } = await startProxy(
+    broker.address,
+    { faults, ledger },
+    { logger, ...options },
+  );
   onTestFinished(() => proxy.close());
-  const listener = proxy.listener(1)!;
   const connect = () => RawClient.open(listener.address);
   return { broker, cluster, proxy, listener, faults, ledger, logger, connect };
 }
@@ -73,30 +78,6 @@ function frameOf(bytes: Buffer | string): Buffer {
 }
 
 describe("brokers", () => {
-  test("gives a broker a listener before a response names it, and follows it to a new address", async () => {
-    const { cluster, proxy, connect } = await setUp();
-    const [first, second] = [await FakeBroker.start(), await FakeBroker.start()];
-    const client = await connect();
-    for (const { address } of [first, second]) {
-      cluster.brokers[1] = { nodeId: 2, ...address };
-      const { brokers } = await client.request(APIS.metadata, 7, metadataOf([]));
-      expect(brokers).toMatchObject(proxy.listeners.map((each) => each.address));
-      await (await RawClient.open(brokers[1]!)).request(APIS.apiVersions, 0, {});
-    }
-    expect([first.requests, second.requests]).toEqual([["ApiVersions v0"], ["ApiVersions v0"]]);
-  });
-
-  test("does not follow a lagging broker's report back to an old address", async () => {
-    const { cluster, proxy, connect } = await setUp();
-    const [old, current] = [await FakeBroker.start(), await FakeBroker.start()];
-    const client = await connect();
-    cluster.brokers.push({ nodeId: 2, ...old.address });
-    await client.request(APIS.metadata, 7, metadataOf([]));
-    await proxy.addBroker({ nodeId: 2, ...current.address });
-    await client.request(APIS.metadata, 7, metadataOf([]));
-    expect(proxy.listener(2)?.upstream).toMatchObject(current.address);
-  });
-
   test("a closed listener drops and refuses connections, and reopens with another host", async () => {
     const { broker, listener, ledger, connect } = await setUp();
     broker.on(APIS.produce, () => undefined);
@@ -131,6 +112,7 @@ describe("brokers", () => {
   test("a lagging listener keeps reporting the old leader and coordinator", async () => {
     const { broker, cluster, proxy, listener, connect } = await setUp();
     const other = { nodeId: 2, ...(await FakeBroker.start()).address };
+    const { address } = proxy.addBroker(other, 19092);
     broker.on(APIS.findCoordinator, ({ respond }) =>
       respond({ errorCode: 0, ...other, coordinators: [] }),
     );
@@ -149,27 +131,14 @@ describe("brokers", () => {
     cluster.partition = { leaderId: 2, leaderEpoch: 1 };
     expect(await view()).toEqual([1, listener.address.port]);
     await listener.lagMetadata(false);
-    expect(await view()).toEqual([2, proxy.listener(2)?.address.port]);
-  });
-
-  test("does not follow a lagging listener's snapshot back to an old address", async () => {
-    const { cluster, proxy, listener, connect } = await setUp();
-    const [old, current] = [await FakeBroker.start(), await FakeBroker.start()];
-    cluster.brokers[1] = { nodeId: 2, ...old.address };
-    await listener.lagMetadata(true);
-    cluster.brokers[1] = { nodeId: 2, ...current.address };
-    await proxy.refresh();
-    const { brokers } = await (await connect()).request(APIS.metadata, 7, metadataOf([]));
-    expect(brokers).toMatchObject(proxy.listeners.map((each) => each.address));
-    expect(proxy.listener(2)?.upstream).toMatchObject(current.address);
+    expect(await view()).toEqual([2, address.port]);
   });
 });
 
 describe("the metadata in the ledger", () => {
-  test("has only the topics that clients use, without a config that cannot be read", async () => {
+  test("has all topics, without a config that cannot be read, and its requests create none", async () => {
     const { cluster, proxy, ledger, connect } = await setUp();
     const client = await connect();
-    await client.request(APIS.metadata, 7, metadataOf(null));
     await client.request(APIS.metadata, 7, TOPIC);
     await proxy.refresh();
     const topics = ledger.changes.flatMap((change) => change.topics);
@@ -177,17 +146,14 @@ describe("the metadata in the ledger", () => {
       ["t", null],
       ["__consumer_offsets", null],
     ]);
-    expect(topics[0]?.topicId).not.toBe(ZERO_UUID);
-    expect(cluster.requests.filter(({ names, createsTopics }) => !names || createsTopics)).toEqual(
-      [],
-    );
+    expect(cluster.requests.filter(({ createsTopics }) => createsTopics)).toEqual([]);
   });
 
   test("has a new leader before its first acknowledgement", async () => {
     const { broker, cluster, proxy, ledger, connect } = await setUp();
     broker.on(APIS.produce, ({ respond }) => respond(PRODUCED));
     cluster.partition = { leaderId: 2, leaderEpoch: 0 };
-    await proxy.refresh(["t"]);
+    await proxy.refresh();
     cluster.partition = { leaderId: 1, leaderEpoch: 1 };
     const client = await connect();
     client.send(produceFrame("t", [0]));
@@ -204,7 +170,7 @@ describe("the metadata in the ledger", () => {
       if (responses.push(encode(PRODUCED)) === 20) socket.write(Buffer.concat(responses));
     });
     cluster.partition = { leaderId: 2, leaderEpoch: 0 };
-    await proxy.refresh(["t"]);
+    await proxy.refresh();
     cluster.partition = { leaderId: 1, leaderEpoch: 1 };
     cluster.requests.length = 0;
     const client = await connect();
@@ -230,7 +196,7 @@ describe("the metadata in the ledger", () => {
 
   test("follows the cluster by polling", async () => {
     const { cluster, proxy, ledger } = await setUp({ pollIntervalMs: 1 });
-    await proxy.refresh(["t"]);
+    await proxy.refresh();
     cluster.partition = { leaderId: -1, leaderEpoch: 1 };
     const leader = () => mergeMetadata(ledger.changes).currentStates[0]?.leader;
     await until(() => leader() === null, "the partition is offline in the ledger");
@@ -452,93 +418,5 @@ describe("backpressure", () => {
     expect(servedCount).toBeLessThan(20);
     client.socket.resume();
     await until(() => client.frames.length === 40, "all responses have arrived");
-  });
-});
-
-describe("security", () => {
-  const pem = (name: string) => readFileSync(`test/support/certificates/${name}`, "utf8");
-  const ca = pem("cluster-authority.pem");
-  const [cert, key] = [pem("cluster-node.pem"), pem("cluster-node.key")];
-  const sasl = { mechanism: "plain", username: "shop", password: "s3cret-word" } as const;
-
-  async function secureBroker(): Promise<Address> {
-    const broker = await startBroker(null, {
-      listeners: "SASL_SSL://127.0.0.1:0",
-      "ssl.keystore.type": "PEM",
-      "ssl.keystore.key": key,
-      "ssl.keystore.certificate.chain": cert,
-      "sasl.enabled.mechanisms": "PLAIN",
-      "listener.name.sasl_ssl.plain.sasl.jaas.config": `org.apache.kafka.common.security.plain.PlainLoginModule required user_shop="${sasl.password}";`,
-      "connections.max.reauth.ms": 600_000,
-      "connection.failed.authentication.delay.ms": 0,
-    });
-    onTestFinished(() => broker.close());
-    return broker.address;
-  }
-
-  async function secureProxy(upstream: Address, options: Partial<ProxyOptions> = {}) {
-    const host = newInterceptorHost();
-    const logger = new RecordingLogger();
-    const proxy = await startProxy(upstream, host, {
-      security: { tls: { ca }, sasl },
-      logger,
-      ...options,
-    });
-    onTestFinished(() => proxy.close());
-    return {
-      proxy,
-      address: proxy.listeners[0]!.address,
-      evidence: [host.faults.requests, host.ledger.events, logger.lines],
-    };
-  }
-
-  test("speaks TLS to both sides, relays SASL and its errors, and keeps no credential", async () => {
-    const { address, evidence } = await secureProxy(await secureBroker(), { tls: { key, cert } });
-    const open = (password: string) => {
-      const security = { tls: { ca }, sasl: { ...sasl, password } };
-      return Connection.open(address, { security, clientId: "app", timeoutMs: 60_000 });
-    };
-    await expect(open("wrong")).rejects.toMatchObject({
-      failure: { stage: "sasl", kind: "failed" },
-    });
-    const plaintext = await RawClient.open(address);
-    plaintext.send(requestFrame(APIS.apiVersions, 0, {}));
-    await plaintext.closed;
-
-    const { send } = await open(sasl.password);
-    await send(APIS.saslHandshake, 1, { mechanism: "PLAIN" });
-    const authBytes = Buffer.from(`\0shop\0${sasl.password}`);
-    expect(await send(APIS.saslAuthenticate, 2, { authBytes })).toMatchObject({
-      errorCode: 0,
-      sessionLifetimeMs: 600_000n,
-    });
-    expect((await send(APIS.metadata, 7, metadataOf([]))).brokers).toMatchObject([address]);
-    expect(JSON.stringify(evidence)).toContain("SaslAuthenticate");
-    expect(JSON.stringify(evidence)).not.toMatch(/s3cret|"Buffer"/);
-  });
-
-  test("relays the raw tokens after SaslHandshake v0, and lends no client its own login", async () => {
-    const { address } = await secureProxy(await secureBroker());
-    const [client, anonymous] = [await RawClient.open(address), await RawClient.open(address)];
-    await client.request(APIS.saslHandshake, 0, { mechanism: "PLAIN" });
-    client.send(frameOf(`\0shop\0${sasl.password}`));
-    expect(await client.next()).toHaveLength(0);
-    expect((await client.request(APIS.metadata, 7, metadataOf([]))).brokers).toMatchObject([
-      address,
-    ]);
-    await expect(anonymous.request(APIS.metadata, 7, metadataOf([]))).rejects.toThrow("has closed");
-  });
-
-  test("does not start with an untrusted broker, a wrong host name or wrong credentials", async () => {
-    const upstream = await secureBroker();
-    const start = (security: ProxyOptions["security"], host = upstream.host) =>
-      secureProxy({ ...upstream, host }, { security });
-    await expect(start({ tls: { ca: pem("untrusted-authority.pem") }, sasl })).rejects.toThrow(
-      /UNABLE_TO_VERIFY/,
-    );
-    await expect(start({ tls: { ca }, sasl }, "127.1")).rejects.toThrow(/ALTNAME_INVALID/);
-    await expect(start({ tls: { ca }, sasl: { ...sasl, password: "wrong" } })).rejects.toThrow(
-      /uthenticat/,
-    );
   });
 });
