@@ -1,0 +1,13 @@
+// Writes an invoice for each order, and can lose some. The README finds the mistake with `holdfast run`.
+import { Kafka } from "kafkajs";
+
+const kafka = new Kafka({ brokers: process.env.KAFKA_BOOTSTRAP_SERVERS.split(",") });
+const producer = kafka.producer();
+const consumer = kafka.consumer({ groupId: "billing", maxWaitTimeInMs: 500 });
+await producer.connect();
+await consumer.subscribe({ topic: "orders", fromBeginning: true });
+await consumer.run({
+  async eachMessage({ message }) {
+    void producer.send({ topic: "invoices", acks: -1, messages: [{ value: message.value }] });
+  },
+});

@@ -1,0 +1,31 @@
+// Writes the same orders to two clusters that differ in one config. All three nodes of each then lose
+// power at once, which discards every write that was not fsynced.
+import { startCluster } from "holdfast";
+import { clientOf, countOrders, writeOrders } from "./orders.mjs";
+
+/** Kafka's default for `log.flush.interval.messages`, which leaves flushing to the operating system. */
+const NEVER = "9223372036854775807";
+
+console.log(`Kafka's default (no fsync):     ${await countAfterPowerLoss(NEVER)}`);
+console.log(`log.flush.interval.messages=1:  ${await countAfterPowerLoss(1)}`);
+
+async function countAfterPowerLoss(flushInterval) {
+  const cluster = await startCluster({
+    nodes: 3,
+    config: { "log.flush.interval.messages": flushInterval, "min.insync.replicas": 2 },
+    topics: { orders: { partitions: 1 } },
+  });
+  try {
+    const kafka = clientOf(cluster.brokers);
+    const acknowledged = [];
+    for await (const order of writeOrders(kafka, "orders")) acknowledged.push(order);
+
+    await cluster.powerOff();
+    await cluster.start();
+    await cluster.waitUntilHealthy();
+
+    return await countOrders(kafka, "orders", acknowledged);
+  } finally {
+    await cluster.close();
+  }
+}
