@@ -107,7 +107,9 @@ export class GrpcRpc implements Rpc {
       onFinished: () => {
         openTimer.cancel();
         call.cancel();
-        client.close();
+        // grpc-js resolves an IP address in the next event loop tick, even if the channel has closed
+        // by then. It would then connect, or keep trying to, with nothing left to stop it.
+        this.#clock.afterPoll(() => client.close());
       },
     });
     stream.listen(listener);

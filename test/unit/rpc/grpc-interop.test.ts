@@ -18,7 +18,7 @@ import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts"
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
-import { spinUntil } from "../../support/until.ts";
+import { spinUntil, until } from "../../support/until.ts";
 
 const SERVICE = "test.Echo/Exchange";
 const TEXTS = ["one", "", "x".repeat(3 * 1024 * 1024), "last"];
@@ -185,6 +185,18 @@ describe("a stream to something that is not a node", () => {
     await spinUntil(() => ends.length > 0);
     expect(ends[0]!.kind).toBe("refused");
   });
+});
+
+test("a stream that is destroyed right after opening leaves no connection", async () => {
+  const server = createHttp2Server();
+  const port = await portOf(server);
+  open(port).stream.destroy();
+  // The server accepts connections in order, so it has seen the first by the time of the second.
+  const { stream } = open(port);
+  await once(server, "stream");
+  stream.destroy();
+  const countConnections = promisify(server.getConnections.bind(server));
+  await until(async () => (await countConnections()) === 0, "all connections have closed");
 });
 
 describe("keepalive", () => {
