@@ -5,6 +5,7 @@ import { ConnectionError } from "../../../src/client/connection-error.ts";
 import { Connection } from "../../../src/client/connection.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
+import { kafkaClientWith } from "../../support/kafkajs-log.ts";
 import { propertiesFile } from "../../support/properties-file.ts";
 import { retryUntilSuccess, until } from "../../support/until.ts";
 
@@ -14,6 +15,17 @@ test("with mutual TLS, a broker that joins gets a listener that accepts only the
   onTestFinished(() => upstream.close());
   await upstream.node(2).stop();
   const commandConfig = propertiesFile(upstream.clientConfig("java"));
+  // Metadata lists a stopped broker for a few more seconds, and a target's brokers must be reachable.
+  const identity = upstream.credentials.users[0]!.identity;
+  const admin = kafkaClientWith({
+    brokers: [upstream.node(1).address],
+    ssl: { ca: upstream.credentials.ca!, ...identity },
+  }).admin();
+  await admin.connect();
+  await until(
+    async () => (await admin.describeCluster()).brokers.length === 1,
+    "node 2 is no longer advertised",
+  ).finally(() => admin.disconnect());
   const cluster = await startCluster({ target: upstream.bootstrapServers, commandConfig });
   onTestFinished(() => cluster.close());
   expect([cluster.nodes.length, (await cluster.status()).problems]).toEqual([1, []]);

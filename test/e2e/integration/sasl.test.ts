@@ -2,6 +2,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { ledgerFileName, timelineDirectoryOf } from "../../../src/harness/timeline/files.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { BrokerProcess, withTemporaryFolder } from "../../support/broker-process.ts";
 import { portOf, startBroker } from "../../support/clusters.ts";
@@ -86,7 +87,8 @@ test("the request log, the ledger and the audit hold no token and no salted pass
   const paths = entries
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name));
-  expect(paths.join()).toContain("ledger");
   const stored = await Promise.all(paths.map((path) => readFile(path, "latin1")));
   expect(reported + stored.join()).not.toMatch(ANY_SECRET);
+  const ledger = ledgerFileName({ nodeId: cluster.nodes[0]!.id, processId: 1 }, "events");
+  expect(paths).toContain(join(timelineDirectoryOf(cluster.dataDir), ledger));
 });
