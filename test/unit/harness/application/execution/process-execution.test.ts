@@ -1,5 +1,6 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ProcessExecution } from "../../../../../src/harness/application/execution/process-execution.ts";
@@ -30,7 +31,18 @@ const DRAINING = node(
 
 /** Returns the first letter of a process's state. A process that is gone counts as a zombie. */
 function stateOf(pid: string): string {
-  return spawnSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).stdout.trim()[0] ?? "Z";
+  // macOS has no /proc, and slim Linux images have no ps.
+  if (process.platform !== "linux") {
+    return (
+      spawnSync("ps", ["-o", "stat=", "-p", pid], { encoding: "utf8" }).stdout.trim()[0] ?? "Z"
+    );
+  }
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    return stat.charAt(stat.lastIndexOf(")") + 2);
+  } catch {
+    return "Z";
+  }
 }
 
 /** Returns whether the process was running. */
