@@ -26,7 +26,7 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
           if (!isDeepStrictEqual(decoded, value)) expect(decoded).toStrictEqual(value);
         }
       }),
-      { numRuns: 8 },
+      { numRuns: volume(8) },
     );
   });
 

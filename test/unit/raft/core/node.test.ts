@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { newNode } from "../../../model/raft/cluster.ts";
 import { runModel, type RunReport } from "../../../model/raft/run.ts";
+import { volume } from "../../../support/volume.ts";
 
 function run(seed: number, voterCount: number): RunReport {
   const options = { seed, voterCount, observerCount: 2, faultsMs: 60_000 };
@@ -13,9 +14,9 @@ function run(seed: number, voterCount: number): RunReport {
  */
 describe("RaftNode under faults", () => {
   for (const [voterCount, seedCount] of [
-    [1, 10],
-    [3, 15],
-    [5, 8],
+    [1, volume(10)],
+    [3, volume(15)],
+    [5, volume(8)],
   ] as const) {
     test(`keeps all Raft invariants at every step and converges with ${voterCount} voters`, () => {
       const totals = { elections: 0, truncations: 0, snapshotsLoaded: 0, voterChanges: 0 };

@@ -11,13 +11,14 @@ import { topic, uuid } from "../controller/cluster-image.ts";
 import { createTopics, deleteTopics } from "../controller/fake-controller.ts";
 import { openManager, startNode } from "./sim-node.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
+import { volume } from "../../../support/volume.ts";
 
 const NOW = { validateOnly: false, timeoutMs: 30_000 };
 const byName = (name: string) => ({ name, topicId: ZERO_UUID });
 
 describe("a controller command", () => {
   test("survives any power loss once acknowledged, with the same topic id", async () => {
-    for (let seed = 0; seed < 40; seed += 1) {
+    for (let seed = 0; seed < volume(40); seed += 1) {
       const world = new SimWorld(seed);
       /** The acknowledged id of each topic by name, or null if its deletion was acknowledged. */
       const acknowledged = new Map<string, Uuid | null>();

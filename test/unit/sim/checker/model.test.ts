@@ -3,6 +3,7 @@ import { checkHistory } from "../../../../src/sim/checker/check.ts";
 import type { Operation } from "../../../../src/sim/checker/operation.ts";
 import { ERROR_TYPES, describeCase } from "../../../../src/sim/checker/report.ts";
 import type { Case, ErrorType } from "../../../../src/sim/checker/report.ts";
+import { volume } from "../../../support/volume.ts";
 import { runModel } from "./support/model.ts";
 import type { ModelRun } from "./support/model.ts";
 import { AnomalyInjector } from "./support/mutations.ts";
@@ -30,7 +31,7 @@ const intolerable = (cases: readonly Case[]): string[] =>
 describe("histories of a correct broker", () => {
   test("have only tolerated anomalies and no unseen records", () => {
     const types = new Set<ErrorType>();
-    for (let seed = 1; seed <= 120; seed += 1) {
+    for (let seed = 1; seed <= volume(120); seed += 1) {
       const run = runOf(seed);
       const cases = casesOf(run, run.operations);
       expect(intolerable(cases), `seed ${seed}`).toEqual([]);
@@ -88,7 +89,7 @@ describe("histories of a correct broker", () => {
 describe("an anomaly planted in a correct history", () => {
   for (const type of ERROR_TYPES) {
     test(`is found: ${type}`, () => {
-      for (let seed = 1; seed <= 40; seed += 1) {
+      for (let seed = 1; seed <= volume(40); seed += 1) {
         const run = runOf(seed);
         const injector = new AnomalyInjector(run, seed);
         const { fields, witness } = injector.plant[type]();

@@ -15,6 +15,7 @@ import { completeSwaps, swapSegments } from "../../../../src/storage/segment/swa
 import { decodeTxnIndex, encodeTxnIndex } from "../../../../src/storage/format/txn-index.ts";
 import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
 import { split } from "../support/log-world.ts";
+import { volume } from "../../../support/volume.ts";
 
 const offload = await InlineOffload.open();
 const LOG = `${LOG_DIRECTORY}/topic-0`;
@@ -225,7 +226,7 @@ test("a completed swap leaves only the new segment and .deleted files", async ()
 test("a crash at any point leaves either the old segments or the new one", async () => {
   const seen = { old: 0, new: 0 };
   const eventCount = await countEvents();
-  for (let seed = 1; seed <= 100; seed += 1) {
+  for (let seed = 1; seed <= volume(100); seed += 1) {
     const world = diskWorld(seed);
     await world.run(fill(world));
     const random = new SeededRandom(seed).fork("kills");
@@ -249,6 +250,6 @@ test("a crash at any point leaves either the old segments or the new one", async
     // A second recovery changes nothing.
     await world.run(outcome(disk, clock));
   }
-  expect(seen.old).toBeGreaterThan(12);
-  expect(seen.new).toBeGreaterThan(12);
+  expect(seen.old).toBeGreaterThan(volume(12));
+  expect(seen.new).toBeGreaterThan(volume(12));
 });

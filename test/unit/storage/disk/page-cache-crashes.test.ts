@@ -55,7 +55,7 @@ test("a power loss after any number of restarts keeps exactly what was fsynced",
       machine.powerOff();
       expect(await tree(await machine.restart(), DIRECTORY)).toEqual(view(rules.root, true));
     }),
-    { numRuns: 200 },
+    { numRuns: volume(200) },
   );
 });
 
