@@ -9,6 +9,8 @@ const STOCK_CLIENTS = "test/support/stock-clients.ts";
 const CHROMIUM = "test/support/chromium.ts";
 const SMOKE = "test/e2e/integration/smoke.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
+/** The unit tests that mock a module, need one in its initial state, or measure the process's memory. */
+const ISOLATED = "test/unit/**/*.isolated.test.ts";
 const MINUTE_MS = 60_000;
 /** The number of concurrent tests in a file, each with its own cluster. */
 const CONCURRENT_CLUSTERS = 2;
@@ -35,6 +37,14 @@ function project(
 /** Options for suites whose files each need the whole machine, or share Docker or Kafka. */
 const SERIAL = { fileParallelism: false, testTimeout: 15 * MINUTE_MS };
 
+/** Options for suites of many short files, which would spend half their time on imports. */
+const SHARED_WORKERS = {
+  isolate: false,
+  setupFiles: ["test/support/shared-worker.ts"],
+  // As in the simulator: most objects are short-lived, so a larger young generation saves collections.
+  execArgv: ["--max-semi-space-size=64"],
+};
+
 export default defineConfig({
   test: {
     pool: "forks",
@@ -45,8 +55,13 @@ export default defineConfig({
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
       // The trials and the lab on real processes are programs, but their parts have unit tests.
-      project("unit", { include: ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"] }),
-      project("golden"),
+      project("unit", {
+        ...SHARED_WORKERS,
+        include: ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"],
+        exclude: [ISOLATED],
+      }),
+      project("unit", { name: "isolated", include: [ISOLATED] }),
+      project("golden", SHARED_WORKERS),
       project("model", { exclude: ["test/model/disk-faults/**"] }),
       project("model/disk-faults", { globalSetup: [BUILD] }),
       project("e2e/integration", { name: "smoke", include: [SMOKE], globalSetup: [BUILD] }),

@@ -285,7 +285,7 @@ function seeds(count: number): string {
 }
 
 function npmTest(prefix: string): Check {
-  const tests = { projects: ["unit", "golden", "smoke"], files: [] };
+  const tests = { projects: ["unit", "isolated", "golden", "smoke"], files: [] };
   return { ...program("test", `${prefix} npm test`), tests };
 }
 

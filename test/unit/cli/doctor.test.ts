@@ -14,9 +14,13 @@ import {
 const PLAINTEXT = { security: {}, timeoutMs: 60_000 };
 
 async function addressOf(server: Server): Promise<Address> {
-  server.on("connection", (socket: Socket) => socket.on("error", () => undefined));
+  const sockets: Socket[] = [];
+  server.on("connection", (socket: Socket) => sockets.push(socket.on("error", () => undefined)));
   await once(server.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void server.close());
+  onTestFinished(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
   return { host: "127.0.0.1", port: (server.address() as AddressInfo).port };
 }
 

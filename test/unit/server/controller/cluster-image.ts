@@ -1,5 +1,3 @@
-import type { Uuid } from "../../../../src/base/ids.ts";
-import { SeededRandom, randomUuid } from "../../../../src/base/random.ts";
 import {
   decodeMetadataRecord,
   type MetadataRecord,
@@ -19,13 +17,10 @@ import {
 } from "../../../../src/server/controller/create-topics.ts";
 import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
-
-const random = new SeededRandom("cluster image");
+import { nextUuid } from "../../../support/uuids.ts";
 
 /** Returns a new, deterministic UUID on each call. */
-export function uuid(): Uuid {
-  return randomUuid(random);
-}
+export const uuid = nextUuid;
 
 export const DEFAULTS = {
   numPartitions: 1,

@@ -2,15 +2,18 @@ import { describe, expect, test } from "vitest";
 import type { PartitionChangeRecord } from "../../../../src/protocol/messages/metadata/topics.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import { restartUuids } from "../../../support/uuids.ts";
+import { volume } from "../../../support/volume.ts";
 import { ClusterModel, type Planted } from "./cluster-model.ts";
 
-const SEEDS = 200;
+const SEEDS = volume(200);
 /** Max seeds to try for a planted bug. The search stops at the first seed that finds it. */
 const MAX_PLANTED_SEEDS = 2_000;
 const STEPS = 250;
 
 /** Runs seeds until one finds a violation. Returns it, with the counts of all events up to then. */
 function explore(planted?: Planted) {
+  restartUuids();
   const counts = new Map<string, number>();
   const lastSeed = planted === undefined ? SEEDS : MAX_PLANTED_SEEDS;
   for (let seed = 1; seed <= lastSeed; seed += 1) {

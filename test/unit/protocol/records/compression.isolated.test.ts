@@ -11,6 +11,7 @@ import {
   decompressSync,
   loadCodec,
 } from "../../../../src/protocol/records/compression.ts";
+import { volume } from "../../../support/volume.ts";
 
 const COMPRESSED = ["gzip", "snappy", "lz4", "zstd"] as const;
 const MIB = 1024 * 1024;
@@ -89,7 +90,7 @@ describe.each(COMPRESSED)("%s", (type) => {
           else expect(result).toBe("CORRUPT_MESSAGE");
         },
       ),
-      { numRuns: 1500 },
+      { numRuns: volume(1500) },
     );
   });
 
