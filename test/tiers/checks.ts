@@ -63,6 +63,17 @@ export function program(name: string, command: string, ...needs: readonly Toolch
   return { name, command, needs };
 }
 
+/**
+ * Returns a check that runs one of `partCount` parts of the files. The seed selects the part, and
+ * the log names it and its files.
+ */
+export function rotation(tests: NonNullable<Check["tests"]>, partCount: number): Check {
+  const part = `$((SEED % ${partCount} + 1))/${partCount}`;
+  const selection = [...tests.projects.map((name) => `--project ${name}`), ...tests.files];
+  const vitest = `npx vitest run --shard ${part} --maxWorkers 1 ${selection.join(" ")}`;
+  return { ...program("rotation", `echo "Part ${part}" && ${vitest}`), tests };
+}
+
 /** Returns a job of one lane. */
 export function job(name: string, ...checks: readonly Check[]): Job {
   return { name, lanes: [checks] };

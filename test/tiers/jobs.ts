@@ -8,6 +8,7 @@ import {
   job,
   pool,
   program,
+  rotation,
   suite,
   testFilesIn,
   type Toolchain,
@@ -37,15 +38,49 @@ const REAL_FAULTS = [
   "leader-pause",
 ];
 
+/**
+ * The nightly tests of which each commit runs a part, so that one that has gone stale shows soon.
+ * They install nothing and keep their fixed seeds, and no result depends on the machine's speed.
+ */
+const ROTATING_TESTS = {
+  projects: ["model", "integration"],
+  files: [
+    ...[
+      "crash/crash",
+      "fuzz/peers",
+      "quorum/quorum",
+      "sim/corruption-repair",
+      "sim/delete-records",
+      "sim/deposed-coordinator",
+      "sim/deposed-leader",
+      "sim/determinism",
+      "sim/elections",
+      "sim/full-disk",
+      "sim/local-loss",
+      "sim/log-crash",
+      "sim/matrix",
+      "sim/regressions",
+      "sim/stale-acls",
+      "sim/vanishing-address",
+    ].map((name) => `test/model/${name}.test.ts`),
+    ...["disk-errors", "dynamic-config", "external-target", "sasl", "tls"].map(
+      (name) => `test/e2e/integration/${name}.test.ts`,
+    ),
+  ],
+};
+/** A part should take about two minutes of one core. */
+const ROTATION_PARTS = 2;
+
 /** The checks of the commit tier that install nothing. They go to the lane that is free first. */
 const FOR_ANY_LANE = [
+  rotation(ROTATING_TESTS, ROTATION_PARTS),
   suite("kit"),
   ...QUICK_WORKLOADS.map((workload) => simulation(workload, 10, "--jobs 1")),
 ];
 
 /**
- * The commit tier, which should take at most 20 minutes on two cores. Every commit runs the same
- * tests; only the seeds differ. All checks that install software share a lane, because two
+ * The commit tier, which should take at most 20 minutes on two cores. Only the seeds and the
+ * rotation differ between commits. All checks that install software share a lane, because two
  * installations would compete for the same files and locks.
  */
 export const COMMIT_JOB: Job = {

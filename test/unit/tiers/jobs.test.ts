@@ -55,6 +55,13 @@ describe("the test files", () => {
     expect(missedBy(JOBS, testFilesIn("test", []))).toEqual([]);
   });
 
+  test("each in the rotation also runs at night", () => {
+    const { projects, files } = checksOf(COMMIT_JOB).find(
+      ({ name }) => name === "rotation",
+    )!.tests!;
+    expect(missedBy(NIGHTLY_JOBS, filesOf(projects, files))).toEqual([]);
+  });
+
   test("every commit runs the suites of the test tool, except for two long files", () => {
     const files = filesOf(["run", "audit", "package", "kit", "report"], []);
     expect(missedBy([COMMIT_JOB], files).toSorted()).toEqual([
