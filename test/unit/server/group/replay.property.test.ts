@@ -12,7 +12,6 @@ import { timerKey } from "../../../../src/server/group/shard/command-context.ts"
 import { Timeline } from "../../../../src/server/coordinator/timeline.ts";
 import { TOPIC_ID } from "../../replica/support.ts";
 import { OPTIONS } from "../coordinator/support/group-world.ts";
-import { volume } from "../../../support/volume.ts";
 
 const GROUPS = ["first", "second"];
 const INSTANCES = [null, null, null, "static-1", "static-2"];
@@ -348,9 +347,9 @@ test("any command sequence replays to the same durable state and loses no reques
         }
       }
     }),
-    { numRuns: volume(100) },
+    { numRuns: 100 },
   );
   // Check that the generated steps reach every group state.
-  expect(Math.min(...Object.values(reached))).toBeGreaterThan(volume(100));
-  expect(offsets).toBeGreaterThan(volume(100));
+  expect(Math.min(...Object.values(reached))).toBeGreaterThan(100);
+  expect(offsets).toBeGreaterThan(100);
 });
