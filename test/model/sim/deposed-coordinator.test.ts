@@ -80,7 +80,10 @@ describe.each(Object.entries(HANDOVERS))("after a %s, the old coordinator", (_na
       const commit = () =>
         old.request(APIS.endTxn, 3, { transactionalId, committed: true, ...producer });
       await succeed(world, commit);
-      // The retry succeeds once the transaction is complete.
+      // The records are Empty, Ongoing, PrepareCommit and CompleteCommit. If the last one were
+      // still uncommitted at the handover, the request below would time out waiting for it.
+      const state = world.replica(world.node(1), STATE)!;
+      await until(world, () => state.highWatermark === 4, "the transaction to complete");
       await succeed(world, commit);
 
       stallMetadata(world);
