@@ -2,7 +2,14 @@ import { type Clock, schedulePeerTimeout, type Timer } from "../base/clock.ts";
 import type { Logger } from "../base/logger.ts";
 import type { Random } from "../base/random.ts";
 import { addressText } from "../base/address.ts";
-import type { Rpc, RpcAddress, RpcEnd, RpcStream } from "../base/rpc.ts";
+import {
+  ENDED,
+  OPEN_TIMEOUT_MS,
+  type Rpc,
+  type RpcAddress,
+  type RpcEnd,
+  type RpcStream,
+} from "../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "./hello.ts";
 
 export interface PeerLinkDependencies {
@@ -37,6 +44,8 @@ export interface PeerLinkListener {
 /** The reconnect backoff starts low, so that a restarted node is found quickly, and then doubles. */
 const MIN_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 1_000;
+/** The time in which a link finds a peer that has returned: a failed attempt, the backoff, and a margin. */
+export const RECONNECT_WITHIN_MS = OPEN_TIMEOUT_MS + 2 * MAX_BACKOFF_MS;
 /** How long a stream may take to reopen before the peer seems to be down. */
 const REOPEN_TIMEOUT_MS = 200;
 /** How long attempts must fail before the peer is logged as unreachable. A quick restart is not. */
@@ -120,6 +129,13 @@ export class PeerLink {
     this.#stream?.end();
     this.#stream = null;
     this.#peer = null;
+  }
+
+  /** Ends the stream if it is open, and connects again. */
+  reconnect(): void {
+    if (this.#peer === null) return;
+    this.#stream?.end();
+    this.#onEnd(ENDED);
   }
 
   /** Aborts the stream because the peer has violated the protocol. The link reconnects later. */

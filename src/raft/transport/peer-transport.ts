@@ -10,7 +10,7 @@ import {
   type RpcStream,
 } from "../../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
-import { PeerLink, type PeerLinkDependencies } from "../../rpc/peer-link.ts";
+import { PeerLink, type PeerLinkDependencies, RECONNECT_WITHIN_MS } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "./raft-codec.ts";
 import type { RaftMessage, RaftTransport, RaftTransportListener } from "./transport.ts";
@@ -38,6 +38,14 @@ export interface PeerTransportOptions {
 }
 
 type Sender = Pick<RpcStream, "send" | "queuedBytes">;
+
+/** A stream that another node has opened. */
+interface IncomingStream {
+  readonly stream: RpcStream;
+  /** The address that the node advertises. */
+  readonly address: RpcAddress | null;
+  readonly openedAtMs: number;
+}
 
 /** A leader, and the stream on which it sends records to this node. */
 interface RecordSource {
@@ -93,7 +101,7 @@ export class PeerTransport implements RaftTransport {
    * The newest incoming stream from each replica, by node id and directory id. A process that claims
    * another node's id therefore cannot replace that node's stream.
    */
-  readonly #incomingStreams = new Map<number, Map<Uuid, RpcStream>>();
+  readonly #incomingStreams = new Map<number, Map<Uuid, IncomingStream>>();
   /** Nodes that seem to be down (rule `fast-failure-detection`). */
   readonly #unreachableIds = new Set<number>();
   /** The outgoing links whose current stream has carried a fetch response. */
@@ -161,6 +169,19 @@ export class PeerTransport implements RaftTransport {
     return this.#unreachableIds.has(nodeId);
   }
 
+  /** Whether the node has a stream open to this one, which suggests that its process is running. */
+  hasStreamFrom(nodeId: number): boolean {
+    return this.#incomingStreams.has(nodeId);
+  }
+
+  /**
+   * Replaces the stream to a voter that seems to accept no new connections. A firewall that spares
+   * established ones would otherwise keep it in office (rule `two-way-reachability`).
+   */
+  reconnect(nodeId: number): void {
+    this.#links.get(nodeId)?.reconnect();
+  }
+
   setListener(listener: RaftTransportListener | null): void {
     this.#listener = listener;
   }
@@ -170,7 +191,7 @@ export class PeerTransport implements RaftTransport {
     this.#listener = null;
     for (const link of [...this.#links.values(), ...this.#bootstrapLinks.keys()]) link.close();
     for (const streams of this.#incomingStreams.values()) {
-      for (const stream of streams.values()) stream.end();
+      for (const { stream } of streams.values()) stream.end();
     }
     this.#links.clear();
     this.#bootstrapLinks.clear();
@@ -188,9 +209,29 @@ export class PeerTransport implements RaftTransport {
     const open = links.find((candidate) => candidate?.peer?.nodeId === nodeId);
     if (open !== undefined) return [open];
     const incoming = this.#incomingStreams.get(nodeId);
-    if (incoming !== undefined) return [...incoming.values()];
+    if (incoming !== undefined) {
+      return [...incoming.values()]
+        .filter((each) => this.#maySendOn(each, nodeId))
+        .map(({ stream }) => stream);
+    }
     // Queue on a link that is still connecting, since it has not failed yet.
     return link?.isConnecting === true ? [link] : [];
+  }
+
+  /**
+   * Whether a node's own stream may stand in for the link to it. For a voter that holds only until
+   * the link has had time to connect. A voter that accepts no connections could otherwise be the
+   * leader, receive no heartbeats, and fence every other broker (rule `two-way-reachability`).
+   */
+  #maySendOn({ address, openedAtMs }: IncomingStream, nodeId: number): boolean {
+    const link = this.#links.get(nodeId);
+    if (link === undefined) return true;
+    // An address from the voter set may be outdated, and only the metadata log can correct it.
+    const hasMoved =
+      !this.#options.addresses.has(nodeId) &&
+      address !== null &&
+      addressText(address) !== addressText(link.address);
+    return hasMoved || this.#dependencies.clock.nowMs() - openedAtMs < RECONNECT_WITHIN_MS;
   }
 
   #openBootstrap(address: RpcAddress): void {
@@ -271,15 +312,15 @@ export class PeerTransport implements RaftTransport {
   }
 
   #acceptStream(hello: Hello, stream: RpcStream, remote: string) {
-    const { nodeId, directoryId } = hello;
-    const streams = this.#incomingStreams.get(nodeId) ?? new Map<Uuid, RpcStream>();
+    const { nodeId, directoryId, address } = hello;
+    const streams = this.#incomingStreams.get(nodeId) ?? new Map<Uuid, IncomingStream>();
     this.#incomingStreams.set(nodeId, streams);
     // Replace any previous stream: the peer has restarted, or lost that stream before this node
     // noticed.
-    streams.get(directoryId)?.destroy();
-    streams.set(directoryId, stream);
+    streams.get(directoryId)?.stream.destroy();
+    streams.set(directoryId, { stream, address, openedAtMs: this.#dependencies.clock.nowMs() });
     const forget = (): void => {
-      if (streams.get(directoryId) !== stream) return;
+      if (streams.get(directoryId)?.stream !== stream) return;
       streams.delete(directoryId);
       if (streams.size === 0) this.#incomingStreams.delete(nodeId);
     };

@@ -32,6 +32,8 @@ export interface ControlClientOptions {
   readonly addressOf: (nodeId: number) => RpcAddress | null;
   /** Called when a stream has broken or failed to open, so that the controller may have seen a reset. */
   readonly onBroken?: () => void;
+  /** Called when a stream to the controller with this id has failed to open. */
+  readonly onConnectFailed?: (nodeId: number) => void;
 }
 
 /** A request that has been sent and is waiting for its response. */
@@ -147,12 +149,20 @@ export class ControlClient implements ControllerChannel {
   }
 
   #open(nodeId: number, address: RpcAddress): PeerLink {
+    let isOpen = false;
     const link = new PeerLink(
       this.#dependencies,
       { service: CONTROL_SERVICE, address, nodeId, hello: this.#options.hello },
       {
+        onOpen: () => {
+          isOpen = true;
+        },
         onMessage: (_peer, bytes) => this.#onMessage(link, bytes),
-        onEnd: (end) => this.#onEnd(end),
+        onEnd: (end) => {
+          if (!isOpen) this.#options.onConnectFailed?.(nodeId);
+          isOpen = false;
+          this.#onEnd(end);
+        },
       },
     );
     return link;

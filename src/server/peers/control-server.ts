@@ -1,3 +1,4 @@
+import { addressText } from "../../base/address.ts";
 import { type Clock, schedulePeerTimeout, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
@@ -10,6 +11,7 @@ import {
   type RpcService,
   type RpcStream,
 } from "../../base/rpc.ts";
+import { CONTROLLER_APIS } from "../../protocol/apis.ts";
 import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
@@ -21,6 +23,7 @@ import {
   decodeControlRequest,
   encodeControlResponse,
 } from "./control-codec.ts";
+import { Reachability } from "./reachability.ts";
 
 /**
  * Describes a broker that is gone: it has no control stream and has failed a probe (rule `fast-failure-detection`).
@@ -69,6 +72,8 @@ interface Session {
   readonly stream: RpcStream;
   /** The most recent broker epoch that the broker sent. */
   brokerEpoch: number | null;
+  /** Null until the node has sent a request as a registered broker. */
+  reachability: Reachability | null;
   /** The number of requests in flight. */
   requestCount: number;
   /**
@@ -103,7 +108,8 @@ const PROBE_SERVICE = "holdfast.Nothing/Probe";
 
 /**
  * The controller's side of the control streams. It serves broker requests, and reports a broker
- * whose stream has ended and which fails a probe.
+ * whose stream has ended and which fails a probe. It does not serve a broker that accepts no
+ * connections.
  */
 export class ControlServer {
   /** The stream handler to register under CONTROL_SERVICE. */
@@ -145,7 +151,10 @@ export class ControlServer {
   close(): void {
     this.#isClosed = true;
     this.#expecting?.cancel();
-    for (const { stream } of this.#sessions.values()) stream.end();
+    for (const { stream, reachability } of this.#sessions.values()) {
+      stream.end();
+      reachability?.close();
+    }
     for (const probe of this.#probes.values()) probe.cancel();
     this.#sessions.clear();
     this.#probes.clear();
@@ -175,11 +184,19 @@ export class ControlServer {
     const { nodeId, brokerEpoch } = hello;
     const resetCountsFromMs =
       this.#dependencies.clock.nowMs() + (this.#sessions.has(nodeId) ? 2 * PING_MS : 0);
-    const session: Session = { hello, stream, brokerEpoch, requestCount: 0, resetCountsFromMs };
+    const session: Session = {
+      hello,
+      stream,
+      brokerEpoch,
+      reachability: null,
+      requestCount: 0,
+      resetCountsFromMs,
+    };
     // The node is evidently alive, so cancel any probe and replace its old stream.
     this.#probes.get(nodeId)?.cancel();
     this.#probes.delete(nodeId);
     this.#sessions.get(nodeId)?.stream.destroy();
+    this.#removeSession(nodeId);
     this.#sessions.set(nodeId, session);
     return {
       onMessage: (bytes: Buffer) => this.#onMessage(session, bytes),
@@ -206,7 +223,7 @@ export class ControlServer {
     }
     if (request.brokerEpoch !== null) session.brokerEpoch = request.brokerEpoch;
     session.requestCount += 1;
-    void this.#outcomeOf(request, session.hello).then((outcome) => {
+    void this.#outcomeOf(request, session).then((outcome) => {
       session.requestCount -= 1;
       const { correlationId } = request;
       session.stream.send(encodeControlResponse({ correlationId, outcome }));
@@ -215,15 +232,53 @@ export class ControlServer {
 
   async #outcomeOf(
     { apiKey, apiVersion, body }: ControlRequest,
-    from: Hello,
+    session: Session,
   ): Promise<ControlResponse["outcome"]> {
     const { serve, leader } = this.#options;
     try {
-      const response = await serve({ apiKey, apiVersion, body }, from);
+      const probed = this.#checkReachable(session);
+      // A leader that has just become unreachable must not remove its successors from the ISR.
+      if (probed !== null && apiKey === CONTROLLER_APIS.alterPartition.key) {
+        await probed;
+        void this.#checkReachable(session);
+      }
+      const response = await serve({ apiKey, apiVersion, body }, session.hello);
       return { kind: "success", response: response };
     } catch (error) {
       return { kind: "error", ...this.#errorOf(error), leader: leader() };
     }
+  }
+
+  /**
+   * Throws a retriable KafkaError if the broker accepts no connections. Its followers cannot
+   * replicate from it, so its lease and its session must expire, as in a network partition (rule
+   * `two-way-reachability`). Returns a promise for the end of the latest probe, or null if the result
+   * does not matter.
+   */
+  #checkReachable(session: Session): Promise<void> | null {
+    const { clock, rpc } = this.#dependencies;
+    const { nodeId, address: advertised } = session.hello;
+    if (session.brokerEpoch === null || advertised === null) return null;
+    const address = this.#options.addressOf?.(nodeId, advertised) ?? advertised;
+    session.reachability ??= new Reachability(clock, (listener) =>
+      rpc.open(address, PROBE_SERVICE, encodeHello(this.#options.hello()), listener),
+    );
+    const probed = session.reachability.refresh();
+    const others = [...this.#sessions.values()].filter((other) => other !== session);
+    const count = (state: Reachability["state"]): number =>
+      others.filter(({ reachability }) => reachability?.state === state).length;
+    // Unless this controller reaches most other brokers, the fault is probably on its own side.
+    if (count("reachable") <= count("unreachable")) return null;
+    if (session.reachability.state !== "unreachable") return probed;
+    throw new KafkaError(
+      "NOT_CONTROLLER",
+      `The controller cannot connect to broker ${nodeId} at ${addressText(address)}. Check that the address is correct and that no firewall blocks it.`,
+    );
+  }
+
+  #removeSession(nodeId: number): void {
+    this.#sessions.get(nodeId)?.reachability?.close();
+    this.#sessions.delete(nodeId);
   }
 
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
@@ -244,14 +299,14 @@ export class ControlServer {
       `Closing the control stream of node ${nodeId}: ${message}`,
     );
     session.stream.destroy();
-    if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
+    if (this.#sessions.get(nodeId) === session) this.#removeSession(nodeId);
   }
 
   #onEnd(session: Session, { kind }: RpcEnd): void {
     const { hello, brokerEpoch } = session;
     const { nodeId, address } = hello;
     if (this.#sessions.get(nodeId) !== session) return;
-    this.#sessions.delete(nodeId);
+    this.#removeSession(nodeId);
     if (this.#isClosed || brokerEpoch === null || address === null) return;
     const isReset =
       kind === "reset" && this.#dependencies.clock.nowMs() >= session.resetCountsFromMs;

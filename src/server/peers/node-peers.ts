@@ -172,6 +172,7 @@ export class NodePeers {
       hello,
       leader,
       onBroken: giveUpLease,
+      onConnectFailed: (nodeId) => this.transport.reconnect(nodeId),
       // Never connect to ourselves. A hint may name this node before it learns that it is the
       // leader.
       addressOf: (nodeId) => {
@@ -187,8 +188,15 @@ export class NodePeers {
       leader,
       addressOf: (brokerId, advertised) => this.brokerAddress(brokerId, advertised),
       serve: (request) => service.serve(request),
-      onSessionLost: (session) => service.brokerGone(session),
+      onSessionLost: (session) => {
+        if (!this.#mayHoldLease(session)) service.brokerGone(session);
+      },
     });
+  }
+
+  /** Whether a broker that refuses connections may be running behind a firewall, with its lease. */
+  #mayHoldLease({ brokerId, how }: LostSession): boolean {
+    return how !== "reset" && this.transport.hasStreamFrom(brokerId);
   }
 
   /** Creates the peer clients. The node accepts no streams until `listen` is called. */

@@ -1,6 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { type Random, randomBelow, shuffled } from "../../base/random.ts";
 import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
+import type { FirewallRule } from "../runtime/rpc.ts";
 import { waitFor } from "./convergence.ts";
 import type { ClusterNode } from "./node.ts";
 import type { ClusterWorld } from "./world.ts";
@@ -26,6 +27,7 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "ring partition": (schedule) => schedule.partitionIntoRing(),
   partition: (schedule) => schedule.partition(),
   "quorum leader isolated": (schedule) => schedule.isolate(schedule.leader()),
+  firewall: (schedule) => schedule.addFirewall(),
   flapping: (schedule) => schedule.flap(),
   "broken connections": (schedule) => schedule.breakConnections(),
   "slow links": (schedule) => schedule.slowDown(),
@@ -258,6 +260,21 @@ export class FaultSchedule {
     this.#logTarget(node);
     const others = this.world.nodes.filter((other) => other !== node);
     return this.#partitionInto([[node.machine], others.map(({ machine }) => machine)], forMs);
+  }
+
+  /** Draws a rule for one node, which is the quorum leader more often than any other. */
+  firewallRule(): FirewallRule {
+    return {
+      machine: (this.below(3) === 0 ? this.leader() : this.anyNode()).machine,
+      direction: this.below(4) === 0 ? "outbound" : "inbound",
+      action: this.below(2) === 0 ? "reset" : "drop",
+    };
+  }
+
+  addFirewall(): Promise<void> {
+    const rule = { ...this.firewallRule(), sparesEstablished: this.below(4) === 0 };
+    this.world.result.logEvent(`  ${JSON.stringify(rule)}`);
+    return this.#healLater(this.world.rpc.addFirewallRule(rule), 500 + this.below(20_000));
   }
 
   async flap(): Promise<void> {

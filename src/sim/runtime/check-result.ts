@@ -85,6 +85,7 @@ export const DATA_RULES = {
   "read-only-committed": "consumers read only committed records",
   "sound-copy-survives":
     "no committed record is lost while a member of the ISR, ELR or last known ELR has a sound copy",
+  "connected-majority-serves": "a majority of nodes that can connect to each other keeps serving",
   "sound-replica-leads": "a replica that cannot be opened does not keep its partition offline",
   "local-loss-stays-local":
     "a replica notices its lost records, and stays out of the ISR and ELR until it has them again",

@@ -96,8 +96,12 @@ export class SimRpcConnection {
     });
   }
 
+  get machines(): readonly [opener: string, accepter: string] {
+    return [this.#options.owner.machine, this.#options.address.host];
+  }
+
   isBetween(a: string, b: string): boolean {
-    const ends = [this.#options.owner.machine, this.#options.address.host];
+    const ends = this.machines;
     return ends.includes(a) && ends.includes(b);
   }
 
@@ -132,6 +136,23 @@ export class SimRpcConnection {
   break(): void {
     this.opener.resetPeer();
     this.#accepting.resetPeer();
+  }
+
+  /**
+   * Stops all traffic of an established connection for good, as a firewall does. An end that gets no
+   * reset notices only when its ping times out.
+   */
+  sever({ resetsOpener }: { readonly resetsOpener: boolean }): void {
+    if (this.#accepter === null) return;
+    for (const end of [this.opener, this.#accepting]) {
+      end.mute();
+      this.#schedulePingTimeout(end, () => true);
+    }
+    if (!resetsOpener) return;
+    // The reset is the response to the opener's next packet, which is a ping at the latest.
+    const { clock, random } = this.#dependencies;
+    const delayMs = randomBelow(random, 2) * randomBelow(random, PING_MS);
+    clock.schedule("io", delayMs, () => this.opener.finish(LOST));
   }
 
   /**
@@ -263,6 +284,11 @@ class StreamEnd implements RpcStream {
     this.#out.resume();
   }
 
+  /** Loses everything that this end has in flight or sends later. */
+  mute(): void {
+    this.#out.isSevered = true;
+  }
+
   send(message: Buffer): void {
     if (this.#state !== "open") return;
     const { maxSentBytes } = this.#options;
@@ -362,6 +388,8 @@ class Pipe {
   readonly from: string;
   /** Called when all queued bytes have been delivered. */
   onDrain: () => void = () => undefined;
+  /** Whether no packet arrives any more. */
+  isSevered = false;
   readonly #to: string;
   readonly #dependencies: ConnectionDependencies;
   #packets: Packet[] = [];
@@ -419,6 +447,7 @@ class Pipe {
   }
 
   #onDue(): void {
+    if (this.isSevered) return;
     if (this.#dependencies.links.isBlocked(this.from, this.#to)) {
       this.#heldCount += 1;
       return;

@@ -22,6 +22,17 @@ const NO_STREAM: RpcStream = {
   destroy: () => undefined,
 };
 
+/** A firewall rule on one machine. Unlike a blocked link, it depends on who opened a connection. */
+export interface FirewallRule {
+  readonly machine: string;
+  /** Whether it blocks the connections that other machines open, or those that this one opens. */
+  readonly direction: "inbound" | "outbound";
+  /** Whether the opener's packets get a TCP reset or no response. */
+  readonly action: "reset" | "drop";
+  /** Whether established connections continue, as with a stateful firewall. Default: false. */
+  readonly sparesEstablished?: boolean;
+}
+
 type Services = ReadonlyMap<string, RpcService>;
 
 /**
@@ -37,6 +48,7 @@ export class SimRpcNet {
   readonly #listeners = new Map<string, Accepter>();
   readonly #connections = new Set<SimRpcConnection>();
   readonly #machinesWithoutPower = new Set<string>();
+  readonly #firewallRules = new Set<FirewallRule>();
   #nextPort = 40_000;
   #openedCount = 0;
 
@@ -78,6 +90,16 @@ export class SimRpcNet {
     this.#eachBetween(a, b, (connection) => connection.break());
   }
 
+  /** Adds a firewall rule, and returns the function that removes it. */
+  addFirewallRule(rule: FirewallRule): () => void {
+    this.#firewallRules.add(rule);
+    this.#each((connection) => {
+      if (rule.sparesEstablished !== true && matches(rule, ...connection.machines))
+        connection.sever({ resetsOpener: rule.action === "reset" });
+    });
+    return () => void this.#firewallRules.delete(rule);
+  }
+
   #bind(owner: SimRpcHost, wanted: number, services: Services): number {
     this.#nextPort += 1;
     const port = wanted === 0 ? this.#nextPort : wanted;
@@ -101,6 +123,10 @@ export class SimRpcNet {
         maxMessageBytes: this.#maxMessageBytes,
         accepter: () => {
           if (!hasPower(address.host)) return { kind: "silent" };
+          const rule = [...this.#firewallRules].find((each) =>
+            matches(each, owner.machine, address.host),
+          );
+          if (rule !== undefined) return { kind: rule.action === "reset" ? "refused" : "silent" };
           return this.#listeners.get(`${address.host}:${address.port}`) ?? { kind: "refused" };
         },
         onOver: () => this.#connections.delete(connection),
@@ -120,6 +146,10 @@ export class SimRpcNet {
   #each(visit: (connection: SimRpcConnection) => void): void {
     for (const connection of [...this.#connections]) visit(connection);
   }
+}
+
+function matches({ machine, direction }: FirewallRule, opener: string, accepter: string): boolean {
+  return opener !== accepter && machine === (direction === "inbound" ? accepter : opener);
 }
 
 type OpenArguments = Parameters<Rpc["open"]>;

@@ -13,6 +13,7 @@ import {
   type SeedOptions,
 } from "../../cluster/drive.ts";
 import { FaultSchedule } from "../../cluster/faults.ts";
+import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { checkNonMemberIsIgnored } from "../../cluster/non-member.ts";
 import type { PlannedTopic } from "../../cluster/plan.ts";
@@ -157,11 +158,12 @@ class DataScenario {
     });
   }
 
-  /** Checks that certain inputs disturb nothing, which would not show among random faults. */
+  /** Checks that the cluster serves despite certain inputs, which would not show among random faults. */
   async #checkWithoutFaults(): Promise<void> {
     await checkNonMemberIsIgnored(this.faults);
     if (this.#seed % LARGE_BATCH_PERIOD === 0)
       await checkLargeBatch(this.faults, this.#cluster.admin);
+    await checkMajorityServes(this.#world, this.faults.firewallRule());
   }
 
   async #injectFaults(): Promise<void> {

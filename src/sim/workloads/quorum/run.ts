@@ -14,6 +14,7 @@ import {
   type SeedOptions,
 } from "../../cluster/drive.ts";
 import { FAULTS, FaultSchedule } from "../../cluster/faults.ts";
+import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { type ClusterPlan, DEFAULT_PLAN, type PlannedNode } from "../../cluster/plan.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
@@ -134,6 +135,7 @@ class QuorumScenario {
   async run(): Promise<void> {
     const { clock, reference, result } = this.#world;
     await formCluster(this.#world, this.#random);
+    await checkMajorityServes(this.#world, this.#schedule.firewallRule());
     const clients = Array.from({ length: this.#plan.clientCount }, (_, index) =>
       this.#client(`c${index}`).run(),
     );

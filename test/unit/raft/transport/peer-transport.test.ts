@@ -115,6 +115,27 @@ describe("PeerTransport", () => {
     expect(observer.received).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(6)]]);
   });
 
+  test("sends on a voter's own stream only while that is new (two-way-reachability)", async () => {
+    nodes.net.addFirewallRule({ machine: "node-2", direction: "inbound", action: "reset" });
+    const [one, two] = [await start(1), await start(2)];
+    await nodes.runFor(100);
+    one.transport.send(2, fetch(1));
+    await nodes.runFor(10_000);
+    one.transport.send(2, fetch(2));
+    await nodes.runFor(100);
+    expect(two.received.map(([, message]) => message)).toEqual([fetch(1)]);
+  });
+
+  test("keeps sending on the stream of a dynamic voter that has moved", async () => {
+    const one = await start(1, { addresses: new Map() });
+    one.transport.setAddress(2, addressOf(2));
+    const moved = await start(5, { nodeId: 2 });
+    await nodes.runFor(10_000);
+    one.transport.send(2, fetch(1));
+    await nodes.runFor(100);
+    expect(moved.received).toHaveLength(1);
+  });
+
   test("discovers a node's id from a bootstrap address", async () => {
     const one = await start(1, { addresses: new Map(), bootstrap: [addressOf(2), addressOf(3)] });
     const two = await start(2, { addresses: new Map() });

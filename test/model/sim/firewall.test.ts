@@ -1,0 +1,108 @@
+// Rule `two-way-reachability`: a firewall blocks connections depending on which node opens them.
+import { describe, expect, test } from "vitest";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { Partition } from "../../../src/replica/partition/partition.ts";
+import { isInSync, waitFor } from "../../../src/sim/cluster/convergence.ts";
+import { checkMajorityServes } from "../../../src/sim/cluster/firewall.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+
+const COMBINED = [1, 2, 3].map((nodeId) => ({ nodeId, isBroker: true, isController: true }));
+const SEPARATE = [1, 2, 3, 4, 5, 6].map((nodeId) => ({
+  nodeId,
+  isBroker: nodeId <= 3,
+  isController: nodeId > 3,
+}));
+
+const activeController = (world: ClusterWorld): ClusterNode => world.leader!;
+const otherBroker = (world: ClusterWorld): ClusterNode =>
+  world.brokers.find((node) => node !== world.leader)!;
+const ROLES = [
+  { role: "the active controller", nodes: COMBINED, pick: activeController },
+  { role: "the active controller-only node", nodes: SEPARATE, pick: activeController },
+  { role: "another voter", nodes: COMBINED, pick: otherBroker },
+  { role: "a broker-only node", nodes: SEPARATE, pick: otherBroker },
+];
+
+/**
+ * Runs the script on the picked node, which leads the partition if it is a broker. The partition
+ * has no successor for a leader that manages to shrink the ISR, which it tries after 4 seconds.
+ */
+async function withNode(
+  { nodes, pick }: Omit<(typeof ROLES)[number], "role">,
+  script: (world: ClusterWorld, node: ClusterNode) => Promise<void>,
+): Promise<void> {
+  const random = new SeededRandom("firewall");
+  const world = await threeNodes(random, {
+    nodes,
+    config: { "replica.lag.time.max.ms": "4000", "min.insync.replicas": "1" },
+    topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config: {} }],
+  });
+  await runScript(world, random, async () => {
+    const node = pick(world);
+    const admin = new TopicAdmin(world, "operator");
+    while (world.brokers.includes(node) && world.partition(PARTITION)!.leader !== node.id) {
+      await admin.moveLeadership(PARTITION, [node.id, ...[1, 2, 3].filter((id) => id !== node.id)]);
+    }
+    // Let all streams between the nodes open.
+    await world.sleep(5_000);
+    expect([isInSync(world), pick(world).id]).toEqual([true, node.id]);
+    await script(world, node);
+  });
+}
+
+function hasTwoAcknowledgingLeaders(world: ClusterWorld): boolean {
+  const replicas = world.brokers.map((node) => world.replica(node, PARTITION));
+  return (
+    replicas.filter((each) => each instanceof Partition && each.isLeader && each.mayAck).length > 1
+  );
+}
+
+describe.for(ROLES)("the other nodes take over from $role", (role) => {
+  test.for([
+    { direction: "inbound", action: "reset" },
+    { direction: "inbound", action: "drop" },
+    { direction: "outbound", action: "reset" },
+    { direction: "outbound", action: "drop" },
+  ] as const)("after its lease, if a firewall has the rule $direction $action", (rule) =>
+    withNode(role, async (world, { machine }) => {
+      const overlap = waitFor(world, hasTwoAcknowledgingLeaders, 20_000);
+      await checkMajorityServes(world, { machine, ...rule });
+      expect(await overlap).toBe(false);
+    }),
+  );
+});
+
+test("a voter that accepts no new connections does not stay the active controller", () =>
+  withNode({ nodes: SEPARATE, pick: activeController }, async (world, old) => {
+    const [closed, other] = world.controllers.filter((node) => node !== old);
+    const rule = {
+      machine: closed!.machine,
+      direction: "inbound",
+      action: "reset",
+      sparesEstablished: true,
+    } as const;
+    // The other voter misses a record, so that only the closed one can win the next election.
+    world.rpc.links.block(old.machine, other!.machine);
+    await new TopicAdmin(world, "creator").create(
+      { name: "extra", partitionCount: 1, replicationFactor: 1, config: {} },
+      0,
+    );
+    const remove = world.rpc.addFirewallRule(rule);
+    old.powerOff();
+    world.rpc.links.healAll();
+    expect(await waitFor(world, () => world.leader === closed, 20_000)).toBe(true);
+    world.start(old);
+    remove();
+    await checkMajorityServes(world, rule);
+  }));
+
+test("a controller that can connect to no broker fences none", () =>
+  withNode({ nodes: SEPARATE.slice(0, 4), pick: activeController }, async (world, { machine }) => {
+    world.rpc.addFirewallRule({ machine, direction: "outbound", action: "drop" });
+    const hasFenced = (): boolean =>
+      [...world.reference.image.brokers.values()].some(({ isFenced }) => isFenced);
+    expect(await waitFor(world, hasFenced, 30_000)).toBe(false);
+  }));
