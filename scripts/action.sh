@@ -69,7 +69,7 @@ build_checkout() {
 # holds record values, stays behind together with anything else in the directory.
 copy_report() (
   cd -- "$1"
-  for file in {.,failures/*,jobs/*}/{report.{html,json,md},junit.xml,run.json,plan.json,exploration.json}; do
+  for file in {.,failures/*,parts/*}/{report.{html,json,md},junit.xml,run.json,plan.json,exploration.json}; do
     [ -f "$file" ] || continue
     mkdir -p "$2/${file%/*}"
     cp "$file" "$2/$file"

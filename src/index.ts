@@ -1,4 +1,4 @@
-import type { ExplorationReport } from "./harness/report/exploration/types.ts";
+import type { ExplorationDetails } from "./harness/report/exploration/types.ts";
 import type { RunReport } from "./harness/report/reporter.ts";
 import type { ExploreOptions } from "./harness/engine/explore/options.ts";
 import type { RunOptions } from "./harness/engine/options.ts";
@@ -43,7 +43,7 @@ export type { Doubt } from "./harness/report/types.ts";
 export type {
   Advice,
   AuditReport,
-  Breakage,
+  SavedTrial,
   Finding,
   Warning,
   Trace,
@@ -53,17 +53,17 @@ export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type {
   DistinctFailure,
   ExplorationProgress,
-  ExplorationReporter,
   FaultPoint,
   PointState,
-  Shard,
 } from "./harness/report/exploration/types.ts";
 export type {
+  Part,
   Reporter,
   Reproduction,
   RunDetails,
   RunPhase,
   RunProgress,
+  Shard,
 } from "./harness/report/reporter.ts";
 export type { LikelyFinding } from "./harness/checks/likely-findings.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
@@ -123,7 +123,7 @@ export type * from "./harness/faults/types.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,
-  ExplorationReport,
+  ExplorationDetails,
   ExploreOptions,
   RunOptions,
   RunReport,
@@ -160,23 +160,25 @@ export async function run(options: RunOptions): Promise<RunReport> {
  *   expect: ["topic:invoices"],
  *   report: "holdfast-exploration",
  * });
- * expect(report.failures).toEqual([]);
+ * expect(report.exploration.failures).toEqual([]);
  */
-export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
+export async function explore(
+  options: ExploreOptions,
+): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
   const explorer = await import("./harness/engine/explore/explore.ts");
   return explorer.explore(options);
 }
 
 /**
- * Combines the `report` directories of an exploration's shards into one report in `destination`, as `holdfast merge`
- * does. Rejects with {@link ClusterError} if a directory holds no exploration.
+ * Combines the `report` directories of the shards of a run or an exploration into one report in `destination`, as
+ * `holdfast merge` does. Rejects with {@link ClusterError} if a directory holds no such shard.
  */
-export async function mergeExplorations(
+export async function merge(
   directories: readonly string[],
   destination: string,
-): Promise<ExplorationReport> {
+): Promise<RunReport> {
   const explorer = await import("./harness/engine/explore/explore.ts");
-  return explorer.mergeExplorations(directories, destination);
+  return explorer.merge(directories, destination);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Hand-written audit reports, for the tests of the code that presents them.
 import type { FaultEvent } from "../../src/harness/checks/types.ts";
 import type { AuditReport, Finding } from "../../src/harness/report/types.ts";
-import type { RunDetails } from "../../src/harness/report/reporter.ts";
+import type { RunDetails, RunReport } from "../../src/harness/report/reporter.ts";
 
 const START_MS = Date.UTC(2026, 0, 1);
 
@@ -144,7 +144,7 @@ export function poison<T>(value: T): T {
 }
 
 /** A failing report and run with {@link HOSTILE} in every string that is free text. */
-export function hostileAudit(): [AuditReport, RunDetails] {
+export function hostileAudit(): RunReport {
   const report = auditReport({
     findings: [{ ...LOST, group: "" }, DUPLICATED],
     warnings: [{ code: "no-fsync", message: "", topics: [""], clientIds: [""], fix: LOST.fix }],
@@ -153,13 +153,8 @@ export function hostileAudit(): [AuditReport, RunDetails] {
       { reason: "", remedy: "" },
     ],
   });
-  return [
-    poison(report),
-    poison({
-      ...RUN,
-      replay: "",
-      replayOnKafka: "",
-      unsupportedScenarios: [""],
-    }),
-  ];
+  return poison({
+    ...report,
+    run: { ...RUN, replay: "", replayOnKafka: "", unsupportedScenarios: [""] },
+  });
 }

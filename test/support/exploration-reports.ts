@@ -1,11 +1,12 @@
 // Hand-written reports of explorations, for the tests of the code that presents them.
 import type {
   DistinctFailure,
-  ExplorationReport,
+  ExplorationDetails,
   FaultPoint,
   PointState,
 } from "../../src/harness/report/exploration/types.ts";
-import { LOST } from "./audit-reports.ts";
+import { auditReport, LOST, RUN } from "./audit-reports.ts";
+import type { RunReport } from "../../src/harness/report/reporter.ts";
 
 export function faultPoint(subject: string, outcome: string, state: PointState): FaultPoint {
   return {
@@ -24,6 +25,8 @@ export function faultPoint(subject: string, outcome: string, state: PointState):
 
 export const FAILURE: DistinctFailure = {
   number: 1,
+  name: "Failure 1",
+  isRare: false,
   title: "12 acknowledged records lost",
   findings: [LOST],
   plan: { version: 1, steps: [{ scenario: "unreplicated-tail" }] },
@@ -36,18 +39,9 @@ export const FAILURE: DistinctFailure = {
   replay: "holdfast replay out/failures/1",
 };
 
-export const PASSED_EXPLORATION: ExplorationReport = {
-  verdict: "passed",
-  ok: true,
-  scope: "end-to-end",
-  doubts: [],
-  target: { kind: "holdfast", name: "Holdfast" },
-  skipped: [],
-  unsupportedScenarios: [],
-  command: ["node", "checkout.js"],
+const PASSED: ExplorationDetails = {
   end: "complete",
   depth: 2,
-  shard: null,
   elapsedMs: 125_000,
   runCount: 9,
   points: [
@@ -56,22 +50,32 @@ export const PASSED_EXPLORATION: ExplorationReport = {
     faultPoint("Metadata after Produce: lost-response", "lost-request", "not-reached"),
   ],
   failures: [],
-  warnings: [],
+};
+
+export const PASSED_EXPLORATION: RunReport = {
+  ...auditReport({ scope: "end-to-end" }),
+  run: RUN,
+  exploration: PASSED,
 };
 
 /** It has a point in each state. */
-export const FAILED_EXPLORATION: ExplorationReport = {
-  ...PASSED_EXPLORATION,
-  verdict: "failed",
-  ok: false,
-  end: "budget",
-  doubts: [{ reason: "1 point is untried.", remedy: "Raise --budget." }],
-  points: [
-    ...PASSED_EXPLORATION.points,
+export function failedExploration(changes: Partial<ExplorationDetails> = {}): RunReport {
+  const { failures = [FAILURE] } = changes;
+  const points = [
+    ...PASSED.points,
     faultPoint("Scenario", "unreplicated-tail", "failed"),
     faultPoint("Scenario", "leader-crash", "inconclusive"),
     faultPoint("Scenario", "leader-move", "untried"),
-  ],
-  failures: [FAILURE],
-  warnings: ["Resumed an earlier exploration."],
-};
+  ];
+  return {
+    ...auditReport({
+      findings: failures.flatMap(({ findings }) => findings),
+      doubts: [{ reason: "1 point is untried.", remedy: "Raise --budget." }],
+      warnings: [{ code: "run", message: "Resumed an earlier exploration." }],
+    }),
+    run: RUN,
+    exploration: { ...PASSED, end: "budget", points, failures, ...changes },
+  };
+}
+
+export const FAILED_EXPLORATION = failedExploration();

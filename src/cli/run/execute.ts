@@ -1,14 +1,9 @@
 // What `holdfast run`, `replay`, `explore` and `merge` do once their arguments are parsed.
-import { existsSync, realpathSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { realpathSync } from "node:fs";
+import { resolve } from "node:path";
 import { isatty } from "node:tty";
-import * as z from "zod";
-import type { Verdict } from "../../harness/checks/types.ts";
+import type { Reporter, RunReport } from "../../harness/report/reporter.ts";
 import { ClusterError } from "../../client/errors.ts";
-import {
-  explorationReporter,
-  printExploration,
-} from "../../harness/report/exploration/terminal.ts";
 import { reportPathsOf } from "../../harness/report/files.ts";
 import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
 import { breakdownsIn } from "../../harness/report/verdict.ts";
@@ -17,7 +12,6 @@ import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import type { RequestStep } from "../../harness/application/delivery/common/request-step.ts";
 import { longFormOf } from "../../harness/application/dependency-option.ts";
 import { originOf } from "../../harness/application/dependencies/location.ts";
-import { readJsonFile } from "../../harness/engine/config.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
@@ -38,20 +32,10 @@ import {
 import { REPLAY_DIRECTORY } from "./flags.ts";
 import { Interruption } from "./interruption.ts";
 
-/** The part of report.json that only an exploration has. */
-const EXPLORATION = z.object({ failures: z.array(z.object({ directory: z.string() })) });
-
 /** The flags that choose what a run prints. */
 interface OutputFlags {
-  readonly json?: true;
+  readonly json?: boolean;
   readonly verbose?: true;
-}
-
-/** How a run or an exploration has ended. */
-interface Ending {
-  readonly verdict: Verdict;
-  /** Whether the application or a scenario could not be run. */
-  readonly isBroken: boolean;
 }
 
 /** Runs with the terminal as the reporter and with this process's signals, and sets the exit code. */
@@ -60,18 +44,8 @@ export async function runInTerminal(
   flags: OutputFlags,
   replay?: Replay,
 ): Promise<void> {
-  const reporters = [
-    terminalReporter(terminalOf(flags.json === true, options), {
-      htmlPath: reportPathsOf(options.report).html,
-      isVerbose: flags.verbose === true,
-    }),
-  ];
-  await runUntilSignal(async (signal) => {
-    const stdio = stdioOf(flags);
-    const report = await replayRun({ ...options, stdio, reporters, signal }, replay);
-    const isBroken = breakdownsIn(report).length > 0;
-    return { verdict: report.verdict, isInterrupted: report.run.isInterrupted, isBroken };
-  });
+  const [reporters, stdio] = [[reporterOf(options, flags)], stdioOf(flags)];
+  await runUntilSignal((signal) => replayRun({ ...options, stdio, reporters, signal }, replay));
 }
 
 /** Like {@link runInTerminal}, for an exploration. */
@@ -80,25 +54,34 @@ export async function exploreInTerminal(
   isJson: boolean,
 ): Promise<void> {
   const { explore } = await import("../../harness/engine/explore/explore.ts");
-  const reporters = [
-    explorationReporter(terminalOf(isJson, options), reportPathsOf(options.report).html),
-  ];
-  await runUntilSignal(async (signal) => {
-    const { verdict, end } = await explore({ ...options, reporters, signal });
-    return { verdict, isInterrupted: end === "interrupted", isBroken: end === "broke" };
-  });
+  const reporters = [reporterOf(options, { json: isJson })];
+  await runUntilSignal((signal) => explore({ ...options, reporters, signal }));
 }
 
-/** Merges the shards of an exploration, prints the summary, and sets the exit code. */
+/** Merges the shards of a run or an exploration, prints the summary, and sets the exit code. */
 export async function mergeInTerminal(
   directories: readonly string[],
   destination: string,
   isJson: boolean,
 ): Promise<void> {
-  const { mergeExplorations } = await import("../../harness/engine/explore/explore.ts");
-  const report = await mergeExplorations(directories, destination);
-  printExploration(terminalOf(isJson), report, reportPathsOf(destination).html);
-  process.exitCode = exitCodeOfVerdict(report.verdict, report.end === "broke");
+  const { merge } = await import("../../harness/engine/explore/shards.ts");
+  const report = await merge(directories, destination);
+  await reporterOf({ report: destination }, { json: isJson }).onEnd?.(report);
+  process.exitCode = exitCodeOf(report);
+}
+
+function reporterOf(
+  options: RunOptions & { readonly report: string },
+  flags: OutputFlags,
+): Reporter {
+  return terminalReporter(terminalOf(flags.json === true, options), {
+    htmlPath: reportPathsOf(options.report).html,
+    isVerbose: flags.verbose === true,
+  });
+}
+
+function exitCodeOf(report: RunReport): number {
+  return exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 
 /** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved. */
@@ -107,7 +90,6 @@ export async function replayInTerminal(
   given: RunOptions,
   { skipsUnsupported, ...flags }: OutputFlags & { readonly skipsUnsupported: boolean },
 ): Promise<void> {
-  rejectExploration(directory);
   const { options: original, omitted, errorKinds } = readSavedRun(directory);
   const { options: saved, warnings } = retargeted(original, given);
   const options = {
@@ -177,18 +159,16 @@ export function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal 
 
 /** Lets this process's signals abort the work, and sets the exit code. Work without a verdict resolves with null. */
 export async function runUntilSignal(
-  work: (signal: AbortSignal) => Promise<(Ending & { readonly isInterrupted: boolean }) | null>,
+  work: (signal: AbortSignal) => Promise<RunReport | null>,
 ): Promise<void> {
   const interruption = new Interruption();
   const { signal } = interruption;
   const signalExitCode = (): number => exitCodeOfSignal(interruption.received ?? "SIGINT");
   try {
-    const ending = await work(signal);
-    if (ending === null) return;
-    const isCutShort = ending.isInterrupted && ending.verdict !== "failed";
-    process.exitCode = isCutShort
-      ? signalExitCode()
-      : exitCodeOfVerdict(ending.verdict, ending.isBroken);
+    const report = await work(signal);
+    if (report === null) return;
+    const isCutShort = report.run.isInterrupted && report.verdict !== "failed";
+    process.exitCode = isCutShort ? signalExitCode() : exitCodeOf(report);
   } catch (error) {
     if (!signal.aborted || error !== signal.reason) throw error;
     process.exitCode = signalExitCode();
@@ -196,25 +176,6 @@ export async function runUntilSignal(
     // A user's scenario may have left a timer or a socket behind.
     exitAfterOutput();
   }
-}
-
-/** Throws if the directory holds an exploration, and names its saved runs. */
-function rejectExploration(directory: string): void {
-  const { json } = reportPathsOf(directory);
-  if (existsSync(join(directory, "run.json")) || !existsSync(json)) return;
-  const parsed = EXPLORATION.safeParse(readJsonFile(json, "Pass the directory of a saved run."));
-  if (!parsed.success) return;
-  const paths = parsed.data.failures.map((failure) =>
-    shellQuoted(join(directory, failure.directory)),
-  );
-  const remedy =
-    paths.length === 0
-      ? "It has no failure to replay."
-      : `Pass one of its failures: ${paths.join(", ")}`;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    printable(`${directory} holds an exploration, not a run. ${remedy}`),
-  );
 }
 
 function rejectMissingSetup(): never {

@@ -20,14 +20,16 @@ export function exploreCommand(): Command {
 
 /** Builds `holdfast merge`. */
 export function mergeCommand(): Command {
-  const help = "Where to write the combined reports and failures";
+  const help = "Where to write the combined report and the saved runs";
   const merger = new Command("merge")
-    .summary("Combine the shards of an exploration into one report")
+    .summary("Combine the shards of a run or an exploration into one report")
     .description(
-      "Combine the results of holdfast explore --shard into one report. The exit code is that of the whole exploration.",
+      "Combine the results of holdfast run --shard or holdfast explore --shard into one report. The verdict is the worst of theirs, and no pass if a shard is missing.",
     )
     .argument("<directories...>", "The --report directory of each shard");
-  return addFlags(merger, { report: { ...EXPLORE_OPTIONS.report, help } })
+  return addFlags(merger, {
+    report: { ...EXPLORE_OPTIONS.report, help, default: "holdfast-merged" },
+  })
     .option("--json", "Print the report as JSON")
     .action(merge);
 }

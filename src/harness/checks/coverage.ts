@@ -14,6 +14,8 @@ export interface FaultCoverage {
   readonly untested: readonly string[];
   /** The scenarios that the option `skip` has left out. */
   readonly skipped: readonly string[];
+  /** Of several processes, those of which an instance was stopped or killed. Absent if there is only one process. */
+  readonly stoppedProcesses?: readonly string[] | undefined;
   /** The processes of which no instance was stopped or killed, although another process was. Absent if there are none. */
   readonly sparedProcesses?: readonly string[] | undefined;
 }
@@ -67,6 +69,7 @@ export class Coverage implements EventReader {
       missed: [...missed],
       untested: this.#fromSets.filter((name) => !hit.has(name) && !missed.has(name)),
       skipped: this.#skipped,
+      ...(running.size > 1 && { stoppedProcesses: [...stopped] }),
       ...(spared.length > 0 && { sparedProcesses: spared }),
     };
   }

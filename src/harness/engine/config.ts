@@ -122,6 +122,9 @@ const schema = (input(schemasOf(RUN_OPTIONS)) as z.ZodType<RunOptions>)
   .refine(({ plan, seed }) => plan === undefined || seed === undefined, {
     error: "seed has no effect on a plan, whose steps have their own. Remove one of them.",
   })
+  .refine(({ plan, shard }) => plan === undefined || shard === undefined, {
+    error: "shard cannot split a plan, whose steps depend on each other. Remove one of them.",
+  })
   .refine(({ ledger }) => ledger !== false, {
     error: "the audit needs the ledger. Remove ledger: false.",
   });

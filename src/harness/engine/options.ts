@@ -2,7 +2,7 @@ import type { DeliveryOptions } from "../application/delivery/spec.ts";
 import type { ApplicationOptions } from "../application/options.ts";
 import type { FindingKind } from "../checks/types.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
-import type { Reporter } from "../report/reporter.ts";
+import type { Reporter, Shard } from "../report/reporter.ts";
 import type { Plan } from "../faults/plan.ts";
 import type { Scenario } from "../faults/types.ts";
 
@@ -29,6 +29,8 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
    * so give each its own files, ports and database. Default: 1.
    */
   readonly jobs?: number | undefined;
+  /** The share of the scenarios or points to play. {@link merge} combines the shards. Default: all of them. */
+  readonly shard?: Shard | undefined;
   /** How long one of `scenarios` may play before it fails the run, in milliseconds. Default: 120,000. */
   readonly scenarioTimeoutMs?: number | undefined;
   /**

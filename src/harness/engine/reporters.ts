@@ -1,5 +1,7 @@
+import type { Reporter, RunReport } from "../report/reporter.ts";
+
 /** Passes the events of a run or an exploration to its reporters. Their errors wait for the end, so that it cleans up first. */
-export class Reporters<Reporter extends { onEnd?(report: never): unknown }> {
+export class Reporters {
   readonly #reporters: readonly Reporter[];
   readonly #errors: unknown[] = [];
 
@@ -13,7 +15,7 @@ export class Reporters<Reporter extends { onEnd?(report: never): unknown }> {
   }
 
   /** Delivers the report to one reporter after another. Rejects with the first error of any of them. */
-  async end(report: Parameters<NonNullable<Reporter["onEnd"]>>[0]): Promise<void> {
+  async end(report: RunReport): Promise<void> {
     for (const reporter of this.#reporters) await this.#call(() => reporter.onEnd?.(report));
     if (this.#errors.length > 0) throw this.#errors[0];
   }

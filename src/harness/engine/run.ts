@@ -1,23 +1,21 @@
-import { SystemClock } from "../../base/clock.ts";
 import { checkSchemaFiles } from "../application/delivery/spec.ts";
-import { processesOf } from "../application/processes/spec.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
-import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
-import { unstartedReportOf } from "../report/audit.ts";
-import type { RunDetails, RunReport } from "../report/reporter.ts";
+import { limitOf, splitBySupport } from "../faults/target-limits.ts";
+import type { RunReport } from "../report/reporter.ts";
 import { configOf, requestedStepsOf, type RunConfig } from "./config.ts";
 import { configOfJob } from "./jobs.ts";
 import type { RunOptions } from "./options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
-import { removeJobs, RunDirectory } from "./saved-run.ts";
-import { redactorOf } from "./secrets.ts";
+import { clearDirectory } from "./saved-run.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { reportersOf, trial } from "./trial.ts";
-
-const clock = new SystemClock();
+import { describeDoubt } from "../report/doubts.ts";
+import { emptyReportOf } from "./empty-report.ts";
+import { playParts } from "./parts.ts";
+import type { Reporters } from "./reporters.ts";
 
 /** Runs a command under faults, and resolves with the report. src/index.ts documents it. */
 export function run(options: RunOptions): Promise<RunReport> {
@@ -37,19 +35,25 @@ export async function replayRun(
       ? withoutUnsupportedSteps(whole)
       : { config: whole, obstacles: [] };
   const doubt = unsupportedDoubtOf(config, replay !== undefined);
-  if (options.report !== undefined) await removeJobs(options.report);
-  if (doubt === null) {
-    return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
-  }
-  // Starting the target could take a download and minutes, and would not change this result.
-  const cluster = { target: config.target, profile: config.situation.profile };
-  const report = {
-    ...unstartedReportOf(doubt, cluster, clock.wallMs()),
-    run: unstartedDetailsOf(config),
-  };
-  if (options.report !== undefined) await RunDirectory.prepare(options.report, config);
+  if (doubt !== null)
+    return await conclude(config, () => Promise.resolve(unstartedReportOf(config, doubt)));
+  const { schedule, jobs } = config;
+  // The steps of a plan depend on each other, so a plan is never split.
+  if (schedule.kind === "rounds" && (jobs.count > 1 || options.shard !== undefined))
+    return await conclude(config, (reporters) => playParts({ trial, reporters }, config, schedule));
+  return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
+}
+
+/** Saves and delivers a report that is not that of a single trial. */
+async function conclude(
+  { options }: RunConfig,
+  work: (reporters: Reporters) => Promise<RunReport>,
+): Promise<RunReport> {
+  if (options.report !== undefined) await clearDirectory(options.report, options.plan);
   const reporters = reportersOf(options);
-  reporters.emit((each) => each.onPhase?.("finished"));
+  const report = await work(reporters).finally(() =>
+    reporters.emit((each) => each.onPhase?.("finished")),
+  );
   await reporters.end(report);
   return report;
 }
@@ -75,16 +79,11 @@ function unsupportedDoubtOf(config: RunConfig, isReplay: boolean): CodedDoubt | 
   return { ...doubt, origin: isReplay ? "replay" : "plan" };
 }
 
-function unstartedDetailsOf(config: RunConfig): RunDetails {
-  const { options, schedule, unsupportedScenarios } = config;
+/** Starting the target could take a download and minutes, and would not change this result. */
+function unstartedReportOf(config: RunConfig, doubt: CodedDoubt): RunReport {
   return {
-    command: processesOf(options)[0]?.[1].command.map(redactorOf(options, process.env)) ?? [],
-    seed: schedule.kind === "plan" ? null : schedule.seed,
-    faults: [...new Set(requestedStepsOf(config).map(stepNameOf))],
-    unsupportedScenarios,
-    scenarios: [],
-    exitStatus: "was not started",
-    exitCode: 0,
-    isInterrupted: false,
+    ...emptyReportOf(config),
+    doubts: [describeDoubt(doubt)],
+    warnings: [{ code: "run", message: "Neither the cluster nor the application was started." }],
   };
 }

@@ -1,6 +1,17 @@
 // The directory of a run: its report files, run.json, plan.json and evidence/. README.md describes them.
 import { existsSync } from "node:fs";
-import { chmod, mkdir, readdir, readFile, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import {
+  chmod,
+  cp,
+  rename,
+  mkdir,
+  readdir,
+  readFile,
+  rm,
+  rmdir,
+  stat,
+  writeFile,
+} from "node:fs/promises";
 import { join, resolve } from "node:path";
 import * as z from "zod";
 import type { Environment } from "../application/processes/spec.ts";
@@ -12,9 +23,14 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { holdfastCommand } from "../report/command.ts";
-import { checkReportsAreOwn, createDirectories, reportPathsOf } from "../report/files.ts";
-import type { RunDetails } from "../report/reporter.ts";
-import { shellQuoted } from "../report/text.ts";
+import {
+  checkReportsAreOwn,
+  createDirectories,
+  reportPathsOf,
+  writeReports,
+} from "../report/files.ts";
+import type { RunReport } from "../report/reporter.ts";
+import { printable, shellQuoted } from "../report/text.ts";
 import { parsePlan } from "../faults/plan-schema.ts";
 import type { Plan } from "../faults/plan.ts";
 import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
@@ -22,16 +38,30 @@ import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
 import { credentialRedactorOf } from "./secrets.ts";
+import { trialsOf } from "../report/verdict.ts";
 
 const FORMAT = "holdfast-run";
 /** The version of run.json. Raise it when an earlier build would misread it. */
 const VERSION = 1;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
+const PARTS = "parts";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
 const CREDENTIALS = "the credentials of dependencies or compose in other options";
+
+const entries = z.array(z.looseObject({}));
+const savedTrials = z.array(
+  z.looseObject({ directory: z.string().regex(/^\w+\/\d+$/), findings: entries }),
+);
+const reportSchema = z.looseObject({
+  findings: entries,
+  doubts: entries,
+  run: z.looseObject({}),
+  parts: savedTrials.optional(),
+  exploration: z.looseObject({ failures: savedTrials }).optional(),
+});
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
@@ -53,24 +83,11 @@ export class RunDirectory {
     this.#config = config;
   }
 
-  /**
-   * Creates the directory, and removes an earlier run from it, so that a run that breaks leaves no stale
-   * report. Rejects with INVALID_ARGUMENT if it is not writable, or if a file of the user's is in the way.
-   */
+  /** Clears the directory, and creates that of the evidence. Rejects as `clearDirectory` does. */
   static async prepare(path: string, config: RunConfig): Promise<RunDirectory> {
-    const files = filesOf(path);
-    const { plan } = config.options;
+    await clearDirectory(path, config.options.plan);
     try {
-      await createDirectories(path);
-      await checkOwnership(path);
-      await checkReportsAreOwn(path);
-      const stale = [files.run, files.evidence, ...Object.values(reportPathsOf(path))];
-      // A run that fails to start must not cost the user the plan that was passed to it.
-      if (typeof plan !== "string" || resolve(plan) !== resolve(files.plan)) stale.push(files.plan);
-      for (const each of stale) await rm(each, { recursive: each === files.evidence, force: true });
-      await mkdir(files.evidence, PRIVATE_DIRECTORY_MODE);
-      await chmod(files.evidence, PRIVATE_DIRECTORY_MODE);
-      await writeFile(files.gitignore, GITIGNORE);
+      await markAsRun(path);
     } catch (cause) {
       throw unwritable(path, cause);
     }
@@ -113,32 +130,61 @@ export class RunDirectory {
 }
 
 /** Returns the file with the application's output in a saved run. */
-export function outputPathOf(directory: string): string {
+function outputPathOf(directory: string): string {
   return join(filesOf(directory).evidence, "output.log");
 }
 
-/** Returns the directory of one job of a run. It is a saved run itself. */
-export function jobPathOf(directory: string, job: number | "*"): string {
-  return join(directory, "jobs", String(job));
+/** Returns the directory of a part's saved run, relative to that of the whole run. */
+export function partPathOf(number: number): string {
+  return `${PARTS}/${number}`;
 }
 
-/** Removes what a trial has written to a directory that `RunDirectory.prepare` has accepted. */
-export async function removeRun(directory: string): Promise<void> {
-  for (const path of pathsOf(directory)) await rm(path, { recursive: true, force: true });
-}
-
-/** Removes the saved runs of the jobs, except those to keep. It leaves all files that no run has written. */
-export async function removeJobs(directory: string, kept: readonly number[] = []): Promise<void> {
-  const parent = join(directory, "jobs");
-  let hasRemoved = false;
-  for (const job of (await readdir(parent).catch(() => [])).map(Number)) {
-    const path = jobPathOf(directory, job);
-    if (kept.includes(job) || !(await isRunDirectory(path))) continue;
-    await removeRun(path);
-    await rmdir(path).catch(ignore);
-    hasRemoved = true;
+/**
+ * Creates a directory, and removes an earlier run from it, so that a run that breaks leaves no stale report. Rejects
+ * with INVALID_ARGUMENT if it is not writable, or if a file of the user's is in the way.
+ */
+export async function clearDirectory(directory: string, plan?: RunOptions["plan"]): Promise<void> {
+  const parts = join(directory, PARTS);
+  try {
+    await createDirectories(directory);
+    await checkOwnership(directory);
+    await checkReportsAreOwn(directory);
+    await removeRun(directory, plan);
+    for (const name of await readdir(parts).catch(() => [])) {
+      const part = join(parts, name);
+      if (!(await isRunDirectory(part))) continue;
+      await removeRun(part, plan);
+      // Each stays if it has other files.
+      for (const path of [part, parts]) await rmdir(path).catch(ignore);
+    }
+  } catch (cause) {
+    throw unwritable(directory, cause);
   }
-  if (hasRemoved) await rmdir(parent).catch(ignore);
+}
+
+/** Replaces `destination` with a copy of a saved run, and resolves with its report, whose commands name the new place. */
+export async function copyRun(source: string, destination: string): Promise<RunReport> {
+  const { run, ...audit } = readReport(source);
+  const replay = replayCommandOf(destination);
+  const replayOnKafka = run.replayOnKafka && replay + run.replayOnKafka.slice(run.replay?.length);
+  const outputPath = run.outputPath && outputPathOf(destination);
+  const report = { ...audit, run: { ...run, replay, replayOnKafka, outputPath } };
+  // Copying takes time, and the process may be killed meanwhile.
+  const copy = `${destination}.tmp`;
+  await rm(copy, { recursive: true, force: true });
+  await cp(source, copy, { recursive: true });
+  await writeReports(copy, report);
+  await rm(destination, { recursive: true, force: true });
+  await rename(copy, destination);
+  return report;
+}
+
+/** Reads the report of a run or an exploration. Throws INVALID_ARGUMENT if it is missing or of another format. */
+export function readReport(directory: string): RunReport {
+  const { json: path } = reportPathsOf(directory);
+  const value = readJsonFile(path, REMEDY);
+  // Only Holdfast writes this file. The schema catches another file of that name.
+  return withRemedy(() => parse(path, reportSchema, value)) as unknown as RunReport;
 }
 
 /** Returns the shell command line that repeats a saved run. */
@@ -146,20 +192,9 @@ export function replayCommandOf(directory: string): string {
   return `${holdfastCommand()} replay ${shellQuoted(directory)}`;
 }
 
-/** Returns the command lines of a report for a copy of its run in `directory`. */
-export function replayCommandsAt(
-  directory: string,
-  { replay = "", replayOnKafka }: Pick<RunDetails, "replay" | "replayOnKafka">,
-): { readonly replay: string; readonly replayOnKafka: string | undefined } {
-  const command = replayCommandOf(directory);
-  return {
-    replay: command,
-    replayOnKafka: replayOnKafka && `${command}${replayOnKafka.slice(replay.length)}`,
-  };
-}
-
 /** Reads the options and the plan of a saved run. Throws INVALID_ARGUMENT, and names the file at fault. */
 export function readSavedRun(directory: string): SavedRun {
+  rejectSeveralRuns(directory);
   const files = filesOf(directory);
   const { options: saved, omitted } = readRunFile(directory);
   const options = Object.fromEntries(Object.entries(saved).map(decodeInfinity));
@@ -188,6 +223,7 @@ function errorKindsIn(directory: string): FindingKind[] {
  * INVALID_ARGUMENT if it was not saved, is damaged or is of a newer version.
  */
 export function openSavedEvidence(directory: string): SavedTimeline<AuditOptions> {
+  rejectSeveralRuns(directory);
   return openTimeline(filesOf(directory).evidence);
 }
 
@@ -200,9 +236,41 @@ function filesOf(directory: string) {
   };
 }
 
-function pathsOf(directory: string): string[] {
-  const { run, plan, evidence } = filesOf(directory);
-  return [run, plan, evidence, ...Object.values(reportPathsOf(directory))];
+/** Throws if the directory holds the report of several trials, and names those to pass instead. */
+function rejectSeveralRuns(directory: string): void {
+  const { run, evidence } = filesOf(directory);
+  if (existsSync(run) || existsSync(evidence) || !existsSync(reportPathsOf(directory).json)) return;
+  const trials = trialsOf(readReport(directory));
+  if (trials === undefined) return;
+  const paths = trials.map(
+    (each) =>
+      shellQuoted(join(directory, each.directory)) + (each.findings.length > 0 ? " (failed)" : ""),
+  );
+  const remedy =
+    paths.length === 0
+      ? "None of them has failed, so none was saved."
+      : `Pass one of them: ${paths.join(", ")}`;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    printable(`${directory} holds the report of several runs. ${remedy}`),
+  );
+}
+
+/** A run that fails to start must not cost the user the `plan` that was passed to it. */
+async function removeRun(directory: string, plan: RunOptions["plan"]): Promise<void> {
+  const files = filesOf(directory);
+  const keepsPlan = typeof plan === "string" && resolve(plan) === resolve(files.plan);
+  const paths = [files.run, files.evidence, ...Object.values(reportPathsOf(directory))];
+  for (const path of keepsPlan ? paths : [...paths, files.plan])
+    await rm(path, { recursive: path === files.evidence, force: true });
+  if (keepsPlan) await markAsRun(directory);
+}
+
+async function markAsRun(directory: string): Promise<void> {
+  const { evidence, gitignore } = filesOf(directory);
+  await mkdir(evidence, { recursive: true, mode: PRIVATE_DIRECTORY_MODE });
+  await chmod(evidence, PRIVATE_DIRECTORY_MODE);
+  await writeFile(gitignore, GITIGNORE);
 }
 
 /** A run that broke has no run.json, and a CI artifact may have no hidden file. */

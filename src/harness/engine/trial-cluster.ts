@@ -6,7 +6,6 @@ import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
 import { checkAims } from "../faults/selection.ts";
-import type { Reporter } from "../report/reporter.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { withFilePaths } from "../targets/security/files.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
@@ -33,7 +32,7 @@ export interface TrialCluster {
 /** Starts a cluster, passes it to `use`, and closes it. */
 export async function withTrialCluster<Result>(
   requested: RunConfig,
-  reporters: Reporters<Reporter>,
+  reporters: Reporters,
   use: (cluster: TrialCluster) => Promise<Result>,
 ): Promise<Result> {
   const { options, spec } = requested;

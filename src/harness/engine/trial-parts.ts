@@ -15,7 +15,7 @@ import { Setup } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import { LikelyFindings } from "../checks/likely-findings.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
-import type { Reporter, RunPhase } from "../report/reporter.ts";
+import type { RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
@@ -41,11 +41,11 @@ const clock = new SystemClock();
 /** Tells a trial's progress to its timeline and its reporters. */
 export class Announcer {
   phase: RunPhase = "starting";
-  readonly reporters: Reporters<Reporter>;
+  readonly reporters: Reporters;
   readonly #warningCounts = new Map<string, number>();
   readonly #timeline: EventSink;
 
-  constructor(timeline: EventSink, reporters: Reporters<Reporter>) {
+  constructor(timeline: EventSink, reporters: Reporters) {
     this.#timeline = timeline;
     this.reporters = reporters;
   }

@@ -4,7 +4,7 @@ import type { ApplicationExit } from "../application/processes/application.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
 import type { Capability } from "../faults/faults.ts";
-import { PLAN_VERSION, type PlanStep } from "../faults/plan.ts";
+import { PLAN_VERSION } from "../faults/plan.ts";
 import { writeReports } from "../report/files.ts";
 import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
 import type { AuditReport } from "../report/types.ts";
@@ -46,8 +46,6 @@ export interface TrialResult {
   readonly report: RunReport;
   /** The faults that the trial's cluster could do. */
   readonly capabilities: readonly Capability[];
-  /** The steps that have begun. As a plan, they repeat the trial. */
-  readonly played: readonly PlanStep[];
 }
 
 /** How the application has ended, and whether a signal has ended the trial before its time. */
@@ -84,7 +82,6 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       return {
         report,
         capabilities: await owned.target.capabilities(),
-        played: parts.faults.played,
       };
     } finally {
       outputLog?.close();
@@ -95,10 +92,10 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   return result;
 }
 
-export function reportersOf({ report: path, reporters = [] }: RunOptions): Reporters<Reporter> {
+export function reportersOf({ report: path, reporters = [] }: RunOptions): Reporters {
   const saving: Reporter = {
     async onEnd(report) {
-      if (path !== undefined) await writeReports(path, report, report.run);
+      if (path !== undefined) await writeReports(path, report);
     },
   };
   return new Reporters([saving, ...reporters]);

@@ -1,7 +1,5 @@
 import { type AuditLimits, runChecks } from "../checks/audit.ts";
-import type { CodedDoubt } from "../checks/doubt.ts";
 import type { AuditOptions } from "../checks/types.ts";
-import { verdictOf } from "../checks/verdict.ts";
 import type { AuditReport } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
@@ -25,33 +23,5 @@ export async function auditCluster(
       describeFinding(finding, trace, knownBugOf(evidence, finding)),
     ),
     warnings: results.warnings.map(describeWarning),
-  };
-}
-
-/** Returns the report of a run that has no timeline, because a doubt has kept its cluster from being started. */
-export function unstartedReportOf(
-  doubt: CodedDoubt,
-  cluster: Pick<AuditReport, "target" | "profile">,
-  nowMs: number,
-): AuditReport {
-  const results = { findings: [], doubts: [describeDoubt(doubt)] };
-  const verdict = verdictOf(results);
-  return {
-    verdict,
-    ok: verdict === "passed",
-    scope: "brokers",
-    ...results,
-    warnings: [{ code: "run", message: "Neither the cluster nor the application was started." }],
-    ...cluster,
-    totals: { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 },
-    timeline: {
-      startMs: nowMs,
-      endMs: nowMs,
-      nodeIds: [],
-      faults: [],
-      partitionChanges: [],
-      bucketMs: 1_000,
-      acknowledged: [],
-    },
   };
 }

@@ -1,10 +1,9 @@
 import { mkdir, readFile, rename, stat, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import type { AuditReport } from "./types.ts";
 import { renderHtml } from "./html.ts";
 import { renderJunit } from "./junit.ts";
 import { renderMarkdown } from "./markdown.ts";
-import type { RunDetails } from "./reporter.ts";
+import type { Report } from "./reporter.ts";
 
 /** The file of each format, and a pattern that only Holdfast's own file matches. */
 const FORMATS = {
@@ -41,32 +40,18 @@ export async function checkReportsAreOwn(directory: string): Promise<void> {
   }
 }
 
-/** Writes the files of an audit or a run, and returns their paths. It replaces only earlier reports. */
-export async function writeReports(directory: string, report: AuditReport, run?: RunDetails) {
-  await checkReportsAreOwn(directory);
-  return await writeFormats(
-    directory,
-    { ...report, run },
-    {
-      junit: renderJunit(report, run),
-      html: renderHtml(report, run),
-      markdown: renderMarkdown(report, run),
-    },
-  );
-}
-
-/** Writes a report as JSON and in its other formats, each atomically, and returns their paths. Creates the directory. */
-export async function writeFormats(
+/** Writes a report in all formats, each atomically, and returns their paths. It replaces only earlier reports. */
+export async function writeReports(
   directory: string,
-  report: object,
-  { junit, html, markdown }: Readonly<Record<Exclude<Format, "json">, string>>,
+  report: Report,
 ): Promise<Record<Format, string>> {
+  await checkReportsAreOwn(directory);
   const paths = reportPathsOf(directory);
   await createDirectories(directory);
   await replaceFile(paths.json, `${JSON.stringify(report, null, 2)}\n`);
-  await replaceFile(paths.junit, junit);
-  await replaceFile(paths.html, html);
-  await replaceFile(paths.markdown, markdown);
+  await replaceFile(paths.junit, renderJunit(report));
+  await replaceFile(paths.html, renderHtml(report));
+  await replaceFile(paths.markdown, renderMarkdown(report));
   return paths;
 }
 

@@ -1,12 +1,13 @@
 import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
-import type { AuditReport, Doubt } from "./types.ts";
-import type { RunDetails } from "./reporter.ts";
+import type { Report } from "./reporter.ts";
 import { formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
-import { breakdownsIn, groupFindings, titlesOf } from "./verdict.ts";
+import { breakdownsIn, durationMsOf, groupsOf, titlesOf } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
+import { STATE_NAMES } from "./exploration/text.ts";
+import type { FaultPoint } from "./exploration/types.ts";
 
-export interface TestCase {
+interface TestCase {
   readonly name: string;
   /** The message of `element`. Empty if the test case passed. */
   readonly failure: string;
@@ -14,72 +15,70 @@ export interface TestCase {
   readonly details: readonly string[];
 }
 
-export interface TestSuite {
-  /** The last word of the suite's name and of its class name. */
-  readonly kind: "audit" | "exploration";
-  readonly durationMs: number;
-  readonly properties: Readonly<Record<string, string | undefined>>;
-  readonly cases: readonly TestCase[];
-  readonly summary: string;
-}
-
 /**
  * Renders a report as JUnit XML. Every report has the same test cases, so that a CI server can track
  * them across runs: one for the run, one for the doubts, and one for each kind of finding. A test
  * case with only warnings passes, and has them as its output. Harm is a `failure`; a doubt or a run that
- * broke is an `error`, as for a test that could not be carried out.
+ * broke is an `error`, as for a test that could not be carried out. An exploration adds one for each point.
  */
-export function renderJunit(report: AuditReport, run?: RunDetails): string {
+export function renderJunit(report: Report): string {
   const cases = [
-    ...(run === undefined ? [] : [reasonsCase("the application ran", breakdownsIn(report))]),
-    doubtsCase("audit", report.doubts),
+    ...(report.run === undefined ? [] : [reasonsCase("the application ran", breakdownsIn(report))]),
+    reasonsCase(
+      "the audit is conclusive",
+      report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
+    ),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
+    ...(report.exploration?.points ?? []).map((point) => pointCase(point, report)),
   ];
-  return renderSuite({
-    kind: "audit",
-    durationMs: report.timeline.endMs - report.timeline.startMs,
-    properties: {
-      verdict: report.verdict,
-      scope: report.scope,
-      target: report.target.name,
-      profile: traitsOf(report.target).hasProfiles ? report.profile : undefined,
-      command: run?.command.join(" "),
-      seed: run?.seed?.toString(),
-      faults: run?.faults.join(","),
-      unsupported: run?.unsupportedScenarios.join(",") || undefined,
-    },
-    cases,
-    summary: formatSummary(report, { run }),
-  });
-}
-
-/** Renders a JUnit file that has one suite. */
-export function renderSuite(suite: TestSuite): string {
-  const { kind, durationMs, cases, summary } = suite;
   const count = (element: TestCase["element"]): number =>
     cases.filter((each) => each.failure !== "" && each.element === element).length;
   const skipped = count("skipped");
-  const seconds = durationMs / 1000;
+  const seconds = durationMsOf(report) / 1000;
   const counts = `tests="${cases.length}" failures="${count("failure")}" errors="${count("error")}" time="${seconds.toFixed(3)}"`;
-  const properties = Object.entries(suite.properties).flatMap(([name, value]) =>
+  const properties = Object.entries(propertiesOf(report)).flatMap(([name, value]) =>
     value === undefined ? [] : `      <property name="${name}" value="${escapeMarkup(value)}"/>`,
   );
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="holdfast" ${counts}>
-  <testsuite name="holdfast ${kind}" ${counts}${skipped > 0 ? ` skipped="${skipped}"` : ""}>
+  <testsuite name="holdfast audit" ${counts}${skipped > 0 ? ` skipped="${skipped}"` : ""}>
     <properties>
 ${properties.join("\n")}
     </properties>
-${cases.map((each) => renderCase(each, `holdfast.${kind}`)).join("\n")}
-    <system-out>${escapeLines(summary.split("\n"))}</system-out>
+${cases.map(renderCase).join("\n")}
+    <system-out>${escapeLines(formatSummary(report).split("\n"))}</system-out>
   </testsuite>
 </testsuites>
 `;
 }
 
-export function doubtsCase(kind: TestSuite["kind"], doubts: readonly Doubt[]): TestCase {
-  const reasons = doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
-  return reasonsCase(`the ${kind} is conclusive`, reasons);
+function propertiesOf(report: Report): Record<string, string | undefined> {
+  const { run } = report;
+  return {
+    verdict: report.verdict,
+    scope: report.scope,
+    target: report.target.name,
+    profile: traitsOf(report.target).hasProfiles ? report.profile : undefined,
+    command: run?.command.join(" "),
+    seed: run?.seed?.toString(),
+    faults: run?.faults.join(","),
+    unsupported: run?.unsupportedScenarios.join(",") || undefined,
+  };
+}
+
+/** A point that has neither survived nor failed is skipped. */
+function pointCase(
+  { id: name, state, failure, note, description }: FaultPoint,
+  { exploration }: Report,
+): TestCase {
+  if (state === "survived") return { name, failure: "", element: "failure", details: [] };
+  const found = exploration?.failures.find(({ number }) => number === failure);
+  return {
+    name,
+    failure: found?.title ?? STATE_NAMES[state],
+    element: state === "failed" ? "failure" : "skipped",
+    details: [note ?? description, found?.replay ?? []].flat(),
+  };
 }
 
 /** A test case that is an error if there is any reason. */
@@ -87,18 +86,18 @@ function reasonsCase(name: string, reasons: readonly string[]): TestCase {
   return { name, failure: reasons[0] ?? "", element: "error", details: reasons };
 }
 
-function findingsCase(kind: FindingKind, report: AuditReport): TestCase {
+function findingsCase(kind: FindingKind, report: Report): TestCase {
   const findings = report.findings.filter((finding) => finding.kind === kind);
   return {
     name: `no ${kind} records`,
     failure: titlesOf(findings.filter(({ severity }) => severity === "error")),
     element: "failure",
-    details: groupFindings(findings).flatMap((group) => formatGroup(group, report).split("\n")),
+    details: groupsOf(report, kind).flatMap((group) => formatGroup(group).split("\n")),
   };
 }
 
-function renderCase({ name, failure, element, details }: TestCase, className: string): string {
-  const start = `    <testcase classname="${className}" name="${escapeMarkup(name)}"`;
+function renderCase({ name, failure, element, details }: TestCase): string {
+  const start = `    <testcase classname="holdfast.audit" name="${escapeMarkup(name)}"`;
   if (details.length === 0) return `${start}/>`;
   const content =
     failure === ""

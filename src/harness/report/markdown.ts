@@ -1,5 +1,4 @@
-import type { AuditReport } from "./types.ts";
-import type { RunDetails } from "./reporter.ts";
+import type { Report } from "./reporter.ts";
 import { formatSummary } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { escapeMarkup, printable } from "./text.ts";
@@ -8,9 +7,9 @@ import { escapeMarkup, printable } from "./text.ts";
 const MAX_SUMMARY_LENGTH = 100_000;
 
 /** Renders a report as the content of report.md, for a CI job's summary or a comment on a pull request. */
-export function renderMarkdown(report: AuditReport, run?: RunDetails): string {
-  const commands = labeledReplaysOf(run).map((pair) => printable(pair.join(": ")));
-  return markdownOf([formatSummary(report, { run }), "", ...commands].join("\n").trimEnd());
+export function renderMarkdown(report: Report): string {
+  const commands = labeledReplaysOf(report.run).map((pair) => printable(pair.join(": ")));
+  return markdownOf([formatSummary(report), "", ...commands].join("\n").trimEnd());
 }
 
 /**

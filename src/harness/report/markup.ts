@@ -22,3 +22,17 @@ function htmlOf(content: Content): string {
   if (typeof content !== "object") return escapeMarkup(String(content));
   return "html" in content ? content.html : content.map(htmlOf).join("");
 }
+
+/** Sets the configs and options in a sentence, such as "acks=all", as code. */
+export function prose(text: string): Content {
+  const parts = text.split(/(\b[A-Za-z][\w.]{0,60}=[-"]?\w+(?:\.\w+|\(\)|")*|--[a-z][a-z-]{1,30})/);
+  return parts.map((part, index) => (index % 2 === 0 ? part : markup`<code>${part}</code>`));
+}
+
+export function card(content: Content): Markup {
+  return markup`<div class="card">${content}</div>`;
+}
+
+export function section(heading: string, cards: readonly Markup[]): Content {
+  return cards.length > 0 && markup`<section><h2>${heading}</h2>\n${cards}</section>`;
+}

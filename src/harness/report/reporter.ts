@@ -1,12 +1,39 @@
 // The report of a run, and the interface through which a run tells its progress.
 import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { FindingKind } from "../checks/types.ts";
-import type { AuditReport } from "./types.ts";
+import type { AuditReport, SavedTrial } from "./types.ts";
 import type { ScenarioResult } from "../faults/types.ts";
+import type {
+  DistinctFailure,
+  ExplorationDetails,
+  ExplorationProgress,
+  FaultPoint,
+} from "./exploration/types.ts";
 
-/** The result of {@link run}, and the content of report.json. A run with a failure is at best `inconclusive`. */
+/** The result of {@link run}, {@link explore} and {@link merge}, and the content of report.json. A run with a failure is at best `inconclusive`. */
 export interface RunReport extends AuditReport {
   readonly run: RunDetails;
+  /** Set if the option `jobs` or `shard` has split a run. The verdict is the worst of theirs. */
+  readonly parts?: readonly Part[] | undefined;
+  /** Set for an exploration. */
+  readonly exploration?: ExplorationDetails | undefined;
+}
+
+/** What every format presents: the report of a run, or the audit of a cluster, which has no run. */
+export type Report = Omit<RunReport, "run"> & { readonly run?: RunDetails | undefined };
+
+/** A trial that has played a share of a run's scenarios. */
+export interface Part extends SavedTrial {
+  readonly scenarios: readonly string[];
+  /** Those of them that have met the application. */
+  readonly hit: readonly string[];
+  readonly verdict: AuditReport["verdict"];
+}
+
+/** Share `index`, counted from 1, of a run or an exploration that is split over `count` calls. */
+export interface Shard {
+  readonly index: number;
+  readonly count: number;
 }
 
 /** The run that an audit belongs to. */
@@ -15,8 +42,10 @@ export interface RunDetails {
   readonly command: readonly string[];
   /** The seed that chose the plan, or null if the plan was given. */
   readonly seed: number | null;
-  /** The names of the faults and scenarios that the run could inject. */
+  /** The names of the faults and scenarios that the run could inject, in any of its shards. */
   readonly faults: readonly string[];
+  /** Set if the report covers only this shard. */
+  readonly shard?: Shard | undefined;
   /** The scenarios that the target cannot do. The sets of `faults`, such as `default`, leave them out. */
   readonly unsupportedScenarios: readonly string[];
   /** The result of each step of the plan, in order. Steps that the end of the run cancelled are left out. */
@@ -27,7 +56,7 @@ export interface RunDetails {
   readonly exitCode: number;
   /** Whether the option `signal` ended the run before its time. */
   readonly isInterrupted: boolean;
-  /** The file with the application's output, if the run was saved with its evidence. For several jobs, a pattern with `*`. */
+  /** The file with the application's output, if the run was saved with its evidence. */
   readonly outputPath?: string | undefined;
   /** The shell command line that repeats the run, if the run was saved. */
   readonly replay?: string | undefined;
@@ -70,15 +99,23 @@ export interface RunProgress {
 }
 
 /**
- * Receives the events of a run. Every method is optional, and only `onEnd` is awaited. A method that
+ * Receives the events of a run or an exploration. Every method is optional, and only `onEnd` is awaited. A method that
  * throws does not disturb the run, but `run` rejects with that error in the end.
  */
 export interface Reporter {
+  /**
+   * One of several trials begins, in an exploration or in a run with the option `jobs` or `shard`. The events of that
+   * trial go only to the reporter that this returns. A part of a run has its `scenarios`.
+   */
+  onRun?(trial: {
+    readonly job: number;
+    readonly scenarios?: readonly string[] | undefined;
+  }): Reporter | undefined;
   /** A phase begins. `finished` comes last, also if the run rejects. */
   onPhase?(phase: RunPhase): void;
-  /** A sentence about the start of a cluster, such as the download of Apache Kafka, or why the run goes on in one job. */
+  /** A sentence about the start of a cluster, such as the download of Apache Kafka. */
   onStartProgress?(sentence: string): void;
-  /** The cluster is healthy and the plan is valid. The command starts next. It is called for job 1, and if the run starts again. */
+  /** The cluster is healthy and the plan is valid. The command starts next. */
   onBegin?(run: { readonly seed: number | null; readonly bootstrapServers: string }): void;
   /** These scenarios or faults follow next, without a pause between them. */
   onNextSteps?(names: readonly string[]): void;
@@ -94,6 +131,12 @@ export interface Reporter {
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */
   onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;
+  /** Called about once a second during an exploration. */
+  onExplorationProgress?(progress: ExplorationProgress): void;
+  /** A point of an exploration has got its final state. */
+  onPoint?(point: FaultPoint): void;
+  /** An exploration has found a new failure. Called again when that has been shrunk. */
+  onFailure?(failure: DistinctFailure): void;
   /** The report is complete, and the cluster is closed. */
   onEnd?(report: RunReport): void | Promise<void>;
 }

@@ -9,22 +9,17 @@ import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.t
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { passLimitsOf } from "./target.ts";
 import { countOf, formatList, list } from "./text.ts";
-import type { AuditReport, Breakage } from "./types.ts";
+import type { Report } from "./reporter.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 9042, 9200, 27_017]);
 const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], undescribed: [] };
 
-/** The advice for a pass that covers only the brokers. */
-export function wideningOf(command: "run" | "explore"): string {
-  return `To check end to end, give holdfast ${command} the application's input with --feed or --accepted, and its output with --expect.`;
-}
-
 /**
  * Returns the lines that limit a pass. The first is such as "Faults hit: Kafka and the process. No faults on: the
  * database at :5432 (add --dependency)."
  */
-export function describeScope(report: AuditReport): string[] {
+export function describeScope(report: Report): string[] {
   const { skipped = [], untested = [], sparedProcesses = [] } = report.coverage ?? {};
   return [
     describeBroken(report) +
@@ -33,58 +28,32 @@ export function describeScope(report: AuditReport): string[] {
       `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
     ...passLimitsOf(report.target),
-    report.scope === "brokers" && wideningOf("run"),
+    report.scope === "brokers" &&
+      `To check end to end, give holdfast ${report.exploration ? "explore" : "run"} the application's input with --feed or --accepted, and its output with --expect.`,
   ].filter((line) => line !== false);
 }
 
-function describeBroken(report: AuditReport): string {
-  const { coverage } = report;
-  return coverage?.hit.length === 0 && coverage.skipped.length === 0
+function describeBroken(report: Report): string {
+  const { coverage, run } = report;
+  return coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined
     ? "No fault was asked for."
-    : describeBreakage(breakageOf(report));
+    : describeBreakage(report);
 }
 
-export function breakageOf({
-  timeline: { faults },
-  coverage,
-  dependencies = NO_DEPENDENCIES,
-}: AuditReport): Breakage {
+function describeBreakage(report: Report): string {
+  const {
+    timeline: { faults },
+    coverage,
+    dependencies = NO_DEPENDENCIES,
+  } = report;
   const hasHitInput = [...Object.entries(SCENARIOS), ...IRREGULAR_INPUT_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );
-  return {
-    kafka: faults.some(isOnKafka),
-    process: faults.some(isOnApplication),
-    ...(hasHitInput && { input: true }),
-    dependencies,
-  };
-}
-
-/** Returns what several runs have broken together. */
-export function mergeBreakages(all: readonly Breakage[]): Breakage {
-  return {
-    kafka: all.some(({ kafka }) => kafka),
-    process: all.some(({ process }) => process),
-    ...(all.some(({ input }) => input) && { input: true }),
-    dependencies: mergeDependencies(all.map(({ dependencies }) => dependencies)),
-  };
-}
-
-export function mergeDependencies(all: readonly DependencyScope[]): DependencyScope {
-  const namesOf = (key: keyof DependencyScope, except: readonly string[] = []): string[] =>
-    [...new Set(all.flatMap((each) => each[key]))].filter((name) => !except.includes(name));
-  const broken = namesOf("broken");
-  const spared = namesOf("spared", broken);
-  const unused = namesOf("unused", [...broken, ...spared]);
-  return { broken, spared, unused, undescribed: namesOf("undescribed") };
-}
-
-export function describeBreakage({ kafka, process, input, dependencies }: Breakage): string {
   const broken: string[] = [];
   const spared: string[] = [];
-  (kafka ? broken : spared).push("Kafka");
-  (process ? broken : spared).push("the process");
-  if (input === true) broken.push("the input");
+  (faults.some(isOnKafka) ? broken : spared).push("Kafka");
+  (faults.some(isOnApplication) ? broken : spared).push("the process");
+  if (hasHitInput) broken.push("the input");
   broken.push(...dependencies.broken);
   spared.push(...sparedServersOf(dependencies));
   if (broken.length === 0) return "No fault was injected.";

@@ -102,6 +102,11 @@ td { border-top: 1px solid var(--border); }
 .key { display: flex; flex-wrap: wrap; gap: 2px 16px; margin: 0; padding: 8px 0 0; border-top: 1px solid var(--border); color: var(--muted); font-size: 12px; list-style: none; }
 .key svg { width: 14px; height: 10px; margin-right: 5px; }
 
+.plan { margin-top: 12px; padding: 10px 14px; border-radius: 6px; background: var(--fault-fill); }
+.plan ol { margin: 4px 0 0; padding-left: 22px; }
+.plan summary { margin-top: 4px; font-size: 14px; }
+.plan pre { white-space: pre-wrap; margin: 6px 0 0; padding: 8px 12px; border-radius: 6px; background: var(--surface); font: 13px/1.4 ui-monospace, monospace; }
+article > .fields { margin-top: 12px; font-size: 14px; line-height: 22px; }
 @media (max-width: 640px) {
   :root { --label-width: 76px; }
   main { padding: 12px 8px; }

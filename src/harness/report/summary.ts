@@ -1,4 +1,4 @@
-// The summary of an audit or a run. `layout.ts` turns it into text.
+// The summary of an audit, a run or an exploration. `layout.ts` turns it into text.
 import { groupBy } from "../../base/group-by.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import {
@@ -12,8 +12,8 @@ import {
   type Summary,
   wrap,
 } from "./layout.ts";
-import type { RunDetails } from "./reporter.ts";
-import { describeTarget, unsupportedHeadingOf } from "./target.ts";
+import type { Report } from "./reporter.ts";
+import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
   describeFault,
@@ -24,19 +24,20 @@ import {
   partitionName,
   type TimeOrigin,
 } from "./text.ts";
-import type { Advice, AuditReport, Doubt, Finding, TraceStep, Warning } from "./types.ts";
+import type { Advice, Doubt, Finding, TraceStep, Warning } from "./types.ts";
 import {
   conclusionOf,
-  type FindingGroup,
-  groupFindings,
+  type ShownGroup,
+  groupsOf,
+  durationMsOf,
   recordCountsOf,
   titlesOf,
 } from "./verdict.ts";
+import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
   readonly color?: boolean | undefined;
-  readonly run?: RunDetails | undefined;
 }
 
 /** The number of steps that a trace keeps at each end, in each of its forms. */
@@ -44,43 +45,46 @@ const TRACE_END_STEPS = [5, 3, 1];
 const MAX_LISTED_ITEMS = 3;
 
 /** Formats a report for a file or a test's failure message. The first line is the verdict. */
-export function formatSummary(report: AuditReport, { color, run }: SummaryOptions = {}): string {
-  return formatWhole(summaryOf(report, run), color);
+export function formatSummary(report: Report, { color }: SummaryOptions = {}): string {
+  return formatWhole(summaryOf(report), color);
 }
 
-export function summaryOf(report: AuditReport, run?: RunDetails): Summary {
-  const groups = groupFindings(report.findings);
+export function summaryOf(report: Report): Summary {
+  const groups = groupsOf(report);
   const errors = groups.filter(({ severity }) => severity === "error");
   const warned = groupBy(groups.slice(errors.length), ({ kind }) => kind);
   return {
-    conclusion: conclusionOf(report, run),
+    conclusion: conclusionOf(report),
     reasons: [
-      ...errors.map((group, index) => causeEntry(group, report, index === 0)),
+      ...errors.map((group, index) => causeEntry(group, index === 0)),
       ...report.doubts.map(doubtEntry),
     ],
     warnings: [
-      ...Array.from(warned.values(), (sameKind) => warnedKindEntry(sameKind, report)),
+      ...Array.from(warned.values(), warnedKindEntry),
       ...report.warnings.map(warningEntry),
-      ...unsupportedEntries(report.target, run?.unsupportedScenarios ?? []),
+      ...unsupportedEntries(report.target, report.run?.unsupportedScenarios ?? []),
     ],
-    totals: totalsOf(report, run),
+    totals: totalsOf(report),
   };
 }
 
 /** Formats the findings of one cause in full, without colors. */
-export function formatGroup(group: FindingGroup, report: AuditReport): string {
-  return formatLines(causeEntry(group, report, true)[0] ?? []);
+export function formatGroup(group: ShownGroup): string {
+  return formatLines(causeEntry(group, true)[0] ?? []);
 }
 
-function totalsOf(report: AuditReport, run: RunDetails | undefined): string[] {
-  const { totals, timeline } = report;
+function totalsOf(report: Report): string[] {
+  const { totals, timeline, run, exploration } = report;
   const { accepted, arrived = 0, outputsPerInput = [] } = totals;
   const [noun, counts] =
     accepted === undefined ? ["Records", recordCountsOf(totals)] : ["Ids", { accepted, arrived }];
   const traffic = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
-  const duration = formatSeconds(timeline.endMs - timeline.startMs);
+  const duration = formatSeconds(durationMsOf(report));
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
+    ...(exploration
+      ? [`Points: ${formatStates(exploration.points) || "none"}. ${describeEffort(exploration)}.`]
+      : []),
     ...outputsPerInput.map(
       ({ sink, count }) =>
         `Each id is owed ${count} different outputs in ${sink}, as in the baseline.`,
@@ -91,26 +95,46 @@ function totalsOf(report: AuditReport, run: RunDetails | undefined): string[] {
 }
 
 /** The main cause has a trace and is never reduced to a line. */
-function causeEntry(group: FindingGroup, origin: TimeOrigin, isMain: boolean): Entry {
-  const { kind, severity, title, findings, fix } = group;
+function causeEntry(group: ShownGroup, isMain: boolean): Entry {
+  const { kind, severity, title, findings, fix, origin, trial } = group;
   const [finding] = findings;
-  const heading = `${severity} [${kind}]: ${title}`;
+  const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
   const head = wrap(
     "",
-    isMain || severity !== "error" ? heading : `${heading}, by another cause`,
+    isMain || trial || severity !== "error" ? heading : `${heading}, by another cause`,
     severity,
   );
   const cause = field("Cause", finding.cause);
   const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
-  if (!isMain) return [[...head, ...cause, ...fixLines(fix)], [brief]];
+  const ending = [...fixLines(fix), ...trialLines(trial, isMain)];
+  if (!isMain) return [[...head, ...cause, ...ending], [brief]];
   const example = [
     ...field(findings.length > 1 ? "Example" : "Found", finding.message),
     ...field("Where", placesOf(findings)),
     ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, origin)),
   ];
-  return [...tracesOf(finding, origin), []].map((trace) =>
-    [head, example, cause, trace, fixLines(fix)].flat(),
-  );
+  const traces = tracesOf(finding, origin);
+  return [
+    ...traces.map((trace) => [head, example, cause, trace, ending].flat()),
+    ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, ending].flat()),
+  ];
+}
+
+/** Says how to repeat one of several trials. A command is never wrapped, because the user copies it. */
+function trialLines(trial: ShownGroup["trial"], isMain: boolean): Line[] {
+  const replays = labeledReplaysOf(trial).map((pair) => ({ text: `  ${pair.join(": ")}` }));
+  if (trial === undefined || !("plan" in trial)) return replays;
+  const events = isMain ? trial.events : [];
+  const hiddenCount = events.length - MAX_LISTED_ITEMS;
+  return [
+    ...field("Points", formatList(trial.points, MAX_LISTED_ITEMS)),
+    ...field("Plan", describeShrinking(trial)),
+    ...events
+      .slice(0, MAX_LISTED_ITEMS)
+      .flatMap((event, index) => wrap(`    ${index + 1}. `, event)),
+    ...(hiddenCount > 0 ? [{ text: `    (${hiddenCount} more)` }] : []),
+    ...replays,
+  ];
 }
 
 /** For example `orders-0, orders-2; client "billing-1"; group "billing"`. */
@@ -127,10 +151,7 @@ function placesOf(findings: readonly Finding[]): string {
 }
 
 /** All causes of one kind of warning share a line. */
-function warnedKindEntry(
-  groups: readonly [FindingGroup, ...FindingGroup[]],
-  origin: TimeOrigin,
-): Entry {
+function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): Entry {
   const findings = groups.flatMap((group) => group.findings);
   const [
     {
@@ -140,7 +161,7 @@ function warnedKindEntry(
   ] = groups;
   const text = findings.length === 1 ? first.message : `${titlesOf(findings)}.`;
   return [
-    groups.flatMap((group) => causeEntry(group, origin, false)[0] ?? []),
+    groups.flatMap((group) => causeEntry(group, false)[0] ?? []),
     abridge(
       `warning [${kind}]: `,
       `${text} ${groups.length === 1 ? first.cause : ""}`.trim(),
@@ -149,11 +170,11 @@ function warnedKindEntry(
   ];
 }
 
-export function doubtEntry({ reason, remedy }: Doubt): Entry {
+function doubtEntry({ reason, remedy }: Doubt): Entry {
   return [[...wrap("", `doubt: ${reason}`, "inconclusive"), ...wrap("  Remedy: ", remedy, "fix")]];
 }
 
-export function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): Entry {
+function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): Entry {
   return [
     [...wrap("warning: ", message, "warning"), ...(fix === undefined ? [] : fixLines(fix))],
     abridge("warning: ", message, "warning"),
@@ -161,7 +182,7 @@ export function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">)
 }
 
 /** Lists the scenarios that a target cannot do, or counts them. */
-export function unsupportedEntries(target: TargetInfo, names: readonly string[]): Entry[] {
+function unsupportedEntries(target: TargetInfo, names: readonly string[]): Entry[] {
   const forms = [Infinity, 1].map((max) =>
     wrap("", `${unsupportedHeadingOf(target)}: ${formatList(names, max)}`),
   );
@@ -169,16 +190,16 @@ export function unsupportedEntries(target: TargetInfo, names: readonly string[])
 }
 
 /** A labeled text below a heading, or no line if the text is empty. */
-export function field(label: string, text: string, style?: Line["style"]): Line[] {
+function field(label: string, text: string, style?: Line["style"]): Line[] {
   return text === "" ? [] : wrap(`  ${label}: `, text, style);
 }
 
-export function fixLines(fix: Advice): Line[] {
+function fixLines(fix: Advice): Line[] {
   return field("Fix", fix.text, "fix");
 }
 
 /** Returns the forms of a finding's trace, the longest first. They quote one line of the application's output. */
-export function tracesOf({ trace, fault }: Finding, origin: TimeOrigin): Line[][] {
+function tracesOf({ trace, fault }: Finding, origin: TimeOrigin): Line[][] {
   const quoted = trace.steps.find(({ kind }) => kind === "output");
   const steps = trace.steps.filter((step) => step.kind !== "output" || step === quoted);
   const stepLines = (step: TraceStep): Line[] => {

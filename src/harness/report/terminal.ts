@@ -1,20 +1,13 @@
 import { stripVTControlCharacters } from "node:util";
 import { type Clock, SystemClock } from "../../base/clock.ts";
 import { describeLikelyFinding } from "./findings.ts";
-import {
-  clip,
-  formatLines,
-  formatScreen,
-  type Line,
-  type Pointer,
-  type Summary,
-  wrap,
-} from "./layout.ts";
+import { clip, formatLines, formatScreen, type Line, type Pointer, wrap } from "./layout.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
-import { formatCount, formatSeconds } from "./text.ts";
+import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
 import { breakdownsIn } from "./verdict.ts";
+import { describeShrinking, formatExplorationProgress } from "./exploration/text.ts";
 
 /** The output of the terminal reporter. */
 export interface Terminal {
@@ -48,7 +41,7 @@ export interface TerminalOptions {
   readonly isVerbose?: boolean;
 }
 
-/** Prints the progress of a run, and its summary on one screen. */
+/** Prints the progress of a run or an exploration, and its summary on one screen. */
 export function terminalReporter(
   terminal: Terminal,
   { htmlPath, isVerbose = false }: TerminalOptions,
@@ -56,10 +49,10 @@ export function terminalReporter(
 ): Reporter {
   const log = new ProgressLog(terminal, clock);
   const tail = new OutputTail();
-  const warnings = new Set<string>();
-  let hasBegun = false;
   let endActivity: (() => void) | undefined;
   return {
+    ...stepReporter(log, ""),
+    ...trialsReporter(log, tail, isVerbose),
     onPhase(phase) {
       endActivity?.();
       terminal.showStatus?.("");
@@ -69,15 +62,10 @@ export function terminalReporter(
     },
     onStartProgress: (sentence) => log.say(sentence),
     onBegin({ seed, bootstrapServers }) {
-      if (!hasBegun) log.startMs = clock.nowMs();
-      hasBegun = true;
+      log.startMs = clock.nowMs();
       log.say(
         `${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`,
       );
-    },
-    onStepEnd({ name, metTraffic, steps }) {
-      if (steps.length > 0) log.sayBriefly(`${name}: ${steps.join(" ")}`);
-      else if (!metTraffic) log.say(`${name}: No request to aim at arrived.`);
     },
     onProgress(progress) {
       if (endActivity === undefined) log.showStatus(formatProgress(progress));
@@ -86,14 +74,67 @@ export function terminalReporter(
       if (isVerbose) log.makeWayFor(text);
       else tail.push(text);
     },
-    onLikelyFinding: (finding) => log.alert(describeLikelyFinding(finding)),
+    onEnd(report) {
+      terminal.showStatus?.("");
+      if (hasNotWorked(report)) tail.print(terminal);
+      const screen = formatScreen(
+        summaryOf(report),
+        pointersOf(report, htmlPath),
+        terminal.hasColor,
+      );
+      terminal.printResult({ json: report, text: `\n${screen}` });
+    },
+  };
+}
+
+/** Logs the steps of one trial, and what they provoke. */
+function stepReporter(log: ProgressLog, prefix: string): Reporter {
+  const warnings = new Set<string>();
+  return {
+    onStepEnd({ name, metTraffic, steps }) {
+      if (steps.length > 0) log.sayBriefly(`${prefix}${name}: ${steps.join(" ")}`);
+      else if (!metTraffic) log.say(`${prefix}${name}: No request to aim at arrived.`);
+    },
+    onLikelyFinding: (finding) => log.alert(prefix + describeLikelyFinding(finding)),
     onWarning(sentence) {
-      if (!warnings.has(sentence)) log.say(sentence);
+      if (!warnings.has(sentence)) log.say(prefix + sentence);
       warnings.add(sentence);
     },
-    onEnd(report) {
-      if (hasNotWorked(report)) tail.print(terminal);
-      printScreen(terminal, report, summaryOf(report, report.run), pointersOf(report, htmlPath));
+  };
+}
+
+/** Logs the steps of each part of a run. An exploration has too many, so only its failures are logged. */
+function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean): Reporter {
+  const statuses = new Map<number, string>();
+  return {
+    onRun({ job, scenarios }) {
+      const ownTail = new OutputTail();
+      const quiet: Reporter = {
+        onStartProgress: (sentence) => log.say(sentence),
+        onOutput: (text) => (isVerbose ? log.makeWayFor(text) : ownTail.push(text)),
+        onEnd(report) {
+          statuses.delete(job);
+          if (!report.ok) tail.text = ownTail.text;
+        },
+      };
+      if (scenarios === undefined) return quiet;
+      const prefix = `part ${job}: `;
+      log.say(`${prefix}Starting a cluster for ${countOf(scenarios.length, "scenario")}.`);
+      return {
+        ...quiet,
+        ...stepReporter(log, prefix),
+        onProgress({ phase, step }) {
+          statuses.set(job, prefix + (step === null ? phase : `${step.index} of ${step.count}`));
+          log.showStatus([...statuses.values()].sort().join("; "));
+        },
+      };
+    },
+    onExplorationProgress: (progress) => log.showStatus(formatExplorationProgress(progress)),
+    onFailure(failure) {
+      const { name, title, replays, points } = failure;
+      if (replays.count > 0)
+        log.say(`${name}: ${describeShrinking(failure)}. It is saved in ${failure.directory}.`);
+      else log.alert(`${name}: ${title} (${formatList(points, 1) || "without faults"})`);
     },
   };
 }
@@ -160,14 +201,14 @@ class ProgressLog {
 
 /** The end of the application's output, which usually says why it does not work. */
 export class OutputTail {
-  #text = "";
+  text = "";
 
   push(text: string): void {
-    this.#text = `${this.#text}${text}`.slice(-MAX_TAIL_LENGTH);
+    this.text = `${this.text}${text}`.slice(-MAX_TAIL_LENGTH);
   }
 
   print(terminal: Terminal): void {
-    const text = stripVTControlCharacters(this.#text).trimEnd();
+    const text = stripVTControlCharacters(this.text).trimEnd();
     if (text === "") return;
     const lines = text
       .split(/\r?\n|\r/)
@@ -187,19 +228,6 @@ function hasNotWorked(report: RunReport): boolean {
 function pointersOf({ run }: RunReport, htmlPath: string): Pointer[] {
   const output = run.outputPath === undefined ? [] : [["Output", run.outputPath] as const];
   return [["Report", htmlPath], ...output, ...labeledReplaysOf(run)];
-}
-
-/** Prints the result of a run or an exploration: its report as JSON, or its summary on one screen. */
-export function printScreen(
-  terminal: Terminal,
-  report: object,
-  summary: Summary,
-  pointers: readonly Pointer[],
-): void {
-  terminal.printResult({
-    json: report,
-    text: `\n${formatScreen(summary, pointers, terminal.hasColor)}`,
-  });
 }
 
 /** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */

@@ -36,10 +36,8 @@ export interface AuditReport {
   /** The broker profile of the cluster. It has a meaning only if the target is Holdfast. */
   readonly profile: "durable" | "kafka";
   readonly totals: AuditTotals;
-  /** For a run in several jobs, it has the faults and acknowledgements of all of them, and no partition changes. */
+  /** A report of several trials has only their faults here. The report of each trial has the rest. */
   readonly timeline: Timeline;
-  /** Set for a run in several jobs, each of which had its own cluster. A job's saved run is in `jobs/NUMBER`. */
-  readonly jobs?: readonly { readonly number: number; readonly timeline: Timeline }[] | undefined;
 }
 
 /** Records of one partition and one client that met the same fate for the same reason. */
@@ -128,12 +126,16 @@ export interface Warning {
   readonly count?: number | undefined;
 }
 
-/** The parts of a system that have got faults. */
-export interface Breakage {
-  readonly kafka: boolean;
-  /** Whether a process of the application has. */
-  readonly process: boolean;
-  /** Set if a scenario has supplied other input than usual. */
-  readonly input?: true | undefined;
-  readonly dependencies: DependencyScope;
+/** One of several trials behind a report. It is a saved run, with a report of its own. */
+export interface SavedTrial {
+  /** For example "Part 2" or "Failure 1". */
+  readonly name: string;
+  /** Its errors. The `findings` of the whole report have them too. */
+  readonly findings: readonly Finding[];
+  /** Relative to the directory of the whole report, such as `parts/2` or `failures/1`. */
+  readonly directory: string;
+  /** The shell command line that repeats it. Absent if the run was not saved. */
+  readonly replay?: string | undefined;
+  /** The one that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
+  readonly replayOnKafka?: string | undefined;
 }

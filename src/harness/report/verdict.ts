@@ -2,10 +2,12 @@ import { groupBy } from "../../base/group-by.ts";
 import { type AuditTotals, FINDING_KINDS, type Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
 import { FINDING_WORDS } from "./findings.ts";
-import type { RunDetails } from "./reporter.ts";
+import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf } from "./text.ts";
+import { countOf, type TimeOrigin } from "./text.ts";
+import { limitsOf } from "./exploration/text.ts";
+import type { DistinctFailure } from "./exploration/types.ts";
 
 /** The overall result of an audit, a run or an exploration, in words. */
 export interface Conclusion {
@@ -23,6 +25,12 @@ export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix">
   /** For example "12 acknowledged records lost". */
   readonly title: string;
   readonly findings: readonly [Finding, ...Finding[]];
+}
+
+/** A group in its report. An error in one of several trials has that `trial`. */
+export interface ShownGroup extends FindingGroup {
+  readonly origin: TimeOrigin;
+  readonly trial?: Part | DistinctFailure;
 }
 
 /**
@@ -49,9 +57,9 @@ export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] 
   return doubts.flatMap(({ code, reason }) => (code === "run-broke" ? reason : []));
 }
 
-export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion {
+export function conclusionOf(report: Report): Conclusion {
   const { verdict } = report;
-  const notes = run?.reproduction ? [describeReproduction(run.reproduction, report)] : [];
+  const notes = notesOf(report);
   const common = { verdict, label: verdict, notes };
   if (verdict === "passed")
     return {
@@ -64,6 +72,53 @@ export function conclusionOf(report: AuditReport, run?: RunDetails): Conclusion 
   return breakdown === undefined
     ? { ...common, headline: "Data loss is neither shown nor ruled out" }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
+}
+
+function notesOf(report: Report): string[] {
+  const { verdict, exploration } = report;
+  const { reproduction, shard } = report.run ?? {};
+  return [
+    reproduction ? describeReproduction(reproduction, report) : [],
+    shard
+      ? `This is shard ${shard.index} of ${shard.count}. Combine all of them with holdfast merge.`
+      : [],
+    exploration ? limitsOf(exploration, verdict) : [],
+  ].flat();
+}
+
+/** Returns the saved trials of a report that has several trials, and undefined for that of a single one. */
+export function trialsOf({
+  parts,
+  exploration,
+}: Report): readonly (Part | DistinctFailure)[] | undefined {
+  return parts ?? exploration?.failures;
+}
+
+/** An exploration does not count the time between its calls. */
+export function durationMsOf({ timeline, exploration }: Report): number {
+  return exploration?.elapsedMs ?? timeline.endMs - timeline.startMs;
+}
+
+/** Returns the findings as every format shows them: the errors of each trial by cause, and then the warnings. */
+export function groupsOf(report: Report, onlyKind?: Finding["kind"]): ShownGroup[] {
+  const grouped = (findings: readonly Finding[]): FindingGroup[] =>
+    groupFindings(findings.filter(({ kind }) => kind === (onlyKind ?? kind)));
+  const trials = trialsOf(report);
+  if (trials === undefined)
+    return grouped(report.findings).map((group) => ({ ...group, origin: report }));
+  return [
+    ...trials.flatMap((trial) => grouped(trial.findings).map((group) => ({ ...group, trial }))),
+    ...grouped(report.findings.filter(({ severity }) => severity !== "error")),
+  ].map((group) => ({ ...group, origin: originOf(group) }));
+}
+
+/** Several trials have no common timeline, so the times of a group count from the first event that it shows. */
+function originOf({ findings }: FindingGroup): TimeOrigin {
+  const times = findings.flatMap(({ fault, trace }) => [
+    fault?.startMs ?? Infinity,
+    trace.steps[0]?.timeMs ?? Infinity,
+  ]);
+  return { timeline: { startMs: Math.min(...times) } };
 }
 
 /** Groups the findings by their cause. The group whose fix matters most comes first, and errors precede warnings. */

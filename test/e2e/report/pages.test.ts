@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { writeExplorationReports } from "../../../src/harness/report/exploration/files.ts";
 import { writeReports } from "../../../src/harness/report/files.ts";
 import {
   auditReport,
@@ -24,7 +23,7 @@ describe.skipIf(!hasBrowser)("in Chromium", () => {
   test.each(["light", "dark"] as const)(
     "hostile text in any field is text (%s)",
     async (scheme) => {
-      const { html } = await writeReports(directory, ...hostileAudit());
+      const { html } = await writeReports(directory, hostileAudit());
       const { page, problems } = await openPage(html, scheme);
       expect(await page.locator("dd code").allTextContents()).toContain(HOSTILE_SHOWN);
       expect(await page.locator("img").count()).toBe(0);
@@ -36,7 +35,7 @@ describe.skipIf(!hasBrowser)("in Chromium", () => {
   test.each(["light", "dark"] as const)(
     "the page of a hostile exploration is text and accessible (%s)",
     async (scheme) => {
-      await writeExplorationReports(directory, poison(FAILED_EXPLORATION));
+      await writeReports(directory, poison(FAILED_EXPLORATION));
       const { page, problems } = await openUrl(pathToFileURL(join(directory, "report.html")).href, {
         colorScheme: scheme,
       });
@@ -48,7 +47,7 @@ describe.skipIf(!hasBrowser)("in Chromium", () => {
   );
 
   test("the JUnit file of a hostile report is well-formed XML", async () => {
-    const { html, junit } = await writeReports(directory, ...hostileAudit());
+    const { html, junit } = await writeReports(directory, hostileAudit());
     const { page } = await openPage(html);
     const xml = JSON.stringify(await readFile(junit, "utf8"));
     const parsed = await page.evaluate(`{

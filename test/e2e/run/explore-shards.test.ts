@@ -1,12 +1,12 @@
 import { expect } from "vitest";
-import type { ExplorationReport } from "../../../src/index.ts";
+import type { ExplorationDetails } from "../../../src/index.ts";
 import { CliProcess, holdfast } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { explorationIn, PIPELINE_WORDS, test } from "./support.ts";
 
 const PIPELINE = `--feed topic:orders --expect topic:invoices -- ${PIPELINE_WORDS.join(" ")}`;
 
-function survivorsOf(report: ExplorationReport | null): string[] {
+function survivorsOf(report: ExplorationDetails | null): string[] {
   return (report?.points ?? []).flatMap(({ id, state }) => (state === "survived" ? id : [])).sort();
 }
 
@@ -26,7 +26,7 @@ test(
     killed.child.kill("SIGKILL");
     await killed.exited;
     const before = explorationIn(folder);
-    expect(before).toMatchObject({ verdict: "inconclusive", end: "interrupted" });
+    expect(before).toMatchObject({ end: "interrupted" });
 
     const resumed = await holdfast(`explore ${line}`, { folder });
     expect(resumed.code, resumed.stdout).toBe(0);

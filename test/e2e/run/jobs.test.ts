@@ -1,9 +1,10 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import type { Plan, RunOptions, Scenario } from "../../../src/index.ts";
+import type { RunOptions, Scenario } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
-import { auditSaved, kindsOf, PIPELINE_WORDS, run, test, verdictIn } from "./support.ts";
+import { kindsOf, PIPELINE_WORDS, run, test } from "./support.ts";
+import { holdfast } from "../../support/cli.ts";
 
 const PIPELINE = {
   nodes: 1,
@@ -34,20 +35,23 @@ function meeting(): Scenario {
 }
 
 describe.concurrent("a run in two jobs", () => {
-  test("passes with one report, which the saved jobs yield again", async ({ folder }) => {
+  test("passes with one report, and saves each part as a run", async ({ folder }) => {
     const [directory, scenario] = [join(folder, "holdfast-report"), meeting()];
     const faults = ["first", "second", "lost-ack"];
     const scenarios = { first: scenario, second: scenario };
     const options = { command: PIPELINE_WORDS, scenarios, faults, report: directory };
     const report = await run({ ...PIPELINE, ...options });
-    expect(report).toMatchObject({ verdict: "passed", jobs: [{ number: 1 }, { number: 2 }] });
+    expect(report).toMatchObject({
+      verdict: "passed",
+      parts: [{ hit: ["first", "lost-ack"] }, { hit: ["second"] }],
+    });
     expect(report.coverage?.hit.toSorted()).toEqual(faults.toSorted());
-    expect(await auditSaved(folder)).toEqual({ code: 0, ...verdictIn(report) });
-    const { steps } = JSON.parse(readFileSync(join(directory, "plan.json"), "utf8")) as Plan;
-    expect(steps).toHaveLength(faults.length);
+    const whole = await holdfast("audit --from holdfast-report", { folder });
+    expect(whole.stderr).toContain("Pass one of them: holdfast-report/parts/1");
+    expect((await holdfast("audit --from holdfast-report/parts/1", { folder })).code).toBe(0);
   });
 
-  test("confirms a loss in one job, and leaves nothing of the others", async ({ folder }) => {
+  test("fails with the loss that one job has seen, and leaves no process", async ({ folder }) => {
     const [directory, pids] = [join(folder, "holdfast-report"), join(folder, "pids")];
     const wrapper = ["sh", "-c", 'echo $$ >> "$0"; exec "$@"', pids];
     const report = await run({
@@ -57,9 +61,8 @@ describe.concurrent("a run in two jobs", () => {
       recoveryTimeoutMs: 3_000,
       report: directory,
     });
-    expect([report.verdict, report.jobs]).toEqual(["failed", undefined]);
+    expect([report.verdict, report.parts?.[0]?.verdict]).toEqual(["failed", "failed"]);
     expect(kindsOf(report)).toContain("missing");
-    expect(readdirSync(directory)).not.toContain("jobs");
     expect(readFileSync(pids, "utf8").trim().split("\n").map(Number).filter(isAlive)).toEqual([]);
   });
 });

@@ -6,7 +6,7 @@ import { aroundEach, onTestFinished, test as plainTest } from "vitest";
 import { formatSummary } from "../../../src/harness/report/summary.ts";
 import {
   type AuditReport,
-  type ExplorationReport,
+  type ExplorationDetails,
   type FindingKind,
   run as plainRun,
   type RunOptions,
@@ -23,7 +23,7 @@ aroundEach(async (runTest, { task }) => {
   const reports: RunReport[] = [];
   await reportsOfTest.run(reports, runTest);
   if (task.result?.state !== "fail" || reports.length === 0) return;
-  const summaries = new Set(reports.map((report) => formatSummary(report, { run: report.run })));
+  const summaries = new Set(reports.map((report) => formatSummary(report)));
   throw new Error(`The reports of this test:\n\n${[...summaries].join("\n\n")}`);
 });
 
@@ -34,7 +34,7 @@ function remembered(report: RunReport): RunReport {
 
 /** The library's `run` with a fixed seed and one job. If the test fails, its log has the report. */
 export async function run(options: RunOptions): Promise<RunReport> {
-  const defaults = options.plan === undefined ? { seed: 1, jobs: 1 } : {};
+  const defaults = options.plan === undefined ? { seed: 1 } : {};
   return remembered(await plainRun({ ...defaults, ...options }));
 }
 
@@ -89,9 +89,11 @@ export function reportIn(directory: string): RunReport {
 export function explorationIn(
   folder: string,
   directory = "holdfast-exploration",
-): ExplorationReport | null {
+): ExplorationDetails | null {
   const path = join(folder, directory, "report.json");
-  return existsSync(path) ? (JSON.parse(readFileSync(path, "utf8")) as ExplorationReport) : null;
+  return existsSync(path)
+    ? (JSON.parse(readFileSync(path, "utf8")) as RunReport).exploration!
+    : null;
 }
 
 /** Returns the bytes of each file below a directory, as Latin-1 text by relative path. */

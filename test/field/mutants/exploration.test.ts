@@ -62,20 +62,18 @@ test(
   { timeout: 1_800_000 },
   async ({ folder }) => {
     const faults = ["down", "reset", "lost-response"].map((name) => `dependency-${name}`);
-    const command = await prepare(folder, IMPATIENT, {
-      reset: `psql "$DATABASE_URL" -c "truncate orders, inbox"`,
-    });
+    const command = await prepare(folder, IMPATIENT);
     const explore = async (jobs: number) => {
       const { code, stdout, stderr } = await command(
         `explore --jobs ${jobs} --budget unlimited --faults ${faults.join(",")},application-restart,application-crash --depth 1 --recovery-timeout 10s`,
       );
       expect(code, stdout + stderr).toBe(3);
-      const { end, points = [], failures = [], warnings } = explorationIn(folder) ?? {};
+      const { end, points = [], failures = [] } = explorationIn(folder) ?? {};
       const causes = failures.flatMap(({ findings }) =>
         findings.map(({ kind, causeCode }) => `${kind} ${causeCode}`),
       );
       const states = Object.fromEntries(points.map(({ outcome, state }) => [outcome, state]));
-      return { end, states, causes: new Set(causes), warnings };
+      return { end, states, causes: new Set(causes) };
     };
 
     const one = await explore(1);
@@ -87,9 +85,7 @@ test(
         "application-crash": "survived",
       },
     });
-    expect(await explore(4)).toEqual({
-      ...one,
-    });
+    expect(await explore(4)).toEqual(one);
   },
 );
 

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { replayCommand } from "../../../src/cli/run/command.ts";
 import { exploreInTerminal } from "../../../src/cli/run/execute.ts";
 import { exploreCommand, mergeCommand } from "../../../src/cli/run/explore-command.ts";
-import { writeExplorationReports } from "../../../src/harness/report/exploration/files.ts";
+import { writeReports } from "../../../src/harness/report/files.ts";
 import { FAILED_EXPLORATION, PASSED_EXPLORATION } from "../../support/exploration-reports.ts";
 
 vi.mock(import("../../../src/cli/run/execute.ts"), async (original) => ({
@@ -83,10 +83,10 @@ test("merge needs a directory", async () => {
 
 test("replay names the failures of an exploration", async () => {
   const directory = await temporaryDirectory();
-  await writeExplorationReports(directory, FAILED_EXPLORATION);
+  await writeReports(directory, FAILED_EXPLORATION);
   await expect(parse(replayCommand(), directory)).rejects.toThrow(
-    `holds an exploration, not a run. Pass one of its failures: ${directory}/failures/1`,
+    `holds the report of several runs. Pass one of them: ${directory}/failures/1`,
   );
-  await writeExplorationReports(directory, PASSED_EXPLORATION);
-  await expect(parse(replayCommand(), directory)).rejects.toThrow("It has no failure to replay.");
+  await writeReports(directory, PASSED_EXPLORATION);
+  await expect(parse(replayCommand(), directory)).rejects.toThrow("None of them has failed");
 });

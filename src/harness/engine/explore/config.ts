@@ -6,7 +6,7 @@ import * as z from "zod";
 import type { CodedDoubt } from "../../checks/doubt.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
-import type { ExplorationReporter } from "../../report/exploration/types.ts";
+import type { Reporter } from "../../report/reporter.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
@@ -34,7 +34,7 @@ export interface ExploreConfig {
   readonly unsupported: CodedDoubt | null;
   readonly budgetMs: number;
   readonly bail: boolean;
-  readonly reporters: readonly ExplorationReporter[];
+  readonly reporters: readonly Reporter[];
   readonly signal: AbortSignal;
 }
 
@@ -56,7 +56,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     budgetMs = EXPLORE_OPTIONS.budgetMs.default,
     jobs,
     depth = EXPLORE_OPTIONS.depth.default,
-    shard = null,
+    shard,
     bail = false,
     seed = 1,
     ...rest
@@ -69,7 +69,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     ...shared
   } = rest;
   // The schema of a run checks the reporters and the signal too.
-  checkOptions("explore", { ...shared, jobs, reporters, signal });
+  checkOptions("explore", { ...shared, jobs, shard, reporters, signal });
   const run = configOf({
     ...shared,
     jobs,
@@ -81,7 +81,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     settings: {
       depth,
       names: faults ?? null,
-      shard,
+      shard: shard ?? null,
       seed,
       outageMs: shared.outageMs,
       skip: shared.skip,

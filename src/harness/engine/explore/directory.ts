@@ -1,20 +1,18 @@
 // The directory of an exploration. README.md describes its files.
-import { cp, readFile, rename, rm, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readFile, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
 import * as z from "zod";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
-import { writeExplorationReports } from "../../report/exploration/files.ts";
 import {
   checkReportsAreOwn,
   createDirectories,
   replaceFile,
   writeReports,
 } from "../../report/files.ts";
-import type { RunReport } from "../../report/reporter.ts";
 import { readJsonFile } from "../config.ts";
-import { outputPathOf, replayCommandsAt } from "../saved-run.ts";
+import { copyRun } from "../saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 
@@ -22,17 +20,18 @@ const STATE_FILE = "exploration.json";
 const PID_FILE = "runs/pid";
 const FORMAT = "holdfast-exploration";
 /** Raise it when `State` or the ids of points change. */
-const VERSION = 3;
+const VERSION = 4;
 const SUBDIRECTORIES = ["failures", "runs"];
 
-const stateSchema = z.object({
+const headerSchema = z.object({
   format: z.literal(FORMAT),
   version: z.literal(VERSION, `must be ${VERSION}, so another release of Holdfast has written it`),
+});
+const stateSchema = z.object({
   state: z.looseObject({
     fingerprint: z.object({ options: z.string(), files: z.record(z.string(), z.string()) }),
     settings: z.looseObject({}),
-    target: z.looseObject({ name: z.string() }),
-    unsupportedScenarios: z.array(z.string()),
+    total: z.looseObject({}),
     survey: z.looseObject({}).nullable(),
     results: z.record(z.string(), z.looseObject({ state: z.string() })),
     failures: z.array(z.looseObject({ number: z.int().min(1) })),
@@ -57,6 +56,7 @@ export class ExplorationDirectory {
     const path = join(this.path, STATE_FILE);
     const value = readJsonFile(path, remedy);
     try {
+      parse(path, headerSchema, value);
       // Only `save` writes this file. The schema catches another file of that name.
       return parse(path, stateSchema, value).state as unknown as State;
     } catch (cause) {
@@ -92,7 +92,7 @@ export class ExplorationDirectory {
         join(this.path, STATE_FILE),
         `${JSON.stringify({ format: FORMAT, version: VERSION, state })}\n`,
       );
-      await writeExplorationReports(this.path, reportOf(state, this.path, warnings));
+      await writeReports(this.path, reportOf(state, this.path, warnings));
     });
   }
 
@@ -103,24 +103,7 @@ export class ExplorationDirectory {
 
   /** Copies a saved run to the place of a failure, and corrects the replay commands in its reports. */
   async keepAsFailure(runPath: string, number: number): Promise<void> {
-    const path = join(this.path, failurePathOf(number));
-    // Only a run writes this file.
-    const { run, ...audit } = readJsonFile(
-      join(runPath, "report.json"),
-      "Explore again with --fresh.",
-    ) as RunReport;
-    // Copying takes time, and the process may be killed meanwhile.
-    const copy = join(this.path, "runs", `failure-${number}`);
-    await rm(copy, { recursive: true, force: true });
-    await cp(runPath, copy, { recursive: true });
-    await writeReports(copy, audit, {
-      ...run,
-      ...replayCommandsAt(path, run),
-      outputPath: run.outputPath && outputPathOf(path),
-    });
-    await createDirectories(dirname(path));
-    await rm(path, { recursive: true, force: true });
-    await rename(copy, path);
+    await copyRun(runPath, join(this.path, failurePathOf(number)));
   }
 
   /** Rejects with INVALID_ARGUMENT if another process is exploring in this directory. */

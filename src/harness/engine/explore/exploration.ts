@@ -1,22 +1,13 @@
 import type { Clock } from "../../../base/clock.ts";
-import type {
-  ExplorationProgress,
-  ExplorationReporter,
-  PointState,
-} from "../../report/exploration/types.ts";
+import type { ExplorationProgress, PointState } from "../../report/exploration/types.ts";
 import { describeDoubt } from "../../report/doubts.ts";
 import {
   describeExplorationDoubt,
   describeRemark,
   type Remark,
 } from "../../report/exploration/doubts.ts";
-import { breakageOf, mergeBreakages } from "../../report/scope.ts";
-import type { Reporter, RunReport } from "../../report/reporter.ts";
+import type { RunReport } from "../../report/reporter.ts";
 import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
-import type { Plan } from "../../faults/plan.ts";
-import type { RunConfig } from "../config.ts";
-import { configOfJob } from "../jobs.ts";
-import type { Reporters } from "../reporters.ts";
 import type { TrialContext, TrialResult } from "../trial.ts";
 import { FixedPlan } from "../strategies/fixed-plan.ts";
 import { type Attempt, Attempts } from "./attempts.ts";
@@ -25,10 +16,13 @@ import type { ExplorationDirectory } from "./directory.ts";
 import { Failures, type Play } from "./failures.ts";
 import { Attribution, playedOf, resultOf, signatureOf, stepResultsOf } from "./attribution.ts";
 import { stateOf } from "./point.ts";
-import { faultPointOf, planOf } from "./report.ts";
+import { faultPointOf, totalAfter } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
+import { JOBS_WARNING } from "../../report/combine.ts";
+import { Scheduler, type SchedulerDependencies } from "../scheduler.ts";
+import type { PlanStep } from "../../faults/plan.ts";
 
 /** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
 const TRIAL_MS = { first: 30_000, later: 90_000 };
@@ -39,10 +33,8 @@ const LONG_JOB = 3;
 /** The number of runs in a row that may break before their first fault. */
 const MAX_FALSE_STARTS = 3;
 
-export interface ExplorationDependencies {
-  readonly trial: (config: RunConfig, context: TrialContext) => Promise<TrialResult>;
+export interface ExplorationDependencies extends SchedulerDependencies {
   readonly directory: Pick<ExplorationDirectory, "path" | "save" | "runPathOf" | "keepAsFailure">;
-  readonly reporters: Reporters<ExplorationReporter>;
   readonly clock: Pick<Clock, "nowMs" | "wallMs">;
 }
 
@@ -52,7 +44,7 @@ interface PointsTrial {
   readonly report: RunReport;
 }
 
-/** One call of `explore`: jobs that take points from the search, and shrink the failures that they find. */
+/** One call of `explore`: gives the jobs points from the search, and the failures to shrink. */
 export class Exploration {
   readonly warnings: string[] = [];
   readonly #dependencies: ExplorationDependencies;
@@ -64,13 +56,10 @@ export class Exploration {
   readonly #activities = new Map<number, string>();
   readonly #startMs: number;
   readonly #earlierMs: number;
-  /** Ends the runs in progress when one of them has rejected. */
-  readonly #aborted = new AbortController();
-  /** Aborts then too, and when the exploration is interrupted. */
-  readonly #signal: AbortSignal;
+  readonly #scheduler: Scheduler;
+  /** The jobs that have played points before. */
+  readonly #startedJobs = new Set<number>();
   #falseStartCount = 0;
-  /** The functions that wake the idle jobs. */
-  #idle: (() => void)[] = [];
 
   constructor(dependencies: ExplorationDependencies, config: ExploreConfig, state: State) {
     this.#dependencies = dependencies;
@@ -80,7 +69,7 @@ export class Exploration {
     this.#failures = new Failures(state, { ...dependencies, scenarios: config.run.scenarios });
     this.#startMs = dependencies.clock.nowMs();
     this.#earlierMs = state.elapsedMs;
-    this.#signal = AbortSignal.any([config.signal, this.#aborted.signal]);
+    this.#scheduler = new Scheduler(dependencies, config.run, config.signal);
   }
 
   get progress(): ExplorationProgress {
@@ -122,10 +111,8 @@ export class Exploration {
       }
       if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
       if (state.survey === null) return;
-      const jobs = await Promise.allSettled(
-        Array.from({ length: this.#config.run.jobs.count }, (_, index) => this.#work(index + 1)),
-      );
-      for (const job of jobs) if (job.status === "rejected") throw job.reason;
+      if (this.#config.run.jobs.count > 1) this.warnings.push(JOBS_WARNING);
+      await this.#scheduler.run((job) => this.#takeWork(job));
       state.end = this.#endOf();
     } catch (error) {
       if (error !== this.#config.signal.reason) throw error;
@@ -141,7 +128,7 @@ export class Exploration {
   /** Whether no further run or fault may begin. */
   get #isOver(): boolean {
     return (
-      this.#signal.aborted ||
+      this.#scheduler.signal.aborted ||
       this.#elapsedMs >= this.#config.budgetMs ||
       this.#state.doubts.length > 0
     );
@@ -166,9 +153,8 @@ export class Exploration {
   async #survey(): Promise<void> {
     const state = this.#state;
     const reader = new SurveyReader();
-    const result = await this.#trial(1, planOf([]), { readers: [reader] });
-    const { verdict, scope, doubts, run, target } = result.report;
-    [state.command, state.scope, state.target] = [run.command, scope, target];
+    const result = await this.#trial(1, { strategy: this.#fixedPlan([]), readers: [reader] });
+    const { verdict, doubts, run } = result.report;
     if (verdict === "passed") {
       // A file that a run changes, such as a database, is not a part of the program.
       state.fingerprint = withoutChangedFiles(state.fingerprint);
@@ -183,24 +169,13 @@ export class Exploration {
     }
   }
 
-  async #work(job: number): Promise<void> {
-    try {
-      for (let trialMs = TRIAL_MS.first; !this.#isOver;) {
-        const hasPoints = this.#hasPoints;
-        // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
-        const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
-        if (task !== null) {
-          await this.#as(job, task.name, () => task.run(this.#playerOf(job)));
-        } else if (hasPoints) {
-          await this.#as(job, "starting a run", () => this.#playPoints(job, trialMs));
-          trialMs = TRIAL_MS.later;
-        } else if (this.#activities.size === 0) return;
-        else await new Promise<void>((resolve) => this.#idle.push(resolve));
-      }
-    } catch (error) {
-      this.#aborted.abort(error);
-      throw error;
-    }
+  #takeWork(job: number): Promise<void> | null {
+    if (this.#isOver) return null;
+    const hasPoints = this.#hasPoints;
+    // A failing run waits out the recovery timeout. With all jobs on that, one failure would hide the others.
+    const task = hasPoints && this.#failures.isBusy ? null : this.#failures.takeTask();
+    if (task !== null) return this.#as(job, task.name, () => task.run(this.#playerOf(job)));
+    return hasPoints ? this.#as(job, "starting a run", () => this.#playPoints(job)) : null;
   }
 
   /** Lists a job as busy during `work`, and saves the state afterwards. */
@@ -212,11 +187,12 @@ export class Exploration {
       await this.#save();
     } finally {
       this.#activities.delete(job);
-      for (const wake of this.#idle.splice(0)) wake();
     }
   }
 
-  async #playPoints(job: number, trialMs: number): Promise<void> {
+  async #playPoints(job: number): Promise<void> {
+    const trialMs = this.#startedJobs.has(job) ? TRIAL_MS.later : TRIAL_MS.first;
+    this.#startedJobs.add(job);
     const { clock } = this.#dependencies;
     const strategy = new Attempts((attempts) => {
       const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > trialMs;
@@ -232,7 +208,7 @@ export class Exploration {
     });
     const attempts = strategy.all;
     try {
-      const { report } = await this.#trial(job, planOf([]), { strategy });
+      const { report } = await this.#trial(job, { strategy });
       if (isFalseStart({ attempts, report })) this.#onFalseStart(report);
       else await this.#record(job, { attempts, report });
     } finally {
@@ -291,26 +267,20 @@ export class Exploration {
     const runPath = this.#dependencies.directory.runPathOf(job);
     return async (plan) => {
       if (this.#isOver) return null;
-      const { report } = await this.#trial(job, plan, {});
+      const { report } = await this.#trial(job, { strategy: this.#fixedPlan(plan.steps) });
       return report.run.isInterrupted ? null : { report, runPath };
     };
   }
 
-  /** Plays `plan`, unless `context` has another strategy. */
-  async #trial(job: number, plan: Plan, context: Partial<TrialContext>): Promise<TrialResult> {
-    const { trial, directory } = this.#dependencies;
-    const run = await configOfJob(this.#config.run, job);
-    const reporters: Reporter[] = [];
-    this.#dependencies.reporters.emit((each) => reporters.push(each.onRun?.(plan) ?? {}));
+  #fixedPlan(steps: readonly PlanStep[]): FixedPlan {
+    return new FixedPlan(steps, this.#config.run.startTimeoutMs);
+  }
+
+  async #trial(job: number, context: TrialContext): Promise<TrialResult> {
+    const path = this.#dependencies.directory.runPathOf(job);
     this.#state.runCount += 1;
-    const signal = this.#signal;
-    const options = { ...run.options, plan, report: directory.runPathOf(job), reporters, signal };
-    const result = await trial(
-      { ...run, options, schedule: { kind: "plan", plan } },
-      { strategy: new FixedPlan(plan.steps, run.startTimeoutMs), ...context },
-    );
-    const state = this.#state;
-    state.breakage = mergeBreakages([state.breakage ?? [], breakageOf(result.report)].flat());
+    const result = await this.#scheduler.play(job, { ...context, path });
+    this.#state.total = totalAfter(this.#state, result.report);
     return result;
   }
 

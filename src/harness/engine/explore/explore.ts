@@ -2,7 +2,9 @@ import { SystemClock } from "../../../base/clock.ts";
 import { checkSchemaFiles } from "../../application/delivery/spec.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { checkPlatform } from "../../control/client/start-cluster.ts";
-import type { ExplorationReport, ExplorationReporter } from "../../report/exploration/types.ts";
+import type { RunReport } from "../../report/reporter.ts";
+import type { ExplorationDetails } from "../../report/exploration/types.ts";
+import { emptyReportOf } from "../empty-report.ts";
 import type { Remark } from "../../report/exploration/doubts.ts";
 import { Reporters } from "../reporters.ts";
 import { trial } from "../trial.ts";
@@ -13,14 +15,16 @@ import type { ExploreOptions } from "./options.ts";
 import { reportOf } from "./report.ts";
 import { initialState, type State } from "./state.ts";
 
-export { mergeExplorations } from "./merge.ts";
+export { merge } from "./shards.ts";
 
 const PROGRESS_INTERVAL_MS = 1_000;
 
 const clock = new SystemClock();
 
 /** Tries the fault points of an application, and resolves with the report. src/index.ts documents it. */
-export async function explore(options: ExploreOptions): Promise<ExplorationReport> {
+export async function explore(
+  options: ExploreOptions,
+): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
   checkPlatform();
   const config = exploreConfigOf(options);
   await checkSchemaFiles(config.run.options);
@@ -29,11 +33,11 @@ export async function explore(options: ExploreOptions): Promise<ExplorationRepor
   await directory.checkUnused();
   const { state, warning } = await openState(directory, config, options.fresh === true);
   await directory.acquire();
-  const reporters = new Reporters<ExplorationReporter>(config.reporters);
+  const reporters = new Reporters(config.reporters);
   const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
   if (warning !== null) exploration.notify(warning);
   const reportProgress = (): void => {
-    reporters.emit((each) => each.onProgress?.(exploration.progress));
+    reporters.emit((each) => each.onExplorationProgress?.(exploration.progress));
     timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
   };
   let timer = clock.after(PROGRESS_INTERVAL_MS, reportProgress);
@@ -71,7 +75,7 @@ async function openState(
     const warning = { code: "resumed", directory: directory.path, triedCount } as const;
     return { state: { ...saved, settings, doubts: [] }, warning };
   }
-  const state = initialState(fingerprint, settings, config.run);
+  const state = initialState(fingerprint, settings, emptyReportOf(config.run));
   await directory.reset(state);
   return {
     state,

@@ -1,6 +1,5 @@
 import type { Finding } from "../../report/types.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
-import type { ExplorationReporter } from "../../report/exploration/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { describeRemark } from "../../report/exploration/doubts.ts";
 import { errorsIn } from "../../report/verdict.ts";
@@ -19,7 +18,7 @@ const REPLAY_COUNT = 3;
 
 export interface FailuresDependencies {
   readonly directory: Pick<ExplorationDirectory, "path" | "keepAsFailure">;
-  readonly reporters: Reporters<ExplorationReporter>;
+  readonly reporters: Reporters;
   readonly scenarios: Scenarios;
 }
 
@@ -151,7 +150,7 @@ export class Failures {
   }
 
   #confirmationFlagsOf({ played, findings }: Pick<Failure, "played" | "findings">): string | null {
-    const { target } = this.#state;
+    const { target } = this.#state.total;
     return confirmationFlagsOf(
       { target, findings },
       planOf(played).steps,

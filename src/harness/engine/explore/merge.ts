@@ -1,16 +1,14 @@
-import { existsSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import { ClusterError } from "../../../client/errors.ts";
-import type { ExplorationReport, PointState } from "../../report/exploration/types.ts";
-import { describeRemark } from "../../report/exploration/doubts.ts";
-import { mergeBreakages } from "../../report/scope.ts";
+import type { PointState } from "../../report/exploration/types.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { pointsOf } from "./enumeration.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import { initialState, type State } from "./state.ts";
 import { mergeTraits, type Survey } from "./survey.ts";
+import { combine, doubtMissingShards } from "../../report/combine.ts";
+import type { RunReport } from "../../report/reporter.ts";
 
 /** If two shards have a result for one point, the state that comes first here wins. */
 const PRECEDENCE: readonly PointState[] = [
@@ -21,40 +19,15 @@ const PRECEDENCE: readonly PointState[] = [
   "untried",
 ];
 
-/** Combines the shards of an exploration into one that can be resumed. src/index.ts documents it. */
+/** Combines the shards of an exploration into one that can be resumed. */
 export async function mergeExplorations(
-  directories: readonly string[],
+  shards: readonly { readonly path: string; readonly state: State }[],
   destination: string,
-): Promise<ExplorationReport> {
-  const shards = directories.map((path) => ({
-    path,
-    state: new ExplorationDirectory(path).readState(
-      "Pass the directories of `holdfast explore` (its --report).",
-    ),
-  }));
-  const [first] = shards;
-  if (first === undefined)
-    throw invalid("There is nothing to merge. Pass the directories of the shards.");
-  // A shard learns the version of an Apache Kafka installation only in its first run.
-  const surveyed = shards.find(({ state }) => state.survey !== null) ?? first;
-  for (const { path, state } of shards) {
-    if (state.survey !== null && state.target.name !== surveyed.state.target.name)
-      throw invalid(
-        `${path} was explored on ${state.target.name}, but ${surveyed.path} on ${surveyed.state.target.name}. Give all shards the same target.`,
-      );
-    if (isSameDirectory(path, destination))
-      throw invalid(
-        `The merge would overwrite the shard in ${path}. Choose another directory with --report.`,
-      );
-    if (identityOf(state) !== identityOf(first.state))
-      throw invalid(
-        `${path} and ${first.path} were explored with different options. Give all shards the same options, except for --shard.`,
-      );
-  }
+): Promise<RunReport> {
   const merged = mergeStates(shards.map(({ state }) => state));
   const directory = new ExplorationDirectory(destination);
   await directory.checkUnused();
-  await directory.reset(initialState(merged.fingerprint, merged.settings, merged));
+  await directory.reset(initialState(merged.fingerprint, merged.settings, merged.total));
   for (const { path, state } of shards) {
     for (const failure of state.failures) {
       if (merged.failures.some(({ signature }) => signature === failure.signature)) continue;
@@ -63,26 +36,28 @@ export async function mergeExplorations(
       await directory.keepAsFailure(join(path, failurePathOf(failure.number)), number);
     }
   }
-  const warnings = missingShardsOf(shards.map(({ state }) => state)).map((shard) =>
-    describeRemark({ code: "shard-missing", shard }),
-  );
-  await directory.save(merged, warnings);
-  await directory.release();
-  return reportOf(merged, destination, warnings);
+  await directory.save(merged, []);
+  return reportOf(merged, destination, []);
 }
 
 /** Combines everything but the failures, whose saved runs must be copied. */
 export function mergeStates(states: readonly State[]): State {
   const first = must(states[0], "there is at least one shard");
+  const missing = doubtMissingShards(states.flatMap(({ settings }) => settings.shard ?? []));
   const merged: State = {
     ...first,
     settings: { ...first.settings, shard: null },
-    target: (states.find(({ survey }) => survey !== null) ?? first).target,
+    total: { ...combine(states.map(({ total }) => total)), run: first.total.run },
     survey: mergeSurveys(states.flatMap(({ survey }) => survey ?? [])),
-    breakage: mergeBreakages(states.flatMap(({ breakage }) => breakage ?? [])),
     results: {},
     failures: [],
-    doubts: states.find(({ doubts }) => doubts.length > 0)?.doubts ?? [],
+    doubts: [
+      ...missing,
+      ...distinctBy(
+        states.flatMap(({ doubts }) => doubts),
+        ({ reason }) => reason,
+      ),
+    ],
     elapsedMs: Math.max(...states.map(({ elapsedMs }) => elapsedMs)),
     runCount: states.reduce((sum, { runCount }) => sum + runCount, 0),
   };
@@ -97,9 +72,9 @@ export function mergeStates(states: readonly State[]): State {
     );
     merged.results[id] = { ...must(results[0], "a group is not empty"), provoked };
   }
-  const isComplete = pointsOf(merged).every(
-    ({ id }) => (merged.results[id]?.state ?? "untried") !== "untried",
-  );
+  const isComplete =
+    missing.length === 0 &&
+    pointsOf(merged).every(({ id }) => (merged.results[id]?.state ?? "untried") !== "untried");
   merged.end =
     states.find(({ end }) => end !== "complete")?.end ?? (isComplete ? "complete" : "interrupted");
   return merged;
@@ -137,30 +112,4 @@ function mergeSurveys(surveys: readonly Survey[]): Survey | null {
 
 function distinctBy<T>(items: readonly T[], keyOf: (item: T) => string): T[] {
   return Array.from(groupBy(items, keyOf).values(), ([first]) => first);
-}
-
-/** Builds differ from machine to machine, so the hashes of files do not count. */
-function identityOf({ fingerprint, settings: { depth, names } }: State): string {
-  return JSON.stringify([fingerprint.options, depth, names]);
-}
-
-function missingShardsOf(states: readonly State[]): string[] {
-  const count = states[0]?.settings.shard?.count ?? 0;
-  return Array.from({ length: count }, (_, index) => index + 1)
-    .filter(
-      (index) =>
-        !states.some(
-          ({ settings: { shard } }) =>
-            shard === null || (shard.index === index && shard.count === count),
-        ),
-    )
-    .map((index) => `${index}/${count}`);
-}
-
-function isSameDirectory(a: string, b: string): boolean {
-  return existsSync(b) && realpathSync(a) === realpathSync(b);
-}
-
-function invalid(message: string): ClusterError {
-  return new ClusterError("INVALID_ARGUMENT", message);
 }

@@ -1,5 +1,4 @@
 // The options that only an exploration has, or to which it gives another meaning than a run does.
-import type { Shard } from "../../report/exploration/types.ts";
 import type { OptionDefinition } from "../option-table/definition.ts";
 import * as values from "../option-table/values.ts";
 import type { ExploreOptions } from "./options.ts";
@@ -24,18 +23,6 @@ export const EXPLORE_OPTIONS = {
     flag: "--depth <1|2>",
     help: "1 tries single faults; 2 also adds a second fault during the recovery",
     default: 2,
-  },
-  shard: {
-    type: {
-      schema: ({ z, input }) =>
-        input({ index: z.int().min(1), count: z.int().min(1) }).refine(
-          ({ index, count }) => index <= count,
-          "the index must not exceed the count",
-        ),
-      parse: parseShard,
-    },
-    flag: "--shard <I/N>",
-    help: "Try only part I of N, counted from 1; holdfast merge combines the parts",
   },
   bail: {
     type: values.boolean,
@@ -62,12 +49,3 @@ export const EXPLORE_OPTIONS = {
 } satisfies {
   readonly [Name in keyof ExploreOptions]?: OptionDefinition<NonNullable<ExploreOptions[Name]>>;
 };
-
-function parseShard(text: string): Shard {
-  const [index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.slice(1).map(Number) ?? [];
-  if (index >= 1 && index <= count) return { index, count };
-  const hint = text.startsWith("0/")
-    ? " Add 1 to an index that starts at 0, such as JOB_COMPLETION_INDEX."
-    : "";
-  return values.fail(`Expected I/N with I from 1 to N, such as 1/4.${hint}`);
-}

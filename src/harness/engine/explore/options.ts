@@ -1,10 +1,9 @@
-import type { ExplorationReporter, Shard } from "../../report/exploration/types.ts";
 import type { RunOptions } from "../options.ts";
 
 /** The options of {@link explore}: those of a run that describe the application and the cluster, and these. */
 export interface ExploreOptions extends Omit<
   RunOptions,
-  "plan" | "faults" | "durationMs" | "stdio" | "report" | "reporters" | "signal"
+  "plan" | "faults" | "durationMs" | "stdio" | "report" | "signal"
 > {
   /** The directory for the reports, the failures and the state from which a later call resumes. */
   readonly report: string;
@@ -14,14 +13,10 @@ export interface ExploreOptions extends Omit<
   readonly budgetMs?: number | undefined;
   /** 1 tries single faults only. 2 also adds a second fault during the recovery from the first. Default: 2. */
   readonly depth?: 1 | 2 | undefined;
-  /** The part of the points to try. `mergeExplorations` combines the parts. Default: all points. */
-  readonly shard?: Shard | undefined;
   /** Whether to end once the first failure has been shrunk. */
   readonly bail?: boolean | undefined;
   /** Whether to discard an unfinished exploration in `report`, instead of resuming it. */
   readonly fresh?: boolean | undefined;
-  /** They receive the events of the exploration. Default: none. */
-  readonly reporters?: readonly ExplorationReporter[] | undefined;
   /** Ends the exploration early. It still reports what it has found, and a later call resumes it. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -1,11 +1,10 @@
 // Derives the report of an exploration from its state.
 import { join } from "node:path";
-import { verdictOf } from "../../checks/verdict.ts";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type {
   DistinctFailure,
-  ExplorationReport,
+  ExplorationDetails,
   FaultPoint,
 } from "../../report/exploration/types.ts";
 import {
@@ -19,14 +18,17 @@ import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { Failure, State } from "./state.ts";
+import { combine, withVerdict } from "../../report/combine.ts";
+import type { RunReport } from "../../report/reporter.ts";
+import { withRunWarnings } from "../../report/warnings.ts";
 
 /** `directory` is that of the exploration. */
 export function reportOf(
   state: State,
   directory: string,
   warnings: readonly string[],
-): ExplorationReport {
-  const { scope, command, end, elapsedMs, runCount, settings } = state;
+): RunReport & { readonly exploration: ExplorationDetails } {
+  const { total, end, elapsedMs, runCount, settings } = state;
   const points = pointsOf(state).filter((point) => isInShard(point, state));
   const failures = state.failures.map((failure) => distinctFailureOf(failure, state, directory));
   // An application that cannot be explored has no points to doubt.
@@ -34,33 +36,52 @@ export function reportOf(
     state.doubts.length > 0 || end === "failed-without-faults"
       ? state.doubts
       : doubtsOf(points, state).map(describeExplorationDoubt);
-  const verdict = verdictOf({ findings: failures.flatMap(({ findings }) => findings), doubts });
-  return {
-    verdict,
-    ok: verdict === "passed",
-    scope,
-    breakage: state.breakage,
+  return withVerdict({
+    ...withRunWarnings(total, warnings),
+    findings: [...failures.flatMap(({ findings }) => findings), ...total.findings],
     doubts,
-    target: state.target,
-    unsupportedScenarios: state.unsupportedScenarios,
-    skipped: settings.skip ?? [],
-    command,
-    end,
-    depth: settings.depth,
-    shard: settings.shard,
-    elapsedMs: Math.round(elapsedMs),
-    runCount,
-    points: points.map((point) => faultPointOf(point, state)),
-    failures,
-    warnings,
+    run: {
+      ...total.run,
+      seed: settings.seed,
+      faults: [...new Set(pointsOf(state).map(({ outcome }) => outcome))],
+      shard: settings.shard ?? undefined,
+      isInterrupted: end === "interrupted",
+    },
+    exploration: {
+      end,
+      depth: settings.depth,
+      elapsedMs: Math.round(elapsedMs),
+      runCount,
+      points: points.map((point) => faultPointOf(point, state)),
+      failures,
+    },
+  });
+}
+
+/** Returns `State.total` after one more trial. It keeps one finding for each cause of a warning, so that it stays small. */
+export function totalAfter({ total, survey }: State, report: RunReport): RunReport {
+  const added = {
+    ...report,
+    doubts: [],
+    findings: report.ok ? report.findings : [],
+    warnings: report.warnings.filter(({ code }) => code !== "run"),
+    coverage: report.coverage && { ...report.coverage, missed: [] },
   };
+  const sum = combine(survey === null ? [added] : [total, added]);
+  const byCause = groupBy(sum.findings, ({ kind, causeCode }) => `${kind} ${causeCode}`);
+  const findings = Array.from(byCause.values(), (same) => ({
+    ...same[0],
+    count: same.reduce((count, each) => count + each.count, 0),
+  }));
+  const { command, exitStatus } = survey === null ? report.run : total.run;
+  return { ...sum, findings, run: { ...total.run, command, exitStatus } };
 }
 
 export function faultPointOf(point: SearchPoint, exploration: State): FaultPoint {
   const { id, subject, outcome, description, source, faultCount } = point;
   const { note = null, steps = point.steps, signature } = exploration.results[id] ?? {};
   const state = stateOf(point, exploration);
-  const failure = exploration.failures.find((each) => each.signature === signature)?.number ?? null;
+  const failure = exploration.failures.find((each) => each.signature === signature);
   return {
     id,
     subject,
@@ -70,8 +91,9 @@ export function faultPointOf(point: SearchPoint, exploration: State): FaultPoint
     faultCount,
     steps,
     state,
-    failure,
-    note,
+    failure: failure?.number ?? null,
+    // Shrinking cannot tell which of the earlier points a rare failure needs.
+    note: failure !== undefined && isRare(failure) ? null : note,
   };
 }
 
@@ -85,12 +107,14 @@ export function distinctFailureOf(
   const flags = failure.confirmationFlags ?? null;
   return {
     number,
+    name: `Failure ${number}`,
     title: titlesOf(findings),
     findings,
     plan: planOf(played),
     events,
     isShrunk: shrinking === "minimal",
     replays,
+    isRare: isRare(failure),
     // A new failure is announced before its point has got its result.
     points: [
       ...new Set([
@@ -103,6 +127,10 @@ export function distinctFailureOf(
     replay,
     ...(flags !== null && { replayOnKafka: `${replay} ${flags}` }),
   };
+}
+
+function isRare({ replays }: Failure): boolean {
+  return replays.count > 0 && replays.failed === 0;
 }
 
 /** Returns the plan that plays these points in a row. */

@@ -1,17 +1,16 @@
 // The state of an exploration. It is plain JSON, from which the fault points, the order of the search and the
 // report all follow. It is therefore all that must be saved to resume an exploration or to merge its shards.
-import type { Doubt, AuditReport, Breakage } from "../../report/types.ts";
+import type { Doubt } from "../../report/types.ts";
 import type {
   DistinctFailure,
-  ExplorationReport,
+  ExplorationDetails,
   PointState,
-  Shard,
 } from "../../report/exploration/types.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { PlanStep } from "../../faults/plan.ts";
-import type { TargetInfo } from "../../faults/target.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { Survey } from "./survey.ts";
+import type { RunReport, Shard } from "../../report/reporter.ts";
 
 /** The options that decide which points an exploration has. */
 export interface Settings {
@@ -70,11 +69,8 @@ export interface Failure extends Pick<
 export interface State {
   fingerprint: Fingerprint;
   settings: Settings;
-  target: TargetInfo;
-  readonly unsupportedScenarios: readonly string[];
-  command: readonly string[];
-  scope: AuditReport["scope"];
-  breakage?: Breakage | undefined;
+  /** The sum of its trials, without their errors and doubts, which belong to the points. */
+  total: RunReport;
   /** Null until the application has passed the run without faults. */
   survey: Survey | null;
   /** By the id of a point. A point that has never been played has none. */
@@ -83,7 +79,7 @@ export interface State {
   /** Why the application could not be explored. */
   doubts: readonly Doubt[];
   /** `interrupted` while it runs, because that is true if its process is killed. */
-  end: ExplorationReport["end"];
+  end: ExplorationDetails["end"];
   elapsedMs: number;
   runCount: number;
 }
@@ -92,15 +88,12 @@ export interface State {
 export function initialState(
   fingerprint: Fingerprint,
   settings: Settings,
-  { target, unsupportedScenarios }: Pick<State, "target" | "unsupportedScenarios">,
+  total: RunReport,
 ): State {
   return {
     fingerprint,
     settings,
-    target,
-    unsupportedScenarios,
-    command: [],
-    scope: "brokers",
+    total,
     survey: null,
     results: {},
     failures: [],

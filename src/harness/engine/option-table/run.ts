@@ -5,7 +5,7 @@ import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import type { Plan } from "../../faults/plan.ts";
 import { SCENARIO_SETS } from "../../faults/selection.ts";
 import type { Scenario } from "../../faults/types.ts";
-import type { Reporter } from "../../report/reporter.ts";
+import type { Reporter, Shard } from "../../report/reporter.ts";
 import type { RunOptionDefinition } from "./definition.ts";
 import * as save from "./saving.ts";
 import type { RunOptions } from "../options.ts";
@@ -257,6 +257,19 @@ export const FAULT_OPTIONS = {
     defaultHelp: "1",
     save: save.never,
   },
+  shard: {
+    type: {
+      schema: ({ z, input }: SchemaKit) =>
+        input({ index: z.int().min(1), count: z.int().min(1) }).refine(
+          ({ index, count }) => index <= count,
+          "the index must not exceed the count",
+        ),
+      parse: parseShard,
+    },
+    flag: "--shard <I/N>",
+    help: "Play only shard I of N, counted from 1; holdfast merge combines the shards",
+    save: save.never,
+  },
   skip: {
     type: values.names,
     flag: "--skip <scenarios>",
@@ -479,3 +492,12 @@ export const RUN_OPTIONS = {
 } satisfies {
   readonly [Name in keyof RunOptions]-?: RunOptionDefinition<NonNullable<RunOptions[Name]>>;
 };
+
+function parseShard(text: string): Shard {
+  const [index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.slice(1).map(Number) ?? [];
+  if (index >= 1 && index <= count) return { index, count };
+  const hint = text.startsWith("0/")
+    ? " Add 1 to an index that starts at 0, such as JOB_COMPLETION_INDEX."
+    : "";
+  return values.fail(`Expected I/N with I from 1 to N, such as 1/4.${hint}`);
+}

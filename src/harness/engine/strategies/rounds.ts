@@ -30,6 +30,14 @@ const MAX_EXTRA_PAUSE_MS = 10_000;
 /** A point of a round, which is one scenario with its aim. */
 type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
 
+/** Returns the list of a run: the scenarios that `names` select, except those that are skipped or impossible. */
+export function scenariosOf(names: readonly string[], config: RunConfig): Selected[] {
+  const leftOut = [...config.unsupportedScenarios, ...(config.options.skip ?? [])];
+  return selectScenarios(names, config.scenarios, config.situation).filter(
+    ({ name }) => !leftOut.includes(name),
+  );
+}
+
 /** The strategy of a run: plays each chosen scenario once in a round. A round grows as new traffic appears. */
 export class Rounds implements Strategy {
   readonly named: readonly PlanStep[];
@@ -64,12 +72,14 @@ export class Rounds implements Strategy {
   /** Whether input arrives without any write to Kafka, as with a consumer that writes only to a retry topic. */
   #areWritesIncidental = false;
 
-  /** `names` may be those of sets. */
-  constructor(names: readonly string[], seed: number, config: RunConfig) {
-    const leftOut = [...config.unsupportedScenarios, ...(config.options.skip ?? [])];
-    const selected = selectScenarios(names, config.scenarios, config.situation).filter(
-      ({ name }) => !leftOut.includes(name),
-    );
+  /** `names` may be those of sets. A part of a run plays only the scenarios in its `share`. */
+  constructor(
+    names: readonly string[],
+    seed: number,
+    config: RunConfig,
+    share?: readonly string[],
+  ) {
+    const selected = scenariosOf(names, config).filter(({ name }) => share?.includes(name) ?? true);
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
     // Most applications never call the schema registry, and their reports must not mention it.
     this.fromSets = selected.flatMap(({ name, isNamed }) =>

@@ -1,7 +1,6 @@
 // The coverage map: a row for each subject, and a cell for each of its outcomes.
 import { groupBy } from "../../../base/group-by.ts";
-import { card, prose, section } from "../html.ts";
-import { type Content, type Markup, markup } from "../markup.ts";
+import { card, type Content, type Markup, markup, prose, section } from "../markup.ts";
 import { countIn, formatStates, STATE_NAMES } from "./text.ts";
 import { type FaultPoint, POINT_STATES, type PointState } from "./types.ts";
 

@@ -2,7 +2,7 @@
 import type { Coded } from "../../checks/cause.ts";
 import { countOf, formatList, wordsOf, type WordsByCode } from "../text.ts";
 import type { Doubt } from "../types.ts";
-import type { ExplorationReport } from "./types.ts";
+import type { ExplorationDetails } from "./types.ts";
 
 const MAX_LISTED_POINTS = 3;
 const SUPPLY_INPUT =
@@ -15,7 +15,7 @@ export type ExplorationDoubt = Coded<{
   "points-untried": {
     count: number;
     total: number;
-    end: ExplorationReport["end"];
+    end: ExplorationDetails["end"];
     areAllPairs: boolean;
   };
   "points-inconclusive": { ids: readonly string[]; doubt: Doubt };
@@ -30,6 +30,7 @@ const DOUBTS: WordsByCode<ExplorationDoubt, Doubt> = {
     remedy: "Run the same command again.",
   }),
   "later-starts-failed": ({ doubt }) => ({
+    code: "run-broke",
     reason: `The application worked in its first run, but not in later ones. ${describeFalseStart(doubt)}`,
     remedy:
       "If a run leaves state behind, clear it with --reset. With --jobs, give each copy its own files and ports with {job} and {port}.",
@@ -63,7 +64,6 @@ export type Remark = Coded<{
   resumed: { directory: string; triedCount: number };
   /** `path` is the file that has changed, or null if the options have. */
   "begun-again": { directory: string; path: string | null };
-  "shard-missing": { shard: string };
   "fatal-exit": object;
   "failed-after": { ids: readonly string[] };
 }>;
@@ -73,7 +73,6 @@ const REMARKS: WordsByCode<Remark, string> = {
     `Resuming the exploration in ${directory}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`,
   "begun-again": ({ directory, path }) =>
     `${path === null ? "The options have" : `${path} has`} changed, so the unfinished exploration in ${directory} begins again.`,
-  "shard-missing": ({ shard }) => `Shard ${shard} is missing.`,
   "fatal-exit": () => "The application exited with an error, which is right for a fatal one.",
   "failed-after": ({ ids }) => `It has failed only after ${formatIds(ids)}.`,
 };

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { FindingKind, Plan } from "../../../../src/index.ts";
 import type {
-  ExplorationReport,
+  ExplorationDetails,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
 import type { Replay } from "../../reported/support/replay.ts";
@@ -32,7 +32,7 @@ export interface Result extends Subject {
   readonly date: string;
   readonly seconds: number;
   readonly jobs: number;
-  readonly end: ExplorationReport["end"];
+  readonly end: ExplorationDetails["end"];
   readonly points: Readonly<Record<PointState, number>>;
   readonly failures: readonly Failure[];
 }

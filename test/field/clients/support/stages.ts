@@ -4,8 +4,7 @@ import { join } from "node:path";
 import type { Plan } from "../../../../src/index.ts";
 import {
   type DistinctFailure,
-  type ExplorationReport,
-  type ExplorationReporter,
+  type ExplorationDetails,
   POINT_STATES,
 } from "../../../../src/harness/report/exploration/types.ts";
 import { holdfast } from "../../reported/support/library.ts";
@@ -28,6 +27,7 @@ import {
   settingsOf,
   type Subject,
 } from "./subjects.ts";
+import type { Reporter, RunReport } from "../../../../src/harness/report/reporter.ts";
 
 const PAUSE_MS = 1_000;
 const PROGRESS_INTERVAL_MS = 60_000;
@@ -66,10 +66,11 @@ export async function explore(
     signal: study.signal,
   });
   study.signal.throwIfAborted();
-  if (report.end === "broke") throw new Error(report.doubts.map(({ reason }) => reason).join(" "));
+  if (report.exploration.end === "broke")
+    throw new Error(report.doubts.map(({ reason }) => reason).join(" "));
   const counts = POINT_STATES.map((state) => [
     state,
-    report.points.filter((each) => each.state === state).length,
+    report.exploration.points.filter((each) => each.state === state).length,
   ]);
   const points = Object.fromEntries(counts) as Result["points"];
   writeResult({
@@ -77,18 +78,18 @@ export async function explore(
     ...setup,
     guarantee: descriptionOf(subject).guarantee!,
     date: new Date().toISOString().slice(0, 10),
-    seconds: Math.round(report.elapsedMs / 1000),
+    seconds: Math.round(report.exploration.elapsedMs / 1000),
     jobs,
-    end: report.end,
+    end: report.exploration.end,
     points,
-    failures: report.failures.map((each) => failureOf(each, report)),
+    failures: report.exploration.failures.map((each) => failureOf(each, report)),
   });
   study.log(
-    `${nameOf(subject)}: ${report.verdict}, failures: ${report.failures.length}, ${JSON.stringify(points)}`,
+    `${nameOf(subject)}: ${report.verdict}, failures: ${report.exploration.failures.length}, ${JSON.stringify(points)}`,
   );
 }
 
-function reporterOf(study: Study, subject: Subject): ExplorationReporter {
+function reporterOf(study: Study, subject: Subject): Reporter {
   const name = nameOf(subject);
   let loggedMs = 0;
   return {
@@ -99,7 +100,7 @@ function reporterOf(study: Study, subject: Subject): ExplorationReporter {
           study.log(`${name}: The truth does not confirm "${unconfirmed.join(", ")}". See ${log}.`);
       });
     },
-    onProgress({ elapsedMs, counts }) {
+    onExplorationProgress({ elapsedMs, counts }) {
       if (elapsedMs < loggedMs + PROGRESS_INTERVAL_MS) return;
       loggedMs = elapsedMs;
       study.log(`${name}: ${JSON.stringify(counts)}`);
@@ -111,9 +112,9 @@ function reporterOf(study: Study, subject: Subject): ExplorationReporter {
 
 function failureOf(
   { points, findings, plan, isShrunk }: DistinctFailure,
-  report: ExplorationReport,
+  report: RunReport & { readonly exploration: ExplorationDetails },
 ): Failure {
-  const steps = report.points.find(({ id }) => id === points[0])?.steps ?? plan.steps;
+  const steps = report.exploration.points.find(({ id }) => id === points[0])?.steps ?? plan.steps;
   const paused = steps.map((step) =>
     step === steps.at(-1) ? { ...step, pauseMs: step.pauseMs ?? PAUSE_MS } : step,
   );

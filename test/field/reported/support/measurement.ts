@@ -1,12 +1,11 @@
 // Explores one twin from its description alone, and decides whether a failure is the reported bug.
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import type { PlanStep, Reporter } from "../../../../src/index.ts";
+import type { PlanStep, Reporter, RunReport } from "../../../../src/index.ts";
 import type {
   DistinctFailure,
   ExplorationProgress,
-  ExplorationReport,
-  ExplorationReporter,
+  ExplorationDetails,
   FaultPoint,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
@@ -35,7 +34,7 @@ export interface MeasurementOptions extends Pick<ExploreOptions, "budgetMs" | "j
   readonly log: (sentence: string) => void;
 }
 
-export class Measurement implements ExplorationReporter {
+export class Measurement implements Reporter {
   readonly #case: Case;
   readonly #twin: Twin;
   readonly #options: MeasurementOptions;
@@ -101,7 +100,7 @@ export class Measurement implements ExplorationReporter {
     });
   }
 
-  onProgress({ elapsedMs, counts, activities }: ExplorationProgress): void {
+  onExplorationProgress({ elapsedMs, counts, activities }: ExplorationProgress): void {
     if (elapsedMs < this.#loggedMs + PROGRESS_INTERVAL_MS) return;
     this.#loggedMs = elapsedMs;
     this.#log(`${JSON.stringify(counts)} ${activities.join("; ")}`);
@@ -189,10 +188,13 @@ export class Measurement implements ExplorationReporter {
     );
   }
 
-  #resultOf(report: ExplorationReport, seconds: number): Result {
+  #resultOf(
+    report: RunReport & { readonly exploration: ExplorationDetails },
+    seconds: number,
+  ): Result {
     const points: Partial<Record<PointState, number>> = {};
-    for (const { state } of report.points) points[state] = (points[state] ?? 0) + 1;
-    const firstMs = report.failures[0]?.foundAfterMs;
+    for (const { state } of report.exploration.points) points[state] = (points[state] ?? 0) + 1;
+    const firstMs = report.exploration.failures[0]?.foundAfterMs;
     return {
       name: this.#case.name,
       twin: this.#twin,
@@ -200,8 +202,8 @@ export class Measurement implements ExplorationReporter {
       firstFailureSeconds: firstMs === undefined ? null : Math.round(firstMs / 1000),
       seconds,
       verdict: report.verdict,
-      end: report.end,
-      runCount: report.runCount,
+      end: report.exploration.end,
+      runCount: report.exploration.runCount,
       points,
       candidates: this.#candidates,
       unconfirmed: this.#failedRuns

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Verdict } from "../../../../src/index.ts";
 import type {
-  ExplorationReport,
+  ExplorationDetails,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
 import { type Case, loadCase, namesIn, type Twin } from "./cases.ts";
@@ -37,7 +37,7 @@ export interface Result {
   readonly firstFailureSeconds: number | null;
   readonly seconds: number;
   readonly verdict: Verdict;
-  readonly end: ExplorationReport["end"];
+  readonly end: ExplorationDetails["end"];
   readonly runCount: number;
   readonly points: Readonly<Partial<Record<PointState, number>>>;
   readonly candidates: readonly Candidate[];

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import type { FindingKind, Verdict } from "../../../../src/index.ts";
 import type {
-  ExplorationReport,
+  ExplorationDetails,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
 import type { Replay, ReplayTarget } from "../../reported/support/replay.ts";
@@ -26,7 +26,7 @@ export interface RunResult extends Try {
 }
 
 export interface ExplorationResult extends Try {
-  readonly end: ExplorationReport["end"];
+  readonly end: ExplorationDetails["end"];
   readonly points: Readonly<Record<PointState, number>>;
   readonly failures: readonly { readonly title: string; readonly points: readonly string[] }[];
   readonly inconclusivePoints: readonly string[];

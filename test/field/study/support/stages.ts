@@ -66,15 +66,16 @@ export async function explore(study: Study, program: Program, budgetMs: number):
     return holdfast.explore({ ...options, ...limits, report: "report", reporters: [{ onRun }] });
   });
   study.signal.throwIfAborted();
-  const pointsIn = (state: string) => report.points.filter((each) => each.state === state);
+  const pointsIn = (state: string) =>
+    report.exploration.points.filter((each) => each.state === state);
   const counts = POINT_STATES.map((state) => [state, pointsIn(state).length]);
   const result = {
     date: today(),
-    seconds: Math.round(report.elapsedMs / 1000),
+    seconds: Math.round(report.exploration.elapsedMs / 1000),
     verdict: report.verdict,
-    end: report.end,
+    end: report.exploration.end,
     points: Object.fromEntries(counts) as ExplorationResult["points"],
-    failures: report.failures.map(({ title, points }) => ({ title, points })),
+    failures: report.exploration.failures.map(({ title, points }) => ({ title, points })),
     inconclusivePoints: pointsIn("inconclusive").map(({ id }) => id),
     disagreements,
   };

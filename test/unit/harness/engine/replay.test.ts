@@ -11,7 +11,6 @@ import {
 } from "../../../../src/harness/engine/replay.ts";
 import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
 import { replayRun, run } from "../../../../src/harness/engine/run.ts";
-import { replayCommandsAt } from "../../../../src/harness/engine/saved-run.ts";
 import { auditReport, DUPLICATED, KILL, LOST } from "../../../support/audit-reports.ts";
 
 const command = ["app"];
@@ -125,15 +124,5 @@ describe("the command that confirms a failure on Apache Kafka", () => {
     const onKafka = { findings: [LOST], target: { kind: "kafka", name: "Apache Kafka" } } as const;
     for (const report of [auditReport(), failedAt("power-loss-all"), onKafka])
       expect(confirmationFlagsOf(report, mixed, scenarios)).toBeNull();
-  });
-
-  test("follows a copy of the run", () => {
-    const commands = {
-      replay: "holdfast replay a",
-      replayOnKafka: "holdfast replay a --target kafka",
-    };
-    expect(replayCommandsAt("b c", commands).replayOnKafka).toBe(
-      "holdfast replay 'b c' --target kafka",
-    );
   });
 });

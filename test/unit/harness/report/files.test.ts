@@ -2,7 +2,6 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { writeExplorationReports } from "../../../../src/harness/report/exploration/files.ts";
 import { checkReportsAreOwn, writeReports } from "../../../../src/harness/report/files.ts";
 import { auditReport } from "../../../support/audit-reports.ts";
 import { FAILED_EXPLORATION } from "../../../support/exploration-reports.ts";
@@ -15,7 +14,7 @@ function emptyDirectory(): string {
 
 test("the reports of an audit and of an exploration may be replaced", async () => {
   const directory = emptyDirectory();
-  await writeExplorationReports(directory, FAILED_EXPLORATION);
+  await writeReports(directory, FAILED_EXPLORATION);
   await writeReports(directory, auditReport({}));
   await expect(checkReportsAreOwn(directory)).resolves.toBeUndefined();
 });

@@ -1,11 +1,10 @@
 import { expect, test } from "vitest";
-import { explorationSummaryOf } from "../../../../src/harness/report/exploration/summary.ts";
 import { formatScreen, type Summary } from "../../../../src/harness/report/layout.ts";
 import { summaryOf } from "../../../../src/harness/report/summary.ts";
 import type { Finding } from "../../../../src/harness/report/types.ts";
 import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import { auditReport, DUPLICATED, LOST, RUN } from "../../../support/audit-reports.ts";
-import { FAILED_EXPLORATION, FAILURE } from "../../../support/exploration-reports.ts";
+import { failedExploration, FAILURE } from "../../../support/exploration-reports.ts";
 import { unwrapped } from "../../../support/cli.ts";
 
 const POINTERS = [
@@ -30,7 +29,7 @@ const OTHER_CAUSES = (
 
 function screenOf(findings: readonly Finding[], warnings: readonly string[] = []): string {
   return formatScreen(
-    summaryOf(withRunWarnings(auditReport({ findings }), warnings), RUN),
+    summaryOf({ ...withRunWarnings(auditReport({ findings }), warnings), run: RUN }),
     POINTERS,
   );
 }
@@ -53,10 +52,11 @@ test.for<[string, Summary, Finding]>([
   ],
   [
     "an exploration with 60 failures",
-    explorationSummaryOf({
-      ...FAILED_EXPLORATION,
-      failures: many(60, (index) => ({ ...FAILURE, number: index + 1, findings: [WORDY] })),
-    }),
+    summaryOf(
+      failedExploration({
+        failures: many(60, (index) => ({ ...FAILURE, number: index + 1, findings: [WORDY] })),
+      }),
+    ),
     WORDY,
   ],
 ])(

@@ -4,9 +4,9 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { writeReports } from "../../../../src/harness/report/files.ts";
-import { prose, renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
-import { markup } from "../../../../src/harness/report/markup.ts";
+import { markup, prose } from "../../../../src/harness/report/markup.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import {
@@ -30,7 +30,7 @@ const IDLE = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 
 
 describe("the summary", () => {
   test("gives the verdict, then each finding with its cause and fix", () => {
-    expect(formatSummary(FAILING, { run: RUN })).toMatchInlineSnapshot(`
+    expect(formatSummary({ ...FAILING, run: RUN })).toMatchInlineSnapshot(`
       "FAILED: 12 acknowledged records lost
         Records: 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 10.0 s on Holdfast, profile durable, seed 7.
 
@@ -76,7 +76,7 @@ describe("the summary", () => {
     ["BROKEN: The command never connected", BROKEN, RUN],
     ["INCONCLUSIVE: Data loss is neither shown nor ruled out", INCONCLUSIVE, RUN],
   ])("opens with %s", (verdict, report, run) => {
-    expect(formatSummary(report, { run }).split("\n")[0]).toBe(verdict);
+    expect(formatSummary({ ...report, run }).split("\n")[0]).toBe(verdict);
   });
 
   test("stays short however many findings there are", () => {
@@ -104,23 +104,22 @@ describe("the summary", () => {
   });
 
   test("shows control characters from a client as escapes", () => {
-    const [report, run] = hostileAudit();
-    const summary = formatSummary(report, { run });
+    const summary = formatSummary(hostileAudit());
     expect(unwrapped(summary)).toContain(`client ${HOSTILE_SHOWN}`);
     expect(summary).toMatch(/^[\n -~]+$/);
   });
 });
 
 test.each([
-  ["summary", (...[report, run]: Parameters<typeof renderHtml>) => formatSummary(report, { run })],
+  ["summary", formatSummary],
   ["HTML page", renderHtml],
   ["JUnit file", renderJunit],
 ])("the %s shows remedies, warnings and the options that widen a pass", (_name, render) => {
-  const text = render(withRunWarnings(INCONCLUSIVE, ["The service was restarted."]), RUN);
+  const text = render(withRunWarnings(INCONCLUSIVE, ["The service was restarted."]));
   expect(text).toContain("Audit again.");
   expect(text).toContain("The service was restarted.");
-  expect(render(auditReport(), RUN)).toContain("--expect");
-  expect(render(auditReport({ scope: "end-to-end" }), RUN)).not.toContain("--expect");
+  expect(render(auditReport())).toContain("--expect");
+  expect(render(auditReport({ scope: "end-to-end" }))).not.toContain("--expect");
 });
 
 describe("the JUnit file", () => {
@@ -138,7 +137,7 @@ describe("the JUnit file", () => {
       ["the application ran", "the audit is conclusive"],
     ],
   ])("fails %s", (_name, report, run, expected) => {
-    const xml = renderJunit(report, run);
+    const xml = renderJunit({ ...report, run });
     expect(failedCases(xml)).toEqual(expected);
     const count = (element: string) => xml.split(`<${element} `).length - 1;
     expect(xml).toContain(
@@ -147,7 +146,7 @@ describe("the JUnit file", () => {
   });
 
   test("contains no markup and no invalid character from a client", () => {
-    const xml = renderJunit(...hostileAudit());
+    const xml = renderJunit(hostileAudit());
     expect(xml).toMatch(/^[\n -~]+$/);
     expect(xml).not.toMatch(/<img|]]>|&amp;/);
   });
@@ -155,7 +154,7 @@ describe("the JUnit file", () => {
 
 describe("the HTML page", () => {
   test("contains no markup from a client", () => {
-    expect(renderHtml(...hostileAudit())).not.toContain("<img");
+    expect(renderHtml(hostileAudit())).not.toContain("<img");
   });
 
   test("places a node's roles and the lost offsets on the time axis", () => {
@@ -194,13 +193,13 @@ test("writeReports creates the directory, and report.json of a failed run is not
   const parent = await mkdtemp(join(tmpdir(), "holdfast-report-"));
   onTestFinished(() => rm(parent, { recursive: true }));
   const report = BROKEN;
-  const paths = await writeReports(join(parent, "a", "b"), report, RUN);
+  const paths = await writeReports(join(parent, "a", "b"), { ...report, run: RUN });
   expect(JSON.parse(await readFile(paths.json, "utf8"))).toEqual({
     ...report,
     verdict: "inconclusive",
     ok: false,
     run: RUN,
   });
-  expect(await readFile(paths.junit, "utf8")).toBe(renderJunit(report, RUN));
-  expect(await readFile(paths.html, "utf8")).toBe(renderHtml(report, RUN));
+  expect(await readFile(paths.junit, "utf8")).toBe(renderJunit({ ...report, run: RUN }));
+  expect(await readFile(paths.html, "utf8")).toBe(renderHtml({ ...report, run: RUN }));
 });

@@ -1,8 +1,5 @@
 import { expect, test } from "vitest";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
-import { renderExplorationHtml } from "../../../../src/harness/report/exploration/html.ts";
-import { renderExplorationJunit } from "../../../../src/harness/report/exploration/junit.ts";
-import { formatExploration } from "../../../../src/harness/report/exploration/summary.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import type { Reproduction } from "../../../../src/harness/report/reporter.ts";
@@ -15,16 +12,16 @@ const target = { kind: "kafka", name: "Apache Kafka 4.3.1" } as const;
 const unsupportedScenarios = ["full-disk"];
 const report = auditReport({ target });
 const run = { ...RUN, unsupportedScenarios };
-const exploration = { ...PASSED_EXPLORATION, target, unsupportedScenarios };
+const exploration = { ...PASSED_EXPLORATION, target, run };
 
 test.for(
   Object.entries({
-    summary: () => formatSummary(report, { run }),
-    HTML: () => renderHtml(report, run),
-    JUnit: () => renderJunit(report, run),
-    "exploration summary": () => formatExploration(exploration),
-    "exploration HTML": () => renderExplorationHtml(exploration),
-    "exploration JUnit": () => renderExplorationJunit(exploration),
+    summary: () => formatSummary({ ...report, run }),
+    HTML: () => renderHtml({ ...report, run }),
+    JUnit: () => renderJunit({ ...report, run }),
+    "exploration summary": () => formatSummary(exploration),
+    "exploration HTML": () => renderHtml(exploration),
+    "exploration JUnit": () => renderJunit(exploration),
   }),
 )("the %s of a pass on Apache Kafka states its limits, and no profile", ([, render]) => {
   const text = render();
@@ -38,9 +35,12 @@ test("a replay says with its verdict whether it has reproduced the failure", () 
     changes: Partial<AuditReport>,
     reproducedKinds: Reproduction["reproducedKinds"],
   ) =>
-    conclusionOf(auditReport({ target, ...changes }), {
-      ...RUN,
-      reproduction: { savedKinds: ["lost", "stalled"], reproducedKinds },
+    conclusionOf({
+      ...auditReport({ target, ...changes }),
+      run: {
+        ...RUN,
+        reproduction: { savedKinds: ["lost", "stalled"], reproducedKinds },
+      },
     }).notes[0];
   expect(lineOf({ findings: [LOST] }, ["lost"])).toBe(
     "The saved run's failure (lost) was reproduced on Apache Kafka 4.3.1. Not found again: stalled.",

@@ -60,7 +60,7 @@ test("the baseline's progress names what it waits for", () => {
 
 test("the result shows control characters as escapes, also in the command for a replay", async () => {
   const { screen, reporter } = setUp(true);
-  const [report, run] = hostileAudit();
+  const { run, ...report } = hostileAudit();
   await reporter.onEnd!({ ...report, run });
   expect(screen.lines[0]).toContain(`Replay: ${HOSTILE_SHOWN}\n`);
   expect(screen.lines[0]).toMatch(/^[\n -~]+$/);

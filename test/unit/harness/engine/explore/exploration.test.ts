@@ -1,30 +1,33 @@
 import { describe, expect, test } from "vitest";
-import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
-import { explorationConclusionOf } from "../../../../../src/harness/report/exploration/text.ts";
+import { conclusionOf } from "../../../../../src/harness/report/verdict.ts";
 import type { Finding } from "../../../../../src/harness/report/types.ts";
 import { mergeStates } from "../../../../../src/harness/engine/explore/merge.ts";
 import { reportOf } from "../../../../../src/harness/engine/explore/report.ts";
-import { exploreModel, type Model, nameOf } from "./support.ts";
+import { type Explored, exploreModel, type Model, nameOf } from "./support.ts";
 
 const at = (name: string) => (history: readonly string[]) => history.at(-1) === name;
-const idsOf = ({ points }: ExplorationReport, state?: string): string[] =>
+const idsOf = ({ exploration: { points } }: Explored["report"], state?: string): string[] =>
   points.flatMap((point) => (state === undefined || point.state === state ? point.id : [])).sort();
-const plansOf = ({ failures }: ExplorationReport) =>
+const plansOf = ({ exploration: { failures } }: Explored["report"]) =>
   failures.map(({ plan }) => plan.steps.map(nameOf));
 
 describe("a correct application", () => {
   test("passes once every point has hit it, with many points in each run", async () => {
     const { report, runs } = await exploreModel({});
-    expect(report).toMatchObject({ verdict: "passed", end: "complete", doubts: [] });
+    expect(report).toMatchObject({
+      verdict: "passed",
+      exploration: { end: "complete" },
+      doubts: [],
+    });
     expect(idsOf(report, "survived")).toEqual(idsOf(report));
-    expect(new Set(idsOf(report)).size).toBe(report.points.length);
+    expect(new Set(idsOf(report)).size).toBe(report.exploration.points.length);
     expect(runs[0]).toEqual([]);
-    expect(runs.length).toBeLessThan(report.points.length / 5);
+    expect(runs.length).toBeLessThan(report.exploration.points.length / 5);
   });
 
   test("gets points for the requests of its recoveries, its starts and its shutdown", async () => {
     const { report } = await exploreModel({});
-    expect(report.points.map(({ subject }) => subject)).toEqual(
+    expect(report.exploration.points.map(({ subject }) => subject)).toEqual(
       expect.arrayContaining([
         "Metadata in a recovery",
         "OffsetForLeaderEpoch in a recovery",
@@ -41,7 +44,7 @@ describe("a correct application", () => {
     const reporters = [{ onPoint: ({ id }: { id: string }) => void order.push(id) }];
     const { report } = await exploreModel({}, { depth: 2, reporters });
     const pairs = new Set(
-      report.points.flatMap(({ id, faultCount }) => (faultCount === 2 ? id : [])),
+      report.exploration.points.flatMap(({ id, faultCount }) => (faultCount === 2 ? id : [])),
     );
     expect(pairs.size).toBeGreaterThan(0);
     const indexOf = (id: string): number => order.indexOf(id);
@@ -89,7 +92,7 @@ test("a scenario that has nothing to test is not reached, and prevents no pass",
 
 test("the option skip leaves a scenario out", async () => {
   const { report } = await exploreModel({}, { skip: ["reassignment"] });
-  expect(report).toMatchObject({ verdict: "passed", skipped: ["reassignment"] });
+  expect(report).toMatchObject({ verdict: "passed" });
   expect(idsOf(report)).not.toContain("Scenario: reassignment");
 });
 
@@ -100,14 +103,17 @@ describe("failures", () => {
       return history.at(-1)?.startsWith("Produce NOT_ENOUGH_REPLICAS") === true ? {} : null;
     };
     const { report } = await exploreModel({ harm });
-    expect(report).toMatchObject({ verdict: "failed", end: "complete" });
-    expect(report.failures.map(({ findings }) => findings[0]?.kind)).toEqual([
+    expect(report).toMatchObject({ verdict: "failed", exploration: { end: "complete" } });
+    expect(report.exploration.failures.map(({ findings }) => findings[0]?.kind)).toEqual([
       "missing",
       "stalled",
     ]);
-    expect(report.failures[0]?.points.length).toBeGreaterThan(1);
+    expect(report.exploration.failures[0]?.points.length).toBeGreaterThan(1);
     expect(plansOf(report)[1]).toEqual(["OffsetCommit UNKNOWN_SERVER_ERROR"]);
-    expect(report.failures[1]).toMatchObject({ isShrunk: true, replays: { count: 3, failed: 3 } });
+    expect(report.exploration.failures[1]).toMatchObject({
+      isShrunk: true,
+      replays: { count: 3, failed: 3 },
+    });
     expect(idsOf(report, "untried")).toEqual([]);
   });
 
@@ -119,10 +125,9 @@ describe("failures", () => {
     };
     const harm: Model["harm"] = (history) => harms[history.at(-1) ?? ""] ?? null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
-    expect(report.failures.map(({ findings }) => findings[0]?.causeCode).sort()).toEqual([
-      "never-fetched",
-      "started-at-end",
-    ]);
+    expect(
+      report.exploration.failures.map(({ findings }) => findings[0]?.causeCode).sort(),
+    ).toEqual(["never-fetched", "started-at-end"]);
   });
 
   test("a duplicate, which only the audit shows, is blamed on its own point", async () => {
@@ -130,7 +135,7 @@ describe("failures", () => {
       at("Produce drop-response")(history) ? { kind: "duplicated" } : null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"], bail: true });
     expect(idsOf(report, "failed")).toEqual(["Produce: lost-response"]);
-    expect(report.end).toBe("bail");
+    expect(report.exploration.end).toBe("bail");
   });
 
   test("one that needs two faults in order is shrunk to those two", async () => {
@@ -147,7 +152,7 @@ describe("failures", () => {
       history.includes(steps[0]!) && at(steps[1]!)(history) ? {} : null;
     const { report } = await exploreModel({ harm }, { faults: ["Fetch"] });
     expect(plansOf(report)).toEqual([steps]);
-    expect(report.points.find(({ state }) => state === "failed")?.note).toContain(
+    expect(report.exploration.points.find(({ state }) => state === "failed")?.note).toContain(
       '"Fetch: leader-moved"',
     );
   });
@@ -158,7 +163,10 @@ describe("failures", () => {
       at("Produce drop-response")(history) && ++count === 1 ? {} : null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
     expect(report.verdict).toBe("failed");
-    expect(report.failures[0]?.replays).toEqual({ count: 3, failed: 0 });
+    expect(report.exploration.failures[0]).toMatchObject({
+      isRare: true,
+      replays: { count: 3, failed: 0 },
+    });
   });
 
   test("the trial that ends the shrinking is not one of the three replays", async () => {
@@ -166,20 +174,29 @@ describe("failures", () => {
     const harm: Model["harm"] = (history) =>
       at("Produce drop-response")(history) && ++count <= 2 ? {} : null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
-    expect(report.failures[0]).toMatchObject({ isShrunk: true, replays: { count: 3, failed: 0 } });
+    expect(report.exploration.failures[0]).toMatchObject({
+      isShrunk: true,
+      replays: { count: 3, failed: 0 },
+    });
   });
 });
 
 describe("an application that cannot be explored", () => {
   test("one that fails without faults gets none", async () => {
     const { report, runs } = await exploreModel({ harm: () => ({}) });
-    expect(report).toMatchObject({ verdict: "failed", end: "failed-without-faults", points: [] });
+    expect(report).toMatchObject({
+      verdict: "failed",
+      exploration: { end: "failed-without-faults", points: [] },
+    });
     expect(runs).toEqual([[]]);
   });
 
   test("one that does not start has broken", async () => {
     const { report } = await exploreModel({ starts: () => false });
-    expect(report).toMatchObject({ verdict: "inconclusive", end: "broke", runCount: 1 });
+    expect(report).toMatchObject({
+      verdict: "inconclusive",
+      exploration: { end: "broke", runCount: 1 },
+    });
   });
 
   test("one that starts only once is told to reset its state", async () => {
@@ -187,7 +204,7 @@ describe("an application that cannot be explored", () => {
       { starts: (_running, runCount) => runCount === 1 },
       { jobs: 2 },
     );
-    expect(report.end).toBe("broke");
+    expect(report.exploration.end).toBe("broke");
     expect(report.doubts[0]?.remedy).toContain("--reset");
   });
 });
@@ -208,9 +225,10 @@ describe("splitting the work", () => {
       reporters: [{ onPoint: ({ id }: { id: string }) => void played.push(id) }],
     };
     let last = await exploreModel({}, options);
-    expect(last.report).toMatchObject({ verdict: "inconclusive", end: "budget" });
-    while (last.report.end === "budget") last = await exploreModel({}, options, last.state);
-    expect(last.report).toMatchObject({ verdict: "passed", end: "complete" });
+    expect(last.report).toMatchObject({ verdict: "inconclusive", exploration: { end: "budget" } });
+    while (last.report.exploration.end === "budget")
+      last = await exploreModel({}, options, last.state);
+    expect(last.report).toMatchObject({ verdict: "passed", exploration: { end: "complete" } });
     expect(played.sort()).toEqual(idsOf(whole.report));
   });
 
@@ -224,11 +242,18 @@ describe("splitting the work", () => {
         ),
       );
       for (const { report } of shards)
-        expect(report.points.length).toBeLessThan(0.6 * whole.report.points.length);
+        expect(report.exploration.points.length).toBeLessThan(
+          0.6 * whole.report.exploration.points.length,
+        );
       const merge = (some: typeof shards) =>
         reportOf(mergeStates(some.map(({ state }) => state)), "out", []);
-      expect(merge(shards)).toMatchObject({ verdict: "passed", end: "complete", shard: null });
+      expect(merge(shards)).toMatchObject({
+        verdict: "passed",
+        exploration: { end: "complete" },
+        run: { shard: undefined },
+      });
       expect(idsOf(merge(shards), "survived")).toEqual(idsOf(whole.report));
+      expect(merge(shards.slice(1)).doubts[0]?.reason).toBe("These shards are missing: 1/3.");
       expect(merge(shards.slice(1)).verdict).toBe("inconclusive");
     },
   );
@@ -251,7 +276,7 @@ describe("a dependency", () => {
 
   test("gets each outcome of its protocol, and the pairs with Kafka's faults", async () => {
     const { report } = await exploreModel({ calls: [call, call] }, options);
-    const outcomes = report.points.flatMap((each) =>
+    const outcomes = report.exploration.points.flatMap((each) =>
       each.subject === "Scenario for db" ? each.outcome : [],
     );
     expect(outcomes).toEqual(
@@ -270,7 +295,7 @@ describe("a dependency", () => {
       [1, 2].map((index) => exploreModel(model, { ...options, shard: { index, count: 2 } })),
     );
     const merged = reportOf(mergeStates(shards.map(({ state }) => state)), "out", []);
-    expect(explorationConclusionOf(merged).notes[0]).toBe(
+    expect(conclusionOf(merged).notes[0]).toBe(
       "Faults hit: db. No faults on: Kafka, the process, cache (never called) and the database at :6379 (add --dependency).",
     );
   });
@@ -288,7 +313,7 @@ describe("a dependency", () => {
     const { report } = await exploreModel(model, options);
     return [
       report.verdict,
-      report.points.find(({ id }) => id === "Scenario for db: dependency-down")?.state,
+      report.exploration.points.find(({ id }) => id === "Scenario for db: dependency-down")?.state,
     ];
   };
 

@@ -1,6 +1,5 @@
 // A model of a pipeline and of its runs, on a scripted clock. It lets the search be tested without a cluster.
 import type { Finding } from "../../../../../src/harness/report/types.ts";
-import type { ExplorationReport } from "../../../../../src/harness/report/exploration/types.ts";
 import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
 import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
 import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
@@ -14,6 +13,8 @@ import type { TrialContext, TrialResult } from "../../../../../src/harness/engin
 import { TARGET_CAPABILITIES } from "../../../../../src/harness/faults/faults.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 import type { PlanStep } from "../../../../../src/harness/faults/plan.ts";
+import { emptyReportOf } from "../../../../../src/harness/engine/empty-report.ts";
+import { auditReport } from "../../../../support/audit-reports.ts";
 
 const STEADY = ["Produce", "Fetch", "OffsetCommit", "Heartbeat"];
 const AT_START = ["Metadata", "FindCoordinator", "JoinGroup", "InitProducerId"];
@@ -54,7 +55,7 @@ export function nameOf(step: PlanStep): string {
 }
 
 export interface Explored {
-  readonly report: ExplorationReport;
+  readonly report: ReturnType<typeof reportOf>;
   /** The state as it was last saved. */
   readonly state: State;
   /** The steps of each run. */
@@ -79,7 +80,8 @@ export async function exploreModel(
     ...description,
     ...options,
   });
-  const state = saved ?? initialState(config.fingerprint, config.settings, config.run);
+  const state =
+    saved ?? initialState(config.fingerprint, config.settings, emptyReportOf(config.run));
   const world = new World(model);
   let text = "";
   const directory = {
@@ -159,7 +161,6 @@ class World {
         dependencies: this.#model.dependencies?.(history),
       },
       capabilities: TARGET_CAPABILITIES[target.kind],
-      played: [],
     };
   }
 
@@ -210,9 +211,10 @@ function reportWith(
 ): RunReport {
   const failures = hasStarted ? [] : ["The command exited with code 1."];
   return {
+    ...auditReport({ timeline: { ...auditReport().timeline, faults: [] } }),
+    ok: hasStarted && findings.length === 0,
     verdict: findings.length > 0 ? "failed" : hasStarted ? "passed" : "inconclusive",
     scope: "end-to-end",
-    timeline: { faults: [] },
     findings,
     doubts: failures.map((reason) => ({ code: "run-broke", reason, remedy: "Remove that cause." })),
     run: {

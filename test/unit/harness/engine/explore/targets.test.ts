@@ -7,7 +7,7 @@ const OPTIONS = { command: ["app"], report: "out" };
 test("an exploration of Apache Kafka leaves out the faults that it cannot do", async () => {
   const { report, runs } = await exploreModel({}, { target: "kafka" });
   expect(report).toMatchObject({ verdict: "passed", target: { kind: "kafka" } });
-  expect(report.unsupportedScenarios).toContain("full-disk");
+  expect(report.run.unsupportedScenarios).toContain("full-disk");
   expect(runs.flat()).toContain("Produce drop-response");
   expect(runs.flat().join()).not.toMatch(/power|disk/);
 });
@@ -16,7 +16,7 @@ test.for(["full-disk", "power-loss-all"])(
   "naming %s, which the target cannot do, is inconclusive without any run",
   async (name) => {
     const { report, runs } = await exploreModel({}, { target: "kafka", faults: [name] });
-    expect(report).toMatchObject({ verdict: "inconclusive", end: "unsupported" });
+    expect(report).toMatchObject({ verdict: "inconclusive", exploration: { end: "unsupported" } });
     expect(report.doubts[0]?.reason).toMatch(/cannot be played on Apache Kafka/);
     expect(runs).toEqual([]);
   },
@@ -25,7 +25,7 @@ test.for(["full-disk", "power-loss-all"])(
 test("a failure has a command for Apache Kafka only if Kafka can do its plan", async () => {
   const commandFor = async (name: string) => {
     const harm = (history: readonly string[]) => (history.at(-1) === name ? {} : null);
-    return (await exploreModel({ harm }, { faults: [name] })).report.failures.map(
+    return (await exploreModel({ harm }, { faults: [name] })).report.exploration.failures.map(
       (each) => each.replayOnKafka,
     );
   };

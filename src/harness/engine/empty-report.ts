@@ -1,0 +1,44 @@
+import { SystemClock } from "../../base/clock.ts";
+import { processesOf } from "../application/processes/spec.ts";
+import { stepNameOf } from "../faults/target-limits.ts";
+import type { RunReport } from "../report/reporter.ts";
+import { requestedStepsOf, type RunConfig } from "./config.ts";
+import { redactorOf } from "./secrets.ts";
+
+/** Returns the report of a call that has played no trial yet. */
+export function emptyReportOf(config: RunConfig): RunReport {
+  const { options, schedule, target, unsupportedScenarios } = config;
+  const nowMs = new SystemClock().wallMs();
+  const [first] = processesOf({ ...options, ...config.jobs.description });
+  return {
+    verdict: "inconclusive",
+    ok: false,
+    scope: "brokers",
+    findings: [],
+    doubts: [],
+    warnings: [],
+    target,
+    profile: config.situation.profile,
+    totals: { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 },
+    timeline: {
+      startMs: nowMs,
+      endMs: nowMs,
+      nodeIds: [],
+      faults: [],
+      partitionChanges: [],
+      bucketMs: 1_000,
+      acknowledged: [],
+    },
+    run: {
+      command: first?.[1].command.map(redactorOf(options, process.env)) ?? [],
+      seed: schedule.kind === "plan" ? null : schedule.seed,
+      faults: [...new Set(requestedStepsOf(config).map(stepNameOf))],
+      shard: options.shard,
+      unsupportedScenarios,
+      scenarios: [],
+      exitStatus: "was not started",
+      exitCode: 0,
+      isInterrupted: false,
+    },
+  };
+}

@@ -1,0 +1,129 @@
+// A run that the option `jobs` or `shard` splits. Each part is an ordinary run of some of its scenarios.
+import { join } from "node:path";
+import { messageOf } from "../../client/errors.ts";
+import { combine, JOBS_WARNING, withVerdict } from "../report/combine.ts";
+import { describeDoubt } from "../report/doubts.ts";
+import type { Part, RunDetails, RunReport, Shard } from "../report/reporter.ts";
+import { formatList } from "../report/text.ts";
+import type { AuditReport, Doubt } from "../report/types.ts";
+import { errorsIn } from "../report/verdict.ts";
+import { withRunWarnings } from "../report/warnings.ts";
+import type { RunConfig, Schedule } from "./config.ts";
+import { emptyReportOf } from "./empty-report.ts";
+import { partPathOf } from "./saved-run.ts";
+import { Scheduler, type SchedulerDependencies } from "./scheduler.ts";
+import { Rounds, scenariosOf } from "./strategies/rounds.ts";
+import { redactorOf } from "./secrets.ts";
+
+/**
+ * Deals a list out to the shards, and this shard's share to at most `jobCount` parts. The list does not depend on the
+ * seed or the traffic, so every item is in exactly one part of one shard.
+ */
+export function split<T>(list: readonly T[], jobCount: number, shard?: Shard): T[][] {
+  const own = list.filter((_, at) => shard === undefined || at % shard.count === shard.index - 1);
+  const length = Math.max(1, Math.min(jobCount, own.length));
+  return Array.from({ length }, (_, part) => own.filter((_item, at) => at % length === part));
+}
+
+/** Plays each part in a job of its own. It rejects only if no part has a report, so that an error hides no harm. */
+export async function playParts(
+  dependencies: SchedulerDependencies,
+  config: RunConfig,
+  { names, seed }: Extract<Schedule, { kind: "rounds" }>,
+): Promise<RunReport> {
+  const { shard, signal, report: directory } = config.options;
+  const faults = scenariosOf(names, config).map(({ name }) => name);
+  const shares = split(faults, config.jobs.count, shard);
+  const reports = new Map<number, RunReport>();
+  const scheduler = new Scheduler(dependencies, config, signal);
+  const play = async (job: number, scenarios: readonly string[]): Promise<void> => {
+    const strategy = new Rounds(names, seed, config, scenarios);
+    const path = directory && join(directory, partPathOf(job));
+    reports.set(job, (await scheduler.play(job, { strategy, path, scenarios })).report);
+  };
+  const error = await scheduler
+    .run((job) => {
+      const scenarios = shares[job - 1];
+      return scenarios === undefined || reports.has(job) ? null : play(job, scenarios);
+    })
+    .catch((cause: unknown) => cause);
+  if (reports.size === 0) throw error ?? signal?.reason;
+  const parts = shares.flatMap((scenarios, index) => {
+    const report = reports.get(index + 1);
+    return report === undefined ? [] : partOf(index + 1, scenarios, report);
+  });
+  const unplayed = shares.filter((_, index) => !reports.has(index + 1)).flat();
+  const isInterrupted = signal?.aborted === true && config.durationMs !== Infinity;
+  const problem = redactorOf(config.options, process.env)(messageOf(error));
+  const whole = reportOfParts([...reports.values()], {
+    run: { ...emptyReportOf(config).run, faults, isInterrupted },
+    parts,
+    doubts: unplayed.length === 0 ? [] : [doubtUnplayed(unplayed, problem, isInterrupted)],
+  });
+  return { ...whole, ...withRunWarnings(whole, shares.length > 1 ? [JOBS_WARNING] : []) };
+}
+
+/** What a split run knows besides the reports of its parts. */
+interface Whole {
+  readonly run: RunDetails;
+  readonly parts: readonly Part[];
+  readonly doubts: readonly Doubt[];
+}
+
+/** Combines the reports of a run's jobs, or of its shards. */
+export function reportOfParts(
+  reports: readonly RunReport[],
+  { run, parts, doubts }: Whole,
+): RunReport {
+  const sum = combine(reports.map(asPart));
+  const runs = reports.map((each) => each.run);
+  const { exitCode, exitStatus } = runs.find((each) => each.exitCode !== 0) ?? runs[0] ?? run;
+  // An application may call a dependency only under the faults of one part.
+  const areAllCalled = sum.dependencies?.unused.length === 0;
+  const open = [...doubts, ...sum.doubts].filter(
+    ({ code }) => code !== "dependency-unused" || !areAllCalled,
+  );
+  const isUntested = run.faults.length > 0 && parts.every(({ hit }) => hit.length === 0);
+  if (isUntested && run.shard === undefined && open.length === 0)
+    open.push(describeDoubt({ code: "no-fault-hit" }));
+  const scenarios = runs.flatMap((each) => each.scenarios);
+  return withVerdict({
+    ...sum,
+    doubts: open,
+    run: { ...run, scenarios, exitCode, exitStatus },
+    parts,
+  });
+}
+
+export function partOf(number: number, scenarios: readonly string[], report: RunReport): Part {
+  return {
+    name: `Part ${number}`,
+    scenarios,
+    hit: report.coverage?.hit ?? [],
+    verdict: asPart(report).verdict,
+    findings: errorsIn(report),
+    directory: partPathOf(number),
+    replay: report.run.replay,
+    replayOnKafka: report.run.replayOnKafka,
+  };
+}
+
+/** A part may have got no scenario that applies. Only the whole run must have one that hits. */
+function asPart(report: AuditReport): AuditReport {
+  return withVerdict({
+    ...report,
+    doubts: report.doubts.filter(({ code }) => code !== "no-fault-hit"),
+  });
+}
+
+function doubtUnplayed(
+  scenarios: readonly string[],
+  problem: string,
+  isInterrupted: boolean,
+): Doubt {
+  return {
+    code: isInterrupted ? undefined : "run-broke",
+    reason: `A job ended without a result for ${formatList(scenarios)}: ${problem}`,
+    remedy: "Run it again.",
+  };
+}

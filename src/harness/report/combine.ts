@@ -1,0 +1,136 @@
+// One report of several trials: the parts of a run, the runs of an exploration, or the shards of either.
+import { must } from "../../base/assert.ts";
+import { groupBy } from "../../base/group-by.ts";
+import type { FaultCoverage } from "../checks/coverage.ts";
+import type { DependencyScope } from "../checks/dependency-use.ts";
+import { compareFindings } from "../checks/findings/findings.ts";
+import type { AuditTotals } from "../checks/types.ts";
+import { type Results, verdictOf } from "../checks/verdict.ts";
+import type { Shard } from "./reporter.ts";
+import { formatList } from "./text.ts";
+import type { AuditReport, Doubt, Warning } from "./types.ts";
+import { describeWarning } from "./warnings.ts";
+
+/** The warning of every call with more than one job. */
+export const JOBS_WARNING =
+  "Copies of the application ran side by side (--jobs), so any state that they share can cause or hide a loss. Give each its own files and database with {job}.";
+
+/** Returns the sum of at least one report. It has every finding and every doubt, so its verdict is the worst of theirs. */
+export function combine(reports: readonly AuditReport[]): AuditReport {
+  const first = must(reports[0], "there is a report to combine");
+  // A trial that ends early knows less about its scope and its target.
+  const { scope, target, profile } = reports.find(({ ok }) => ok) ?? first;
+  const timelines = reports.map(({ timeline }) => timeline);
+  const doubts = groupBy(
+    reports.flatMap((each) => each.doubts),
+    ({ reason }) => reason,
+  );
+  return withVerdict({
+    scope,
+    doubts: Array.from(doubts.values(), ([doubt]) => doubt),
+    coverage: combineCoverage(reports),
+    dependencies: combineDependencies(reports.flatMap(({ dependencies }) => dependencies ?? [])),
+    findings: reports.flatMap(({ findings }) => findings).sort(compareFindings),
+    warnings: combineWarnings(reports),
+    target,
+    profile,
+    totals: reports.map(({ totals }) => totals).reduce(addTotals),
+    timeline: {
+      ...first.timeline,
+      startMs: Math.min(...timelines.map(({ startMs }) => startMs)),
+      endMs: Math.max(...timelines.map(({ endMs }) => endMs)),
+      faults: timelines.flatMap(({ faults }) => faults),
+      partitionChanges: [],
+      acknowledged: [],
+    },
+  });
+}
+
+/** Gives a report the verdict that follows from its findings and doubts. */
+export function withVerdict<T extends Results>(report: T): T & Pick<AuditReport, "verdict" | "ok"> {
+  const verdict = verdictOf(report);
+  return { ...report, verdict, ok: verdict === "passed" };
+}
+
+/** Returns a doubt unless these shards, which all have the same count, make up the whole. */
+export function doubtMissingShards(shards: readonly Shard[]): Doubt[] {
+  const count = shards[0]?.count ?? 0;
+  const missing = Array.from({ length: count }, (_, index) => index + 1)
+    .filter((index) => !shards.some((shard) => shard.index === index))
+    .map((index) => `${index}/${count}`);
+  if (missing.length === 0) return [];
+  return [
+    {
+      reason: `These shards are missing: ${formatList(missing)}.`,
+      remedy: "Pass the directories of all shards to holdfast merge.",
+    },
+  ];
+}
+
+function combineCoverage(reports: readonly AuditReport[]): FaultCoverage | undefined {
+  const all = reports.flatMap(({ coverage }) => coverage ?? []);
+  if (all.length === 0) return undefined;
+  const [hit, missed] = [namesIn(all, "hit"), namesIn(all, "missed")];
+  const stoppedProcesses = namesIn(all, "stoppedProcesses");
+  const sparedProcesses = namesIn(all, "sparedProcesses", stoppedProcesses);
+  return {
+    hit,
+    missed,
+    untested: namesIn(all, "untested", [...hit, ...missed]),
+    skipped: namesIn(all, "skipped"),
+    ...(stoppedProcesses.length > 0 && { stoppedProcesses }),
+    ...(sparedProcesses.length > 0 && { sparedProcesses }),
+  };
+}
+
+function combineDependencies(all: readonly DependencyScope[]): DependencyScope | undefined {
+  if (all.length === 0) return undefined;
+  const broken = namesIn(all, "broken");
+  const spared = namesIn(all, "spared", broken);
+  const unused = namesIn(all, "unused", [...broken, ...spared]);
+  return { broken, spared, unused, undescribed: namesIn(all, "undescribed") };
+}
+
+/** The trials run the same application, so most of their warnings are the same. */
+function combineWarnings(reports: readonly AuditReport[]): Warning[] {
+  const groups = groupBy(
+    reports.flatMap(({ warnings }) => warnings),
+    ({ code, message, topics }) => (code === "redelivery" ? code : [message, topics].join()),
+  );
+  return [...groups.values()].flatMap((same) => {
+    const [warning] = same;
+    const names = { topics: namesIn(same, "topics"), clientIds: namesIn(same, "clientIds") };
+    if (warning.code === "idle-during-faults" && same.length < reports.length) return [];
+    if (warning.code !== "redelivery") return warning.topics ? { ...warning, ...names } : warning;
+    const count = same.reduce((sum, each) => sum + (each.count ?? 0), 0);
+    const fix = same.find((each) => each.fix !== undefined)?.fix ?? null;
+    return describeWarning({ code: "redelivery", count, fix, ...names });
+  });
+}
+
+function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
+  const sumOf = (name: Exclude<keyof AuditTotals, "clientIds" | "outputsPerInput">): number =>
+    (a[name] ?? 0) + (b[name] ?? 0);
+  return {
+    ...a,
+    clientIds: namesIn([a, b], "clientIds"),
+    sent: sumOf("sent"),
+    acknowledged: sumOf("acknowledged"),
+    stored: sumOf("stored"),
+    delivered: sumOf("delivered"),
+    ...((a.accepted ?? b.accepted) !== undefined && {
+      accepted: sumOf("accepted"),
+      arrived: sumOf("arrived"),
+    }),
+  };
+}
+
+/** Returns the union of one list of each owner. */
+function namesIn<Key extends string>(
+  owners: readonly Readonly<Partial<Record<NoInfer<Key>, readonly string[] | undefined>>>[],
+  key: Key,
+  except: readonly string[] = [],
+): string[] {
+  const names = owners.flatMap((owner): readonly string[] => owner[key] ?? []);
+  return [...new Set(names)].filter((name) => !except.includes(name));
+}
