@@ -9,6 +9,7 @@ import {
   REPORT_OPTIONS,
   RUN_OPTIONS,
   TARGET_OPTIONS,
+  TIME_LIMIT_OPTIONS,
 } from "../../harness/engine/option-table/run.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
@@ -109,10 +110,15 @@ export function replayCommand(): Command {
         "Replay only directories that you trust. The options below supply what was not saved.",
     )
     .argument("<directory>", "The --report directory of the run, or a failure of an exploration");
+  const timeLimits = Object.entries(TIME_LIMIT_OPTIONS).map(
+    ([name, option]) =>
+      [name, { ...option, default: undefined, defaultHelp: "that of the saved run" }] as const,
+  );
   return addFlags(command, {
     report: { ...report, help: "Where to write the new report", default: REPLAY_DIRECTORY },
     ...TARGET_OPTIONS,
     target: { ...target, defaultHelp: "that of the saved run" },
+    ...Object.fromEntries(timeLimits),
     scenarios,
     config,
     security,

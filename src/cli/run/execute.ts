@@ -15,7 +15,7 @@ import { originOf } from "../../harness/application/dependencies/location.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
-import { type Replay, retargeted } from "../../harness/engine/replay.ts";
+import { type Replay, retargeted, withTimeLimits } from "../../harness/engine/replay.ts";
 import { replayRun } from "../../harness/engine/run.ts";
 import { hasProcesses, processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
@@ -91,7 +91,7 @@ export async function replayInTerminal(
   { skipsUnsupported, ...flags }: OutputFlags & { readonly skipsUnsupported: boolean },
 ): Promise<void> {
   const { options: original, omitted, errorKinds } = readSavedRun(directory);
-  const { options: saved, warnings } = retargeted(original, given);
+  const { options: saved, warnings } = retargeted(withTimeLimits(original, given), given);
   const options = {
     ...saved,
     ...restoredSecrets(saved, given),

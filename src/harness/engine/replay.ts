@@ -1,4 +1,4 @@
-// Moves a saved run to another target, and compares the result with the saved one.
+// Adapts a saved run to another target or machine, and compares the result with the saved one.
 import { FINDING_KINDS } from "../checks/types.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import type { AuditReport } from "../report/types.ts";
@@ -14,6 +14,8 @@ import type { RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
 import { type TargetTraits, traitsOf } from "../timeline/target-traits.ts";
+import { TIME_LIMIT_OPTIONS } from "./option-table/run.ts";
+import { withStartTimeout } from "./strategies/fixed-plan.ts";
 
 /** The context of a run that repeats a saved one. */
 export interface Replay {
@@ -26,6 +28,21 @@ export interface Replay {
 }
 
 const OWN_CONFIG_PREFIX = "holdfast.";
+
+/** Replaces the saved time limits with those that are given. */
+export function withTimeLimits(saved: SavedRun["options"], given: RunOptions): RunOptions {
+  const limits = Object.entries(given).filter(([name]) => name in TIME_LIMIT_OPTIONS);
+  const options = { ...saved, ...Object.fromEntries(limits) };
+  const [first, ...rest] = saved.plan.steps;
+  if (given.startTimeoutMs === undefined || first === undefined || !("scenario" in first))
+    return options;
+  // The first scenario waits for the application to start, and was saved with the old limit.
+  const steps = withStartTimeout(
+    [{ ...first, timeoutMs: undefined }, ...rest],
+    given.startTimeoutMs,
+  );
+  return { ...options, plan: { ...saved.plan, steps } };
+}
 
 /**
  * Returns the saved options for the target that `given` names, or else for the saved one, and a warning about those

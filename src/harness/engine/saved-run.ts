@@ -65,7 +65,7 @@ const reportSchema = z.looseObject({
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
-  readonly options: RunOptions & { readonly plan: Plan };
+  readonly options: Omit<RunOptions, "plan"> & { readonly plan: Plan };
   /** The options that the run had, but that were not saved, such as `security.users (passwords)`. */
   readonly omitted: readonly string[];
   /** The kinds of the errors in its report. Empty if it has none, or has no report. */

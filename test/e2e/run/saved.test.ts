@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { holdfast, textWith } from "../../support/cli.ts";
 import { contentsOf, kindsOf, PRODUCER, reportIn, test } from "./support.ts";
+import { readSavedRun } from "../../../src/harness/engine/saved-run.ts";
 
 describe.concurrent("a saved run", () => {
   test("gives the same audit without a cluster, and the same kind of finding in a replay", async ({
@@ -22,9 +23,12 @@ describe.concurrent("a saved run", () => {
     const audit = await holdfast("audit --from holdfast-report --json", { folder });
     expect([audit.code, JSON.parse(audit.stdout)]).toEqual([3, original]);
 
-    const replay = await holdfast(run.replay!.replace("holdfast ", ""), { folder });
+    const replay = await holdfast(`${run.replay!.replace("holdfast ", "")} --timeout 3m`, {
+      folder,
+    });
     expect(replay.code, replay.stdout + replay.stderr).toBe(3);
     expect(replay.stderr.split("\n")[0]).toBe(`holdfast: Replaying holdfast-report: ${command}`);
+    expect(readSavedRun(join(folder, "holdfast-replay")).options.commandTimeoutMs).toBe(180_000);
     const replayed = reportIn(join(folder, "holdfast-replay"));
     expect(kindsOf(replayed)).toEqual(expect.arrayContaining(["lost", "duplicated"]));
     expect(replayed.run.scenarios.map(({ name }) => name).slice(0, 2)).toEqual([

@@ -245,6 +245,38 @@ export const PLAN_OPTIONS = {
   },
 };
 
+/** They depend on the speed of the machine, so a replay takes them too. */
+export const TIME_LIMIT_OPTIONS = {
+  scenarioTimeoutMs: {
+    type: values.duration,
+    flag: "--scenario-timeout <time>",
+    help: "How long a scenario of your own may take",
+    default: 120_000,
+    save: save.asIs,
+  },
+  startTimeoutMs: {
+    type: values.duration,
+    flag: "--start-timeout <time>",
+    help: "How long the application may take to be ready and to send a request",
+    default: DEFAULT_START_TIMEOUT_MS,
+    save: save.asIs,
+  },
+  recoveryTimeoutMs: {
+    type: values.duration,
+    flag: "--recovery-timeout <time>",
+    help: "How long it may make no progress on a healthy cluster",
+    defaultHelp: "beyond its clients' timeouts, at least 30s",
+    save: save.asIs,
+  },
+  commandTimeoutMs: {
+    type: values.duration,
+    flag: "--timeout <time>",
+    help: "How long a command that is not a service may run on after the recovery",
+    default: 60_000,
+    save: save.asIs,
+  },
+};
+
 export const FAULT_OPTIONS = {
   jobs: {
     type: {
@@ -300,34 +332,7 @@ export const FAULT_OPTIONS = {
     help: "Load scenarios of your own from this JavaScript module",
     save: save.modulesOnly,
   },
-  scenarioTimeoutMs: {
-    type: values.duration,
-    flag: "--scenario-timeout <time>",
-    help: "How long a scenario of your own may take",
-    default: 120_000,
-    save: save.asIs,
-  },
-  startTimeoutMs: {
-    type: values.duration,
-    flag: "--start-timeout <time>",
-    help: "How long the application may take to be ready and to send a request",
-    default: DEFAULT_START_TIMEOUT_MS,
-    save: save.asIs,
-  },
-  recoveryTimeoutMs: {
-    type: values.duration,
-    flag: "--recovery-timeout <time>",
-    help: "How long it may make no progress on a healthy cluster",
-    defaultHelp: "beyond its clients' timeouts, at least 30s",
-    save: save.asIs,
-  },
-  commandTimeoutMs: {
-    type: values.duration,
-    flag: "--timeout <time>",
-    help: "How long a command that is not a service may run on after the recovery",
-    default: 60_000,
-    save: save.asIs,
-  },
+  ...TIME_LIMIT_OPTIONS,
 };
 
 /** The options that choose the brokers. */

@@ -8,6 +8,7 @@ import {
   reproductionOf,
   retargeted,
   withoutUnsupportedSteps,
+  withTimeLimits,
 } from "../../../../src/harness/engine/replay.ts";
 import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
 import { replayRun, run } from "../../../../src/harness/engine/run.ts";
@@ -124,5 +125,18 @@ describe("the command that confirms a failure on Apache Kafka", () => {
     const onKafka = { findings: [LOST], target: { kind: "kafka", name: "Apache Kafka" } } as const;
     for (const report of [auditReport(), failedAt("power-loss-all"), onKafka])
       expect(confirmationFlagsOf(report, mixed, scenarios)).toBeNull();
+  });
+});
+
+test("given time limits replace the saved ones, also in the step that waits for the start", () => {
+  const step = { scenario: "lost-ack", timeoutMs: 1_000 };
+  const plan = { version: 1, steps: [step, step] } as const;
+  const saved = { command, plan, startTimeoutMs: 1_000, recoveryTimeoutMs: 2_000 };
+  const given = { startTimeoutMs: 7_000, commandTimeoutMs: 8_000, scenarioTimeoutMs: 9_000 };
+  expect(withTimeLimits(saved, { report: "out" })).toEqual(saved);
+  expect(withTimeLimits(saved, given)).toEqual({
+    ...saved,
+    ...given,
+    plan: { version: 1, steps: [{ ...step, timeoutMs: 7_000 }, step] },
   });
 });
