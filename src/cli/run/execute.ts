@@ -17,9 +17,9 @@ import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { type Replay, retargeted, withTimeLimits } from "../../harness/engine/replay.ts";
 import { replayRun } from "../../harness/engine/run.ts";
-import { hasProcesses, processesOf } from "../../harness/application/processes/spec.ts";
+import { mainCommandOf, processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
-import { type Redact, redactorOf } from "../../harness/engine/secrets.ts";
+import { type Redact, redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
@@ -111,20 +111,22 @@ export async function replayInTerminal(
 
 /** Lists everything that a replay executes or empties, because a saved run may come from someone else. */
 function describeReplay(directory: string, options: RunOptions): string[] {
-  const lines = processesOf(options).map(
-    ([, { command }]) => `Replaying ${directory}: ${command.map(shellQuoted).join(" ")}`,
+  const processes = processesOf(options).map(([, each]) => each);
+  const commands =
+    processes.length > 0 ? processes.map(({ command }) => command) : [mainCommandOf(options)];
+  const lines = commands.map(
+    (command) => `Replaying ${directory}: ${command.map(shellQuoted).join(" ")}`,
   );
-  const checks = processesOf(options).map(([, { ready }]) => ready);
   const { reset, feed, accepted, expect, orExpect, check } = options;
   for (const [name, values] of Object.entries({
-    compose: hasProcesses(options) ? options.compose : undefined,
+    compose: processes.length > 0 ? options.compose : undefined,
     reset,
     feed: typeof feed === "object" ? feed.map((request) => JSON.stringify(request)) : feed,
     accepted,
     expect,
     "or-expect": orExpect,
     check,
-    ready: checks,
+    ready: processes.map(({ ready }) => ready),
     "schema-registry": options.schemaRegistry && originOf(options.schemaRegistry),
     dependency: options.dependencies
       ?.map(longFormOf)
@@ -148,7 +150,7 @@ export function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal 
   // The redactor is created on first use, when the run has validated the options.
   let redact: Redact | undefined;
   return {
-    redact: (text) => (redact ??= redactorOf(options, process.env))(text),
+    redact: (text) => (redact ??= redactorOf(secretsOf(options), process.env))(text),
     hasColor: hasColor(),
     printResult: (result) => printResult(result, isJson),
     printDiagnostic,

@@ -5,7 +5,7 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import { type Observation, observe } from "../../harness/engine/observation.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { filesIn } from "../../harness/engine/output-search.ts";
-import { redactorOf } from "../../harness/engine/secrets.ts";
+import { redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
 import type { Reporter } from "../../harness/report/reporter.ts";
 import { OutputTail } from "../../harness/report/terminal.ts";
 import { printable } from "../../harness/report/text.ts";
@@ -41,7 +41,7 @@ export async function initInTerminal(given: RunOptions): Promise<void> {
     printDiagnostic(
       `holdfast: To start the services of ${composeFiles?.[0]} too, pass it with --compose.`,
     );
-  const redact = redactorOf(options, process.env);
+  const redact = redactorOf(secretsOf(options), process.env);
   await runUntilSignal(async (signal) => {
     const seen = await watch({ ...options, signal });
     const schemaFiles = filesIn(".").filter((path) => SCHEMA_FILE.test(path));

@@ -1,5 +1,4 @@
 // Turns the options of a run into its configuration: validated, with defaults, and with its files loaded.
-import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
@@ -9,9 +8,6 @@ import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { within } from "../../client/wait.ts";
-import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
-import type { ClusterSpec } from "../control/api/types.ts";
-import { controlToken } from "../control/client/control-token.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
@@ -28,36 +24,16 @@ import {
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import type { Scenario, Situation } from "../faults/types.ts";
-import { deliverySpecOf, feedSpecOf } from "../application/delivery/spec.ts";
-import { type DependencySpec, dependencySpecsOf } from "../application/dependencies/spec.ts";
-import {
-  type SchemaRegistrySpec,
-  schemaRegistrySpecOf,
-} from "../application/dependencies/schema-registry.ts";
-import { checkPlaceholders } from "../application/placeholder-check.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";
-import {
-  checkPortPlaceholder,
-  descriptionOf,
-  filled,
-  type Job,
-  type Jobs,
-  jobsOf,
-  sampleJob,
-} from "./placeholders.ts";
-import {
-  hasProcesses,
-  instancesOf,
-  isService,
-  processesOf,
-  targetNamesOf,
-} from "../application/processes/spec.ts";
-import { traitsOf } from "../timeline/target-traits.ts";
+import { checkPortPlaceholder, jobCountOf, newJob, sampleJob } from "./placeholders.ts";
+import { isService, mainCommandOf, processesOf, targetsOf } from "../application/processes/spec.ts";
+import { type Description, descriptionOf, situationOf } from "./description.ts";
+import type { AuditOptions } from "../checks/types.ts";
+import type { Reporter, Shard } from "../report/reporter.ts";
 
-const TOKEN_BYTES = 16;
 const MAX_RANDOM_SEED = 100_000;
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
@@ -65,13 +41,15 @@ export type Schedule =
   | { readonly kind: "plan"; readonly plan: Plan }
   | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
 
-export interface RunConfig {
-  /** With the values of `job` in place of `{job}` and `{port}`. */
-  readonly options: RunOptions;
-  readonly jobs: Jobs;
-  /** A sample, until `configOfJob` has made this the configuration of a trial. */
-  readonly job: Job;
-  readonly spec: ClusterSpec;
+/** The parsed options of a run. Its description is that of a sample job, until `configOfJob` has replaced it. */
+export interface RunConfig extends Description {
+  /** The options as they were given, with `{job}` and `{port}`. Only `configOfJob` and the saving of a run read them. */
+  readonly given: RunOptions;
+  /** The command that stands for the application in a report. It may have secrets. */
+  readonly command: readonly string[];
+  /** The max number of trials at a time. */
+  readonly jobCount: number;
+  readonly shard: Shard | undefined;
   /** The target as the options name it. The cluster knows more once it has started, such as its version. */
   readonly target: TargetInfo;
   /** The names of the scenarios that the target cannot do. */
@@ -82,11 +60,21 @@ export interface RunConfig {
   /** Whether each pause lasts until all input has reached the sink, as `Plan.catchUp` asks of a service. */
   readonly catchUp: boolean;
   readonly situation: Situation;
-  readonly dependencies: readonly DependencySpec[];
-  readonly schemaRegistry: SchemaRegistrySpec;
   readonly durationMs: number;
   readonly startTimeoutMs: number;
   readonly commandTimeoutMs: number;
+  /** Null to derive it from the timeouts of the application's clients. */
+  readonly recoveryTimeoutMs: number | null;
+  readonly outageMs: number | undefined;
+  /** The names of the scenarios to leave out. */
+  readonly skip: readonly string[];
+  /** Whether to play no further fault once the sinks show harm. */
+  readonly bails: boolean;
+  readonly audit: AuditOptions;
+  /** The directory in which the run is saved, if any. */
+  readonly reportPath: string | undefined;
+  readonly reporters: readonly Reporter[];
+  readonly signal: AbortSignal;
 }
 
 // The compiler checks each schema of the table against `RunOptions`.
@@ -100,6 +88,7 @@ const schema = (input(schemasOf(RUN_OPTIONS)) as z.ZodType<RunOptions>)
   .refine(
     (options) =>
       options.compose !== undefined ||
+      options.processes === undefined ||
       processesOf(options).some(([, { driver }]) => driver !== true),
     { error: "processes must have a process that is not a driver, or stand beside compose." },
   )
@@ -135,60 +124,58 @@ export function checkOptions(subject: string, options: unknown): asserts options
 }
 
 /** Throws INVALID_ARGUMENT if an option, the plan or a scenario is invalid. */
-export function configOf(given: RunOptions): RunConfig {
-  checkOptions("run", given);
-  checkPortPlaceholder(given);
-  const job = sampleJob();
-  const options = { ...given, ...filled(descriptionOf(given), job) };
-  // These are called for their errors, which must come before anything starts.
-  checkComposeOptions(options);
-  // The sinks may name the dependencies, whose errors therefore come first.
-  const dependencies = dependencySpecsOf(options, process.env);
-  deliverySpecOf(options);
-  checkPlaceholders(options);
-  instancesOf(() => options, "", {});
-  const { durationMs = 0, scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default } = options;
+export function configOf(options: RunOptions): RunConfig {
+  checkOptions("run", options);
+  checkPortPlaceholder(options);
+  const description = descriptionOf(options, sampleJob());
+  const { application, dependencies } = description;
+  const target = targetOf(options);
+  const audit = { failOn: options.failOn, guarantee: options.guarantee };
+  const situation = situationOf(description, target, audit);
   const own = ownScenariosOf(options.scenarios ?? {});
-  const scenarios = new Map<string, AnyScenario>([
-    ...Object.entries(SCENARIOS),
-    ...DEPENDENCY_SCENARIOS,
-    ...IRREGULAR_INPUT_SCENARIOS,
-  ]);
-  for (const [name, scenario] of own) {
-    if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
-      throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
-    }
-    scenarios.set(name, guarded(name, scenario, scenarioTimeoutMs));
-  }
+  const scenarios = withBuiltInScenarios(own, options);
   const schedule = scheduleOf(
     options,
-    scenarios,
     own.map(([name]) => name),
   );
+  // This only validates the names. The members of a set depend on the application's traffic.
+  if (schedule.kind === "rounds") selectScenarios(schedule.names, scenarios, situation);
   const requested = requestedStepsOf({ schedule, scenarios });
-  checkSkip(options, scenarios, requested.map(stepNameOf));
-  const situation = situationOf(options);
+  const skip = options.skip ?? [];
+  checkSkip(skip, scenarios, requested.map(stepNameOf));
+  const programs = targetsOf(application).map(({ name }) => name);
   // A Compose project reveals its services later.
-  if (options.compose === undefined)
-    checkAims(requested, { scenarios, situation, dependencies, programs: targetNamesOf(options) });
-  const target = targetOf(options);
+  if (application.compose === null)
+    checkAims(requested, { scenarios, situation, dependencies, programs });
   return {
-    options,
-    jobs: jobsOf(given),
-    job,
-    spec: specOf(options),
+    ...description,
+    given: options,
+    command: mainCommandOf(options),
+    jobCount: jobCountOf(options),
+    shard: options.shard,
     target,
     unsupportedScenarios: unsupportedScenariosOf(target.kind, scenarios),
     scenarios,
     schedule,
     catchUp: catchesUp(schedule, situation),
     situation,
-    dependencies,
-    schemaRegistry: schemaRegistrySpecOf(options),
-    durationMs,
+    durationMs: options.durationMs ?? 0,
     startTimeoutMs: options.startTimeoutMs ?? RUN_OPTIONS.startTimeoutMs.default,
     commandTimeoutMs: options.commandTimeoutMs ?? RUN_OPTIONS.commandTimeoutMs.default,
+    recoveryTimeoutMs: options.recoveryTimeoutMs ?? null,
+    outageMs: options.outageMs,
+    skip,
+    bails: options.bail === true,
+    audit,
+    reportPath: options.report,
+    reporters: options.reporters ?? [],
+    signal: options.signal ?? new AbortController().signal,
   };
+}
+
+/** Resolves with the configuration of one trial of a job, which is counted from 1. */
+export async function configOfJob(config: RunConfig, number: number): Promise<RunConfig> {
+  return { ...config, ...descriptionOf(config.given, await newJob(number, config.given)) };
 }
 
 /** Returns the steps that the user has asked for by name, and not through a set. */
@@ -202,7 +189,7 @@ export function requestedStepsOf({
 
 /** Throws INVALID_ARGUMENT if the option `skip` has an unknown name, or one that is also `requested`. */
 export function checkSkip(
-  { skip = [] }: Pick<RunOptions, "skip">,
+  skip: readonly string[],
   scenarios: Scenarios,
   requested: readonly string[],
 ): void {
@@ -229,90 +216,30 @@ export function readJsonFile(file: string, remedy: string): unknown {
   }
 }
 
-/** Throws INVALID_ARGUMENT if an option cannot apply to containers. */
-function checkComposeOptions(options: RunOptions): void {
-  const { compose, repeat, advertise, security } = options;
-  if (compose === undefined) return;
-  const excluded = { repeat, advertise, "TLS and SASL": security };
-  if (!hasProcesses(options) && (options.dependencies?.length ?? 0) > 0)
-    throw invalid("--compose finds the services that the application calls. Remove --dependency.");
-  const [name] = Object.entries(excluded).find(([, value]) => value !== undefined) ?? [];
-  if (name !== undefined) throw invalid(`--compose cannot be combined with ${name}. Remove one.`);
-  // Docker's port proxy accepts a connection even if nothing listens in the container, and then drops its data.
-  const feed = feedSpecOf(options);
-  if (feed?.isPiped === true) {
-    throw invalid(
-      `--feed ${feed.name} cannot tell whether a container has received an input. Feed a topic, an HTTP URL or a file.`,
-    );
-  }
-}
-
-/** The control API always gets a token, because any user of the machine can reach its port. */
-function specOf(options: RunOptions): ClusterSpec {
-  const token =
-    options.control?.token ?? controlToken() ?? randomBytes(TOKEN_BYTES).toString("hex");
-  return {
-    ...Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape)),
-    control: { ...options.control, token },
-    // In a run, this is the port of the registry's relay.
-    schemaRegistryPort: undefined,
-  };
-}
-
 /** A command may keep its output until it ends. */
 function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
   return isService && schedule.kind === "plan" && schedule.plan.catchUp === true;
 }
 
-function situationOf(options: RunOptions): Situation {
-  const { profile = "durable" } = options;
-  const feed = feedSpecOf(options);
-  const processes = processesOf(options).map(([, each]) => each);
-  const targets = processes.filter(({ driver }) => driver !== true);
-  return {
-    profile: traitsOf(targetOf(options)).hasProfiles ? profile : "kafka",
-    isService: isService(options),
-    instanceCount: Math.max(1, ...targets.map((each) => each.instances ?? 1)),
-    // A driver outlives the kill. Without one, input that we do not supply arises in the killed process.
-    survivesKill: feed === null ? targets.length < processes.length : !feed.isPiped,
-    hasDependencies:
-      options.compose !== undefined || dependencySpecsOf(options, process.env).length > 0,
-    hasFeed: feed !== null,
-    canVaryInput: feed !== null && feed.requests === undefined,
-    isIdempotent: options.guarantee?.includes("idempotent") === true,
-    sink: sinkKindOf(options),
-    hasCheck: options.check !== undefined,
-    ...clusterSituationOf(options),
-  };
+function withBuiltInScenarios(
+  own: readonly [string, Scenario][],
+  { scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default }: RunOptions,
+): Scenarios {
+  const scenarios = new Map<string, AnyScenario>([
+    ...Object.entries(SCENARIOS),
+    ...DEPENDENCY_SCENARIOS,
+    ...IRREGULAR_INPUT_SCENARIOS,
+  ]);
+  for (const [name, scenario] of own) {
+    if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
+      throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
+    }
+    scenarios.set(name, guarded(name, scenario, scenarioTimeoutMs));
+  }
+  return scenarios;
 }
 
-function sinkKindOf(options: RunOptions): Situation["sink"] {
-  const expected = deliverySpecOf(options).sinks.filter(({ isAlternative }) => !isAlternative);
-  if (expected.length === 0) return null;
-  return expected.some(({ topic }) => topic !== undefined) ? "topic" : "other";
-}
-
-function clusterSituationOf(options: RunOptions) {
-  const { nodes = DEFAULT_NODE_COUNT, topics, config, basePort, advertise, security } = options;
-  const inputTopic = feedSpecOf(options)?.topic ?? null;
-  const inputConfig = { ...config, ...topics?.[inputTopic ?? ""]?.config };
-  return {
-    brokerCount:
-      typeof nodes === "number"
-        ? nodes
-        : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
-    hasTopicFeed: inputTopic !== null,
-    allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
-    hasFixedAddresses: (basePort ?? advertise ?? options.compose) !== undefined,
-    hasSasl: security?.sasl !== undefined,
-  };
-}
-
-function scheduleOf(
-  options: RunOptions,
-  scenarios: Scenarios,
-  ownNames: readonly string[],
-): Schedule {
+function scheduleOf(options: RunOptions, ownNames: readonly string[]): Schedule {
   const { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) } = options;
   if (typeof plan === "string") {
     const value = readJsonFile(plan, "Pass a JSON file with a plan.");
@@ -325,8 +252,6 @@ function scheduleOf(
     (ownNames.length > 0
       ? ownNames.filter((name) => options.skip?.includes(name) !== true)
       : ["default"]);
-  // This only validates the names. The members of a set depend on the application's traffic.
-  selectScenarios(names, scenarios, situationOf(options));
   return { kind: "rounds", names, seed };
 }
 

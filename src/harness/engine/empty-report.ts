@@ -1,5 +1,4 @@
 import { SystemClock } from "../../base/clock.ts";
-import { processesOf } from "../application/processes/spec.ts";
 import { stepNameOf } from "../faults/target-limits.ts";
 import type { RunReport } from "../report/reporter.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
@@ -7,9 +6,8 @@ import { redactorOf } from "./secrets.ts";
 
 /** Returns the report of a call that has played no trial yet. */
 export function emptyReportOf(config: RunConfig): RunReport {
-  const { options, schedule, target, unsupportedScenarios } = config;
+  const { schedule, target, unsupportedScenarios } = config;
   const nowMs = new SystemClock().wallMs();
-  const [first] = processesOf({ ...options, ...config.jobs.description });
   return {
     verdict: "inconclusive",
     ok: false,
@@ -30,10 +28,10 @@ export function emptyReportOf(config: RunConfig): RunReport {
       acknowledged: [],
     },
     run: {
-      command: first?.[1].command.map(redactorOf(options, process.env)) ?? [],
+      command: config.command.map(redactorOf(config.secrets, process.env)),
       seed: schedule.kind === "plan" ? null : schedule.seed,
       faults: [...new Set(requestedStepsOf(config).map(stepNameOf))],
-      shard: options.shard,
+      shard: config.shard,
       unsupportedScenarios,
       scenarios: [],
       exitStatus: "was not started",

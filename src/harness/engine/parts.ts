@@ -31,9 +31,9 @@ export async function playParts(
   config: RunConfig,
   { names, seed }: Extract<Schedule, { kind: "rounds" }>,
 ): Promise<RunReport> {
-  const { shard, signal, report: directory } = config.options;
+  const { shard, signal, reportPath: directory } = config;
   const faults = scenariosOf(names, config).map(({ name }) => name);
-  const shares = split(faults, config.jobs.count, shard);
+  const shares = split(faults, config.jobCount, shard);
   const reports = new Map<number, RunReport>();
   const scheduler = new Scheduler(dependencies, config, signal);
   const play = async (job: number, scenarios: readonly string[]): Promise<void> => {
@@ -47,14 +47,14 @@ export async function playParts(
       return scenarios === undefined || reports.has(job) ? null : play(job, scenarios);
     })
     .catch((cause: unknown) => cause);
-  if (reports.size === 0) throw error ?? signal?.reason;
+  if (reports.size === 0) throw error ?? signal.reason;
   const parts = shares.flatMap((scenarios, index) => {
     const report = reports.get(index + 1);
     return report === undefined ? [] : partOf(index + 1, scenarios, report);
   });
   const unplayed = shares.filter((_, index) => !reports.has(index + 1)).flat();
-  const isInterrupted = signal?.aborted === true && config.durationMs !== Infinity;
-  const problem = redactorOf(config.options, process.env)(messageOf(error));
+  const isInterrupted = signal.aborted && config.durationMs !== Infinity;
+  const problem = redactorOf(config.secrets, process.env)(messageOf(error));
   const whole = reportOfParts([...reports.values()], {
     run: { ...emptyReportOf(config).run, faults, isInterrupted },
     parts,

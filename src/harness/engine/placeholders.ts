@@ -10,7 +10,7 @@ import type { RunOptions } from "./options.ts";
 const [FIRST_PORT, END_PORT] = [20_000, 32_000];
 
 /** The options in which the placeholders are replaced. */
-const DESCRIPTION = [
+const PER_JOB_OPTIONS = [
   "command",
   "env",
   "processes",
@@ -25,8 +25,6 @@ const DESCRIPTION = [
   "dataDir",
 ] as const;
 
-export type Description = Pick<RunOptions, (typeof DESCRIPTION)[number]>;
-
 /** The values of the placeholders. */
 export interface Job {
   /** Counted from 1. */
@@ -34,19 +32,11 @@ export interface Job {
   readonly port: number;
 }
 
-/** The jobs of a run or an exploration. */
-export interface Jobs {
-  /** The max number of trials at a time. */
-  readonly count: number;
-  /** The options as they were given, with their placeholders. */
-  readonly description: Description;
-}
-
 /** Ports are handed out in turn, because that of another job looks free while its application is down. */
 let nextPort = randomInt(FIRST_PORT, END_PORT);
 
 /** Throws INVALID_ARGUMENT if there are several jobs, and an option fixes a port that no placeholder can vary. */
-export function jobsOf(options: RunOptions): Jobs {
+export function jobCountOf(options: RunOptions): number {
   const { jobs: count = 1, dependencies = [] } = options;
   const fixed = Object.entries({
     "the ports and bind mounts of --compose": options.compose,
@@ -56,7 +46,7 @@ export function jobsOf(options: RunOptions): Jobs {
     "the port of --schema-registry-port": options.schemaRegistryPort,
     "the port of a dependency's relay": dependencies.find((each) => longFormOf(each).listen),
   }).find(([, value]) => value !== undefined);
-  if (count === 1 || fixed === undefined) return { count, description: descriptionOf(options) };
+  if (count === 1 || fixed === undefined) return count;
   throw new ClusterError(
     "INVALID_ARGUMENT",
     `Cannot run ${count} jobs, because they would share ${fixed[0]}. Leave out --jobs, or use --shard on several machines.`,
@@ -70,9 +60,9 @@ export function sampleJob(number = 1): Job {
 
 /** Resolves with a job. If the description has `{port}`, each instance has a free port, from the job's `port` on. */
 export async function newJob(number: number, options: RunOptions): Promise<Job> {
-  const textAt = (port: number) => JSON.stringify(filled(descriptionOf(options), { number, port }));
+  const textAt = (port: number) => JSON.stringify(filled(options, { number, port }));
   if (textAt(1) === textAt(2)) return sampleJob(number);
-  const count = Math.max(...processesOf(options).map(([, { instances = 1 }]) => instances));
+  const count = Math.max(1, ...processesOf(options).map(([, { instances = 1 }]) => instances));
   for (let tried = 0; tried < END_PORT - FIRST_PORT; tried += count) {
     const port = nextPort + count > END_PORT ? FIRST_PORT : nextPort;
     nextPort = port + count;
@@ -82,21 +72,17 @@ export async function newJob(number: number, options: RunOptions): Promise<Job> 
   throw new ClusterError("START_FAILED", `No free ports between ${FIRST_PORT} and ${END_PORT}.`);
 }
 
-/** Picks the options that may have placeholders. Those that are not set are `undefined`. */
-export function descriptionOf(options: RunOptions): Description {
-  return Object.fromEntries(DESCRIPTION.map((name) => [name, options[name]]));
-}
-
-/** Replaces the placeholders, also in the inherited variable of a dependency, and adds HOLDFAST_JOB. */
-export function filled(description: Description, { number, port }: Job): Description {
+/** Returns the options that differ between jobs. Their `env` gets HOLDFAST_JOB, and the inherited variable of a dependency. */
+export function filled(options: RunOptions, { number, port }: Job): RunOptions {
   const fill = (text: string): string =>
     withPlaceholder(withPlaceholder(text, "job", String(number)), "port", String(port));
-  const inherited = (description.dependencies ?? []).map(longFormOf).flatMap(({ name }) => {
+  const inherited = (options.dependencies ?? []).map(longFormOf).flatMap(({ name }) => {
     const value = process.env[name] ?? "";
     return fill(value) === value ? [] : [[name, value] as const];
   });
-  const env = { ...Object.fromEntries(inherited), ...description.env, HOLDFAST_JOB: "{job}" };
-  const result: unknown = JSON.parse(JSON.stringify({ ...description, env }), (_, value: unknown) =>
+  const env = { ...Object.fromEntries(inherited), ...options.env, HOLDFAST_JOB: "{job}" };
+  const given = Object.fromEntries(PER_JOB_OPTIONS.map((name) => [name, options[name]]));
+  const result: unknown = JSON.parse(JSON.stringify({ ...given, env }), (_, value: unknown) =>
     typeof value === "string" ? fill(value) : value,
   );
   return new Object(result);

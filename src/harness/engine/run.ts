@@ -3,8 +3,7 @@ import type { CodedDoubt } from "../checks/doubt.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
 import { limitOf, splitBySupport } from "../faults/target-limits.ts";
 import type { RunReport } from "../report/reporter.ts";
-import { configOf, requestedStepsOf, type RunConfig } from "./config.ts";
-import { configOfJob } from "./jobs.ts";
+import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
 import { clearDirectory } from "./saved-run.ts";
@@ -28,8 +27,8 @@ export async function replayRun(
   replay: Replay | undefined,
 ): Promise<RunReport> {
   checkPlatform();
-  const whole = await configOfJob(configOf(options), 1);
-  await checkSchemaFiles(whole.options);
+  const whole = configOf(options);
+  await checkSchemaFiles(whole.delivery);
   const { config, obstacles } =
     replay?.skipsUnsupported === true
       ? withoutUnsupportedSteps(whole)
@@ -37,20 +36,22 @@ export async function replayRun(
   const doubt = unsupportedDoubtOf(config, replay !== undefined);
   if (doubt !== null)
     return await conclude(config, () => Promise.resolve(unstartedReportOf(config, doubt)));
-  const { schedule, jobs } = config;
+  const { schedule, jobCount, shard } = config;
   // The steps of a plan depend on each other, so a plan is never split.
-  if (schedule.kind === "rounds" && (jobs.count > 1 || options.shard !== undefined))
+  if (schedule.kind === "rounds" && (jobCount > 1 || shard !== undefined))
     return await conclude(config, (reporters) => playParts({ trial, reporters }, config, schedule));
-  return (await trial(config, { strategy: strategyOf(config), replay, obstacles })).report;
+  return (
+    await trial(await configOfJob(config, 1), { strategy: strategyOf(config), replay, obstacles })
+  ).report;
 }
 
 /** Saves and delivers a report that is not that of a single trial. */
 async function conclude(
-  { options }: RunConfig,
+  config: RunConfig,
   work: (reporters: Reporters) => Promise<RunReport>,
 ): Promise<RunReport> {
-  if (options.report !== undefined) await clearDirectory(options.report, options.plan);
-  const reporters = reportersOf(options);
+  if (config.reportPath !== undefined) await clearDirectory(config.reportPath, config.given.plan);
+  const reporters = reportersOf(config);
   const report = await work(reporters).finally(() =>
     reporters.emit((each) => each.onPhase?.("finished")),
   );

@@ -85,7 +85,7 @@ export class RunDirectory {
 
   /** Clears the directory, and creates that of the evidence. Rejects as `clearDirectory` does. */
   static async prepare(path: string, config: RunConfig): Promise<RunDirectory> {
-    await clearDirectory(path, config.options.plan);
+    await clearDirectory(path, config.given.plan);
     try {
       await markAsRun(path);
     } catch (cause) {
@@ -96,7 +96,7 @@ export class RunDirectory {
 
   get evidence(): EvidenceDestination {
     const { maxEvidenceBytes: maxBytes = RUN_OPTIONS.maxEvidenceBytes.default } =
-      this.#config.options;
+      this.#config.given;
     return { directory: resolve(filesOf(this.#path).evidence), maxBytes };
   }
 
@@ -311,9 +311,9 @@ function readRunFile(directory: string) {
 }
 
 /** Picks what a replay needs. It keeps `{job}` and `{port}`. */
-function savedOptionsOf({ options, jobs }: RunConfig, project: Environment) {
+function savedOptionsOf({ given: options, secrets }: RunConfig, project: Environment) {
   const table: Readonly<Record<string, RunOptionDefinition>> = RUN_OPTIONS;
-  const given = new Map<string, unknown>(Object.entries({ ...options, ...jobs.description }));
+  const given = new Map<string, unknown>(Object.entries(options));
   const omitted: string[] = [];
   const saved = Object.fromEntries(
     Object.entries(table)
@@ -323,7 +323,7 @@ function savedOptionsOf({ options, jobs }: RunConfig, project: Environment) {
         definition.save(given.get(name), (part) => omitted.push(name + part)),
       ]),
   );
-  const redact = credentialRedactorOf(options, process.env, project);
+  const redact = credentialRedactorOf(secrets, process.env, project);
   function hide(this: Readonly<Record<number, unknown>>, key: string, value: unknown): unknown {
     if (typeof value !== "string") return value;
     const previous = this[Number(key) - 1];

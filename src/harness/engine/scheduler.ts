@@ -1,6 +1,5 @@
 import type { Reporter } from "../report/reporter.ts";
-import type { RunConfig } from "./config.ts";
-import { configOfJob } from "./jobs.ts";
+import { configOfJob, type RunConfig } from "./config.ts";
 import type { Reporters } from "./reporters.ts";
 import type { TrialContext, TrialResult } from "./trial.ts";
 
@@ -26,14 +25,10 @@ export class Scheduler {
   readonly #config: RunConfig;
   readonly #broken = new AbortController();
 
-  constructor(
-    dependencies: SchedulerDependencies,
-    config: RunConfig,
-    interrupted: AbortSignal | undefined,
-  ) {
+  constructor(dependencies: SchedulerDependencies, config: RunConfig, interrupted: AbortSignal) {
     this.#dependencies = dependencies;
     this.#config = config;
-    this.signal = AbortSignal.any([this.#broken.signal, interrupted ?? []].flat());
+    this.signal = AbortSignal.any([this.#broken.signal, interrupted]);
   }
 
   /**
@@ -43,7 +38,7 @@ export class Scheduler {
   async run(take: TakeWork): Promise<void> {
     const busy = new Map<number, Promise<void>>();
     for (;;) {
-      for (let job = 1; job <= this.#config.jobs.count && !this.signal.aborted; job += 1) {
+      for (let job = 1; job <= this.#config.jobCount && !this.signal.aborted; job += 1) {
         const work = busy.has(job) ? null : take(job);
         if (work === null) continue;
         const ended = work.catch((error: unknown) => this.#broken.abort(error));
@@ -65,7 +60,9 @@ export class Scheduler {
     this.#dependencies.reporters.emit((each) =>
       reporters.push(each.onRun?.({ job, scenarios }) ?? {}),
     );
-    const options = { ...config.options, report: path, reporters, signal: this.signal };
-    return await this.#dependencies.trial({ ...config, options }, context);
+    return await this.#dependencies.trial(
+      { ...config, reportPath: path, reporters, signal: this.signal },
+      context,
+    );
   }
 }

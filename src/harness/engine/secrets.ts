@@ -57,29 +57,50 @@ const INLINE_SECRETS = [...INLINE_PASSWORDS, /(:\/\/)[^\s/:@?#"']+(?=@)/g];
 
 export type Redact = (text: string) => string;
 
+/** The secrets that the options of a run have, or point to. */
+export interface Secrets {
+  /** The values of the variables, headers and arguments whose names suggest a secret. */
+  readonly values: readonly string[];
+  /** The addresses of the dependencies and of the schema registry, which may have a login. */
+  readonly addresses: readonly string[];
+  /** The names of the inherited variables that may have such an address. */
+  readonly addressVariables: readonly string[];
+}
+
+export function secretsOf(options: RunOptions): Secrets {
+  const { setup = [], feed, dependencies = [], schemaRegistry = [] } = options;
+  const processes = processesOf(options).map(([, each]) => each);
+  const environments = [options.env, ...processes.map(({ env }) => env)];
+  const steps = [...setup, ...(typeof feed === "object" ? feed : [])];
+  const headers = [options.headers, ...steps.map((step) => ("url" in step ? step.header : {}))];
+  const servers = dependencies.map(longFormOf);
+  return {
+    values: [...environments, ...headers]
+      .flatMap(secretValuesOf)
+      .concat(processes.flatMap(({ command }) => secretArgumentsOf(command))),
+    addresses: servers
+      .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []))
+      .concat(schemaRegistry),
+    addressVariables: servers.flatMap(({ name, address }) => (address === undefined ? name : [])),
+  };
+}
+
 /**
  * Returns a function that hides the secrets of a run in a text. `inherited` has the application's other variables, and
  * `project` those of its Compose project.
  */
 export function redactorOf(
-  options: RunOptions,
+  secrets: Secrets,
   inherited: Environment,
   project: Environment = {},
 ): Redact {
-  const ofProcesses = Object.values(options.processes ?? {}).map(({ env }) => env);
-  const steps = [
-    ...(options.setup ?? []),
-    ...(typeof options.feed === "object" ? options.feed : []),
-  ];
-  const ofSteps = steps.map((step) => ("url" in step ? step.header : {}));
-  const secrets = [inherited, project, options.env, options.headers, ...ofProcesses, ...ofSteps]
-    .flatMap((values) => Object.entries(values ?? {}))
-    .flatMap(([name, value = ""]) =>
-      SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
-    );
-  const commands = processesOf(options).flatMap(([, { command }]) => secretArgumentsOf(command));
-  const hide = hiderOf([...secrets, ...commands, ...credentialsOf(options, inherited, project)]);
-  const paths = addressesOf(options, inherited, project)
+  const named = [inherited, project].flatMap(secretValuesOf);
+  const hide = hiderOf([
+    ...named,
+    ...secrets.values,
+    ...credentialsOf(secrets, inherited, project),
+  ]);
+  const paths = addressesOf(secrets, inherited, project)
     .flatMap(pathsInUrl)
     .sort((a, b) => b.length - a.length)
     .map(
@@ -100,13 +121,13 @@ export function redactorOf(
  * One that is short, or a name too, is hidden only in a password's position. `previous` is the argument before the text.
  */
 export function credentialRedactorOf(
-  options: RunOptions,
+  secrets: Secrets,
   inherited: Environment,
   project: Environment,
 ): (text: string, previous?: string) => string {
-  const hide = hiderOf(credentialsOf(options, inherited, project));
+  const hide = hiderOf(credentialsOf(secrets, inherited, project));
   const hidePassword = hiderOf([
-    ...addressesOf(options, inherited, project).flatMap(passwordsInUrl),
+    ...addressesOf(secrets, inherited, project).flatMap(passwordsInUrl),
     ...valuesOf(project, SECRET_NAME),
   ]);
   const inPosition = (all: string, before: string): string =>
@@ -231,6 +252,12 @@ function isHidden(secret: string): boolean {
   return secret.replaceAll(/["'\\]/g, "") === HIDDEN;
 }
 
+function secretValuesOf(values: Environment = {}): string[] {
+  return Object.entries(values).flatMap(([name, value = ""]) =>
+    SECRET_NAME.test(name) && value.length >= MIN_SECRET_LENGTH ? value : [],
+  );
+}
+
 /** Returns the arguments that follow an option such as `--password`. */
 function secretArgumentsOf(command: readonly string[]): string[] {
   const option = new RegExp(`^${SECRET_OPTION}$`, "i");
@@ -240,24 +267,19 @@ function secretArgumentsOf(command: readonly string[]): string[] {
 }
 
 /** Returns the texts that may be the address of a dependency. */
-function addressesOf(options: RunOptions, inherited: Environment, project: Environment): string[] {
-  const { dependencies = [], processes = {}, schemaRegistry = [] } = options;
-  const environments = [inherited, options.env, ...Object.values(processes).map(({ env }) => env)];
-  const named = dependencies
-    .map(longFormOf)
-    .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []));
-  return [named, schemaRegistry, Object.values(project).flatMap((value) => value ?? [])].flat();
+function addressesOf(secrets: Secrets, inherited: Environment, project: Environment): string[] {
+  const variables = [
+    ...secrets.addressVariables.map((name) => inherited[name]),
+    ...Object.values(project),
+  ];
+  return [...secrets.addresses, ...variables.flatMap((value) => value ?? [])];
 }
 
-function credentialsOf(
-  options: RunOptions,
-  inherited: Environment,
-  project: Environment,
-): string[] {
+function credentialsOf(secrets: Secrets, inherited: Environment, project: Environment): string[] {
   // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
   const names = valuesOf(project, NAME_VARIABLE);
   return [
-    ...addressesOf(options, inherited, project).flatMap(secretsInUrl),
+    ...addressesOf(secrets, inherited, project).flatMap(secretsInUrl),
     ...valuesOf(project, SECRET_NAME),
   ].filter((secret) => secret.length >= MIN_SECRET_LENGTH && !names.includes(secret));
 }

@@ -18,7 +18,7 @@ const REQUEST_TIMEOUT_MS = 10_000;
 
 /** The cluster of a trial, and what else exists before the application starts. */
 export interface TrialCluster {
-  /** With what a Compose project has added to the options. */
+  /** With what a Compose project has added. */
   readonly config: RunConfig;
   readonly owned: OwnedCluster;
   /** Null if the trial is not saved. */
@@ -35,12 +35,12 @@ export async function withTrialCluster<Result>(
   reporters: Reporters,
   use: (cluster: TrialCluster) => Promise<Result>,
 ): Promise<Result> {
-  const { options, spec } = requested;
-  options.signal?.throwIfAborted();
+  const { application, spec, reportPath } = requested;
+  requested.signal.throwIfAborted();
   await checkPorts(spec);
-  const stack = options.compose === undefined ? undefined : await ComposeStack.load(requested);
+  const stack = application.compose === null ? undefined : await ComposeStack.load(requested);
   const directory =
-    options.report === undefined ? null : await RunDirectory.prepare(options.report, requested);
+    reportPath === undefined ? null : await RunDirectory.prepare(reportPath, requested);
   let owned: OwnedCluster | undefined;
   try {
     reporters.emit((each) => each.onPhase?.("starting"));
@@ -97,14 +97,14 @@ async function clientEnvironmentOf(
 
 /** Starts the cluster. Only its start is interruptible: afterwards, it is needed for the audit. */
 async function startCluster(
-  { spec, target, options: { signal } }: RunConfig,
+  { spec, target, signal }: RunConfig,
   onProgress: (sentence: string) => void,
   directory: RunDirectory | null,
 ): Promise<OwnedCluster> {
   const starting = new AbortController();
-  const abort = (): void => starting.abort(signal?.reason);
-  signal?.throwIfAborted();
-  signal?.addEventListener("abort", abort);
+  const abort = (): void => starting.abort(signal.reason);
+  signal.throwIfAborted();
+  signal.addEventListener("abort", abort);
   try {
     const timeoutMs = spec.timeoutMs ?? traitsOf(target).startTimeoutMs;
     return await startTarget(
@@ -112,6 +112,6 @@ async function startCluster(
       directory?.evidence,
     );
   } finally {
-    signal?.removeEventListener("abort", abort);
+    signal.removeEventListener("abort", abort);
   }
 }

@@ -4,13 +4,12 @@ import { SystemClock } from "../../base/clock.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { requestLogPathOf } from "../../intercept/supervised/request-log.ts";
 import type { Saved } from "../application/delivery/common/saved.ts";
-import { deliverySpecOf } from "../application/delivery/spec.ts";
 import { DeliveryTracker } from "../application/delivery/tracker.ts";
 import { Dependencies } from "../application/dependencies/dependencies.ts";
 import { SchemaRegistryRelay } from "../application/dependencies/schema-registry.ts";
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
-import { processesOf, type Routes, sharedEnvironmentOf } from "../application/processes/spec.ts";
+import { type Routes, sharedEnvironmentOf, targetsOf } from "../application/processes/spec.ts";
 import { Setup } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import { LikelyFindings } from "../checks/likely-findings.ts";
@@ -19,7 +18,6 @@ import type { RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
-import { optionsOfInstance } from "./jobs.ts";
 import { operatorOf } from "./operator.ts";
 import type { OutputLog } from "./output-log.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
@@ -103,7 +101,7 @@ export function partsOf(
   const state = monitorOf(cluster, { ...outputs, ...parts });
   const recovery = new Recovery(state, timeline, operatorOf(cluster, application, tracker, state));
   const { sink, survivesKill } = config.situation;
-  timeline.append(descriptionOf(cluster));
+  timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
     {
       timeline,
@@ -157,7 +155,7 @@ function likelyFindingsOf(
   { sinks }: Recovery,
 ): LikelyFindings {
   return timeline.follow(
-    new LikelyFindings(sinks, config.options, (finding) =>
+    new LikelyFindings(sinks, config.audit, (finding) =>
       announcer.reporters.emit((each) => each.onLikelyFinding?.(finding)),
     ),
   );
@@ -191,7 +189,7 @@ function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
     },
   });
   const tracker = trackerOf(cluster, outputs, { application, dependencies, schemaRegistry });
-  const setup = new Setup(cluster.config.options.setup ?? [], {
+  const setup = new Setup(cluster.config.application.setup, {
     ...commandContextOf(cluster, routes),
     timeline,
     saved: outputs.saved,
@@ -252,11 +250,12 @@ function applicationOf(
   const emit = (text: string, stream: OutputLine["stream"]): void =>
     announcer.reporters.emit((each) => each.onOutput?.(text, stream));
   const hideSaved = savedRedactorOf(saved.secrets);
-  const isPrinted = ["inherit", "stderr"].includes(config.options.stdio ?? "pipe");
+  const isPrinted = ["inherit", "stderr"].includes(config.application.stdio);
   return new Application({
     timeline,
-    options: config.options,
-    optionsOfInstance: (index) => optionsOfInstance(config, index),
+    application: config.application,
+    isFedOnStdin: config.delivery.feed?.usesStdin === true,
+    startTimeoutMs: config.startTimeoutMs,
     bootstrapServers,
     deployment: stack,
     routes,
@@ -287,21 +286,20 @@ function trackerOf(
     schemaRegistry,
   }: Pick<TrialParts, "application" | "dependencies" | "schemaRegistry">,
 ): DeliveryTracker {
-  const { options, catchUp } = cluster.config;
-  const processes = processesOf(options).map(([, each]) => each);
-  const targets = processes.filter(({ driver }) => driver !== true);
+  const { delivery, catchUp, application: spec } = cluster.config;
+  const targets = targetsOf(spec);
   const routes = routesOf(dependencies, schemaRegistry);
-  return new DeliveryTracker(deliverySpecOf(options), {
+  return new DeliveryTracker(delivery, {
     clock,
     timeline,
     catchUp,
-    env: routes.direct({ command: [], env: options.env ?? {} }).env,
+    env: routes.direct({ command: [], env: spec.env }).env,
     saved: saved.values,
     secrets: saved,
     checkContext: commandContextOf(cluster, routes),
     schemaRegistryUrl: schemaRegistry.url,
-    instanceCount: targets.reduce((sum, { instances = 1 }) => sum + instances, 0),
-    hasDriver: targets.length < processes.length,
+    instanceCount: targets.flatMap(({ instances }) => instances).length,
+    hasDriver: targets.length < spec.processes.length,
     connect: (clientId) => clientOf(cluster, clientId),
     requestsTo: (variable) => dependencies.requestsTo(variable),
     writeStdin: (line) => application.writeStdin(line),
@@ -310,20 +308,19 @@ function trackerOf(
 
 /** Returns the cluster as the commands of the options `check` and `setup` get it. */
 function commandContextOf(
-  { config: { options }, owned, clientEnvironment }: TrialCluster,
+  { config: { application, audit }, owned, clientEnvironment }: TrialCluster,
   routes: Routes,
 ) {
-  const [{ guarantee = ["at-least-once"] }, brokers] = [options, owned.cluster.bootstrapServers];
+  const [{ guarantee = ["at-least-once"] }, brokers] = [audit, owned.cluster.bootstrapServers];
   const own = { ...clientEnvironment, HOLDFAST_GUARANTEE: guarantee.join(",") };
-  const env = sharedEnvironmentOf(options, brokers, own);
+  const env = sharedEnvironmentOf(application, brokers, own);
   return { brokers, env: routes.direct({ command: [], env }).env };
 }
 
-function descriptionOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
-  const { options, situation, startTimeoutMs, commandTimeoutMs } = config;
+function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
+  const { situation, recoveryTimeoutMs, startTimeoutMs, commandTimeoutMs } = config;
   // JSON has no Infinity.
   const finite = (timeoutMs: number): number => Math.min(timeoutMs, Number.MAX_SAFE_INTEGER);
-  const { recoveryTimeoutMs } = options;
   return {
     kind: "run-begin",
     isService: situation.isService,
@@ -331,7 +328,7 @@ function descriptionOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
     securityProtocol: owned.cluster.security.protocol,
     containerAddress: stack?.brokerAddress ?? null,
     startTimeoutMs: finite(startTimeoutMs),
-    recoveryTimeoutMs: recoveryTimeoutMs === undefined ? null : finite(recoveryTimeoutMs),
+    recoveryTimeoutMs: recoveryTimeoutMs === null ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
     dependencies: config.dependencies.map(describeDependency),
   };

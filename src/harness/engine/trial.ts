@@ -1,7 +1,6 @@
 import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
 import type { ApplicationExit } from "../application/processes/application.ts";
-import { processesOf } from "../application/processes/spec.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION } from "../faults/plan.ts";
@@ -13,7 +12,6 @@ import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
-import type { RunOptions } from "./options.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { Reporters } from "./reporters.ts";
@@ -54,13 +52,13 @@ type Ending = ApplicationExit & { readonly isInterrupted: boolean };
 /** Starts a cluster and the application, plays the points of a strategy, and checks the timeline. */
 export async function trial(config: RunConfig, context: TrialContext): Promise<TrialResult> {
   const { strategy, readers = [] } = context;
-  const reporters = reportersOf(config.options);
+  const reporters = reportersOf(config);
   const result = await withTrialCluster(config, reporters, async (cluster) => {
     const { owned, directory, clientEnvironment, stack } = cluster;
     const variables = { ...process.env, ...clientEnvironment };
-    const saved = new Saved(config.options.setup);
+    const saved = new Saved(config.application.setup);
     const hideSaved = savedRedactorOf(saved.secrets);
-    const hideGiven = redactorOf(cluster.config.options, variables, stack?.variables);
+    const hideGiven = redactorOf(config.secrets, variables, stack?.variables);
     const redact = (text: string): string => hideGiven(hideSaved(text));
     const writer = new TimelineWriter(
       timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
@@ -92,7 +90,10 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   return result;
 }
 
-export function reportersOf({ report: path, reporters = [] }: RunOptions): Reporters {
+export function reportersOf({
+  reportPath: path,
+  reporters,
+}: Pick<RunConfig, "reportPath" | "reporters">): Reporters {
   const saving: Reporter = {
     async onEnd(report) {
       if (path !== undefined) await writeReports(path, report);
@@ -107,9 +108,8 @@ async function exercise(
   parts: TrialParts,
   { phases }: TrialContext,
 ): Promise<Ending> {
-  const { options, durationMs } = cluster.config;
+  const { signal: interrupted, durationMs } = cluster.config;
   const { application, announcer, faults, tracker } = parts;
-  const { signal: interrupted = new AbortController().signal } = options;
   const onInterruption = (): void => {
     const signal = signalNameOf(interrupted);
     parts.timeline.append({ kind: "interruption", signal, isRegularEnd: durationMs === Infinity });
@@ -151,7 +151,7 @@ async function prepare(
   { faults, application, dependencies, schemaRegistry, tracker, announcer }: TrialParts,
 ): Promise<void> {
   await faults.check();
-  await application.reset();
+  await application.reset(config.signal);
   // A reset may have started the dependencies.
   await stack?.locateSupport();
   await dependencies.open();
@@ -168,10 +168,7 @@ async function check(
   { faults, tracker, monitor, recovery, timeline, announcer, redact }: TrialParts,
   { obstacles = [], replay }: TrialContext,
 ): Promise<AuditReport> {
-  const {
-    catchUp,
-    options: { failOn, guarantee },
-  } = config;
+  const { catchUp } = config;
   await directory?.save(
     { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps: faults.played },
     stack?.variables,
@@ -182,7 +179,7 @@ async function check(
   await tracker.finish();
   for (const obstacle of [...obstacles, ...(stack?.obstacles(monitor.sparedConsumers) ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });
-  const audit = await owned.auditAndSave({ failOn, guarantee });
+  const audit = await owned.auditAndSave(config.audit);
   return withRunWarnings(audit, [...(replay?.warnings ?? []), ...announcer.warnings].map(redact));
 }
 
@@ -193,7 +190,7 @@ function detailsOf(
 ): RunDetails {
   const flags = confirmationFlagsOf(audit, faults.played, config.scenarios);
   return {
-    command: processesOf(config.options)[0]?.[1].command.map(redact) ?? [],
+    command: config.command.map(redact),
     seed: seedOf(config),
     faults: [...new Set(faults.names)],
     unsupportedScenarios: config.unsupportedScenarios,

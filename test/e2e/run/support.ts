@@ -60,7 +60,6 @@ export const test = plainTest.extend<{ folder: string }>({
 /** The command of the sample pipeline, which copies the topic `orders` to `invoices`. */
 export const PIPELINE_WORDS = [process.execPath, resolve("test/e2e/run/sample-pipeline.mjs")];
 
-
 /** Resolves with the exit code of `holdfast audit --from`, and with the parts of its report that make up the verdict. */
 export async function auditSaved(folder: string, directory = "holdfast-report") {
   const { code, stdout } = await holdfast(`audit --from ${directory} --json`, { folder });

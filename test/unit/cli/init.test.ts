@@ -15,7 +15,7 @@ import {
 } from "../../../src/harness/engine/observation.ts";
 import type { RunOptions } from "../../../src/harness/engine/options.ts";
 import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/harness/engine/output-search.ts";
-import { redactorOf } from "../../../src/harness/engine/secrets.ts";
+import { redactorOf, secretsOf } from "../../../src/harness/engine/secrets.ts";
 
 const NOTHING: Observation = {
   fed: undefined,
@@ -44,7 +44,7 @@ function draft(
   seen: Partial<Observation>,
   options: RunOptions = { command: ["./app", "{brokers}", "1"] },
 ) {
-  const redact = redactorOf(options, {});
+  const redact = redactorOf(secretsOf(options), {});
   return draftOf({ options, seen: { ...NOTHING, ...seen }, schemaFiles: ["a.avsc"], redact });
 }
 

@@ -1,7 +1,6 @@
 // Decides what a run does with each service of a Compose project.
 import { unknownName } from "../../../base/unknown-name.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { ApplicationOptions } from "../options.ts";
 import { hasKafkaImage, type KafkaServices } from "./kafka.ts";
 import {
   commandLineOf,
@@ -10,6 +9,7 @@ import {
   repositoryOf,
   type Service,
 } from "./model.ts";
+import type { ComposeSpec } from "../processes/spec.ts";
 
 /**
  * - `omitted`: Kafka itself, its ZooKeeper and its monitors, and what the user has turned off. They are not started.
@@ -22,7 +22,7 @@ import {
 export type Role = "omitted" | "application" | "driver" | "job" | "tool" | "support";
 
 /** The option `services`. */
-export type GivenRoles = NonNullable<ApplicationOptions["services"]>;
+export type GivenRoles = ComposeSpec["roles"];
 
 /** The name that each role has in the option `services`. */
 export const PUBLIC_ROLES: Readonly<Record<Role, GivenRoles[string]>> = {

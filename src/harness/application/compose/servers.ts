@@ -8,8 +8,7 @@ import {
 } from "../dependencies/location.ts";
 import {
   checkFeedIsReadable,
-  programsOf,
-  type SchemaRegistryOptions,
+  type SchemaRegistrySpec,
   withSchemaRegistry,
 } from "../dependencies/schema-registry.ts";
 import type { Environment, Program } from "../processes/spec.ts";
@@ -153,12 +152,14 @@ export function withSchemaRegistryAt(
 /** Throws INVALID_ARGUMENT if the application would look for the feed's schema in another registry. */
 export function checkRegistryOf(
   { project, roles }: ComposePlan,
-  options: SchemaRegistryOptions,
+  registry: SchemaRegistrySpec,
+  processes: readonly Program[],
 ): void {
   const programs = Object.entries(project.services)
     .filter(([name]) => roles.get(name) === "application")
     .map(([, each]) => ({ command: [commandLineOf(each)], env: environmentOf(each) }));
-  checkFeedIsReadable(options, [...programs, ...programsOf(options)], !hasSchemaRegistry(project));
+  const setsVariables = !hasSchemaRegistry(project);
+  checkFeedIsReadable({ ...registry, setsVariables }, [...programs, ...processes]);
 }
 
 function processRequiresTls({ command, env }: Program): boolean {

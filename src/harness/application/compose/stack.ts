@@ -16,21 +16,15 @@ import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree, LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
 import { checkIsReachable } from "../dependencies/dependencies.ts";
-import {
-  programsOf,
-  type SchemaRegistryOptions,
-  type SchemaRegistrySpec,
-} from "../dependencies/schema-registry.ts";
+import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
-import type { ApplicationOptions } from "../options.ts";
 import {
+  type ApplicationSpec,
   type Deployment,
   type Environment,
-  hasProcesses,
   instanceNameOf,
   type InstanceSpec,
-  processesOf,
-  targetNamesOf,
+  targetsOf,
 } from "../processes/spec.ts";
 import { configEntriesOf } from "./config-directory.ts";
 import { ContainerExecution } from "./container.ts";
@@ -56,7 +50,8 @@ const PORT_REMEDY = 'If your own stack has it, stop that with "docker compose st
 
 /** The part of a run's configuration that a Compose project reads and extends. */
 interface StackConfig {
-  readonly options: SchemaRegistryOptions;
+  readonly application: ApplicationSpec;
+  readonly signal: AbortSignal;
   readonly spec: ClusterSpec;
   readonly situation: Situation;
   readonly dependencies: readonly DependencySpec[];
@@ -110,28 +105,32 @@ export class ComposeStack implements Deployment {
     this.#plan = plan;
   }
 
-  /** Reads the option `compose`, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
+  /** Reads the Compose files, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
   static async load(config: StackConfig): Promise<ComposeStack> {
-    const { compose: files = [], instances, signal } = config.options;
+    const { application, signal } = config;
+    const { processes, env } = application;
+    const { files, roles, instances } = must(
+      application.compose,
+      "the application has a Compose project",
+    );
     const name = `holdfast-${randomBytes(6).toString("hex")}`;
-    const original = await readProject(files, name, config.options);
+    const original = await readProject(files, name, { env, signal });
     const replicationFactor = Math.min(MAX_REPLICATION_FACTOR, config.situation.brokerCount);
-    const processes = hasProcesses(config.options) ? processesOf(config.options) : [];
     const plan = planOf(original, {
       name,
       file: files.join(" with "),
-      instances: processes.length > 0 ? undefined : instances,
-      processes: targetNamesOf(config.options),
+      instances,
+      processes: targetsOf(application).map((each) => each.name),
       replicationFactor,
-      services: config.options.services,
+      services: roles,
       configEntriesOf,
     });
-    const [clash] = processes.find(([each]) => Object.hasOwn(plan.project.services, each)) ?? [];
+    const clash = processes.find((each) => Object.hasOwn(plan.project.services, each.name));
     if (clash !== undefined) {
-      const message = `A process and a service are both named ${clash}. Rename the process under "processes", or turn the service off.`;
+      const message = `A process and a service are both named ${clash.name}. Rename the process under "processes", or turn the service off.`;
       throw new ClusterError("INVALID_ARGUMENT", message);
     }
-    checkRegistryOf(plan, config.options);
+    checkRegistryOf(plan, config.schemaRegistry, processes);
     await explaining(
       docker(["version"], { signal }),
       (reason) => `Cannot reach the Docker engine (${reason}). Start Docker.`,
@@ -183,7 +182,7 @@ export class ComposeStack implements Deployment {
     const services = [...this.#plan.roles].flatMap(([name, role]) =>
       role === "application" ? name : [],
     );
-    return [...services, ...targetNamesOf(this.#config.options)];
+    return [...services, ...targetsOf(this.#config.application).map(({ name }) => name)];
   }
 
   /** The ports of this machine that the application's services publish. */
@@ -216,14 +215,14 @@ export class ComposeStack implements Deployment {
    * project implies. Call `close` in the end, even if this rejects.
    */
   async create(onProgress: (sentence: string) => void): Promise<StackConfig> {
-    const { options, spec, situation } = this.#config;
+    const { application, spec, situation } = this.#config;
     const { project, kafka, roles } = this.#plan;
     onProgress(`Building and creating the containers of the Compose project ${this.#name}`);
     // Only the user can read this directory. The file in it has the values of all variables.
     const directory = await mkdtemp(join(tmpdir(), "holdfast-compose-"));
     this.#remove = scheduleRemoval(this.#name, directory);
     const network = (this.#network = await KafkaNetwork.create(this.#name));
-    if (hasProcesses(options) && !network.showsClients) {
+    if (application.processes.length > 0 && !network.showsClients) {
       const message =
         "On Docker Desktop, a process cannot reach the brokers at the address that the containers need. Make it a service of the Compose file.";
       throw new ClusterError("INVALID_ARGUMENT", message);
@@ -231,7 +230,7 @@ export class ComposeStack implements Deployment {
     const advertise = await this.#listen(network);
     const file = (this.#file = join(directory, "compose.json"));
     const route = { networkName: network.name, address: network.route.address };
-    const complete = await withFiles(project, directory, { ...process.env, ...options.env });
+    const complete = await withFiles(project, directory, { ...process.env, ...application.env });
     this.#secrets = await secretsOf(complete);
     const { dependencies, schemaRegistry } = await this.#createContainers(
       withKafkaAt(complete, kafka.hosts, route),
@@ -243,9 +242,9 @@ export class ComposeStack implements Deployment {
     return {
       ...this.#config,
       // With these, `docker compose` in the options `reset` and `expect` acts on the run's containers.
-      options: {
-        ...options,
-        env: { ...options.env, COMPOSE_PROJECT_NAME: this.#name, COMPOSE_FILE: file },
+      application: {
+        ...application,
+        env: { ...application.env, COMPOSE_PROJECT_NAME: this.#name, COMPOSE_FILE: file },
       },
       spec: {
         ...spec,
@@ -270,21 +269,21 @@ export class ComposeStack implements Deployment {
 
   /** Connects the containers to the cluster, and starts the services that the application needs. */
   async startSupport(cluster: Cluster, onProgress: (sentence: string) => void): Promise<void> {
-    const { signal } = this.#config.options;
+    const { signal } = this.#config;
     this.#cluster = cluster;
     onProgress("Starting the services that the application depends on");
     const startup = must(this.#startup, "the containers have been created");
-    const ended = AbortSignal.any([this.#closed.signal, signal ?? []].flat());
+    const ended = AbortSignal.any([this.#closed.signal, signal]);
     await startup.startIndependent(ended);
-    if (hasProcesses(this.#config.options))
+    if (this.#config.application.processes.length > 0)
       this.#unready = await startup.waitUntilUp((id, ports) => this.#isListening(id, ports), ended);
-    signal?.throwIfAborted();
+    signal.throwIfAborted();
   }
 
   /** Finds the containers that the application needs. Call it after the option `reset`, which may have replaced them. */
   async locateSupport(): Promise<void> {
     const network = must(this.#network, "the containers have a network");
-    if (this.#config.options.reset !== undefined) {
+    if (this.#config.application.reset !== null) {
       const byService = await this.#list();
       // The instances keep their containers.
       this.#register([...byService].filter(([name]) => !isInstance(this.#plan.roles.get(name))));
@@ -311,7 +310,7 @@ export class ComposeStack implements Deployment {
   obstacles(consumers: ReadonlySet<string>): Obstacle[] {
     const { roles } = this.#plan;
     const unrecognized = this.#containers
-      .filter(({ service }) => this.#config.options.services?.[service] === undefined)
+      .filter(({ service }) => this.#config.application.compose?.roles[service] === undefined)
       .filter(({ name, service }) =>
         roles.get(service) === "driver"
           ? consumers.has(name)
@@ -345,7 +344,7 @@ export class ComposeStack implements Deployment {
     const { ports, publishedPorts } = this.#plan.kafka;
     const addresses = [
       ...ports.map((port) => ({ host: route.listenHost, port })),
-      ...(hasProcesses(this.#config.options) ? publishedPorts : []).map((port) => ({
+      ...(this.#config.application.processes.length > 0 ? publishedPorts : []).map((port) => ({
         host: LOOPBACK,
         port,
       })),
@@ -366,7 +365,7 @@ export class ComposeStack implements Deployment {
 
   /** Only a container tells the ports that its image exposes, so those of the application are created twice. */
   async #createContainers(project: Project, network: KafkaNetwork): Promise<Detours> {
-    const processes = programsOf(this.#config.options);
+    const { processes } = this.#config.application;
     const created = await this.#create(project);
     const exposedPortsOf = (service: string): string[] =>
       Object.keys(created.get(service)?.[0]?.Config.ExposedPorts ?? {});
@@ -412,7 +411,7 @@ export class ComposeStack implements Deployment {
   }
 
   #compose(...args: string[]): Promise<string> {
-    const { signal } = this.#config.options;
+    const { signal } = this.#config;
     return docker(["compose", "-p", this.#name, "-f", this.#file, ...args], { signal });
   }
 
@@ -510,7 +509,7 @@ export class ComposeStack implements Deployment {
 async function readProject(
   files: readonly string[],
   name: string,
-  { env, signal }: ApplicationOptions,
+  { env, signal }: { readonly env: Environment; readonly signal: AbortSignal },
 ): Promise<Project> {
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) {

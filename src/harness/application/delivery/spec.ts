@@ -135,14 +135,12 @@ export function deliverySpecOf(
   return spec;
 }
 
-/** Reads the schemas of the options, and checks that the templates fit them. Rejects with ClusterError INVALID_ARGUMENT. */
-export function checkSchemaFiles(options: Parameters<typeof deliverySpecOf>[0]): Promise<void> {
-  const { templates, schemas } = deliverySpecOf(options);
+/** Reads the schemas, and checks that the templates fit them. Rejects with ClusterError INVALID_ARGUMENT. */
+export function checkSchemaFiles({ templates, schemas }: DeliverySpec): Promise<void> {
   return new Inputs(templates, schemas).load();
 }
 
-/** Parses the `feed` option, whose traits other parts of a run depend on. Throws ClusterError INVALID_ARGUMENT. */
-export function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
+function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
   if (feed === undefined) return null;
   if (typeof feed === "string") return endpointOf("--feed", feed, FEEDS);
   try {

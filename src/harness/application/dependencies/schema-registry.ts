@@ -7,18 +7,11 @@ import { type ActiveRule, type CallRule, SCHEMA_REGISTRY } from "../../faults/de
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { DependencyRelays, type RelayOptions } from "../../wire/dependency/relays.ts";
-import { type DeliveryOptions, feedSpecOf } from "../delivery/spec.ts";
-import { longFormOf } from "../dependency-option.ts";
-import type { ApplicationOptions } from "../options.ts";
-import {
-  type Environment,
-  hasProcesses,
-  processesOf,
-  type Program,
-  type Routes,
-} from "../processes/spec.ts";
+import type { DeliverySpec } from "../delivery/spec.ts";
+import type { Environment, Program, Routes } from "../processes/spec.ts";
 import { checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
 import { type Location, parseLocation } from "./location.ts";
+import type { DependencySpec } from "./spec.ts";
 
 const PLACEHOLDER = "schema-registry";
 /**
@@ -38,11 +31,6 @@ const URL_VARIABLE = /SCHEMA.?REGISTRY.?URL/i;
 /** The number of connections whose owners are looked up. A client without a cache may open one for each record. */
 const MAX_LOOKUPS = 32;
 
-export type SchemaRegistryOptions = ApplicationOptions &
-  Pick<DeliveryOptions, "schema" | "keySchema" | "wireFormat"> & {
-    readonly schemaRegistryPort?: number | undefined;
-  };
-
 export interface SchemaRegistrySpec {
   /** The user's registry. Default: the cluster's. */
   readonly url: string | undefined;
@@ -50,49 +38,37 @@ export interface SchemaRegistrySpec {
   readonly listen: Address | null;
   /** Whether programs get the usual variables, and not only the placeholder. */
   readonly setsVariables: boolean;
+  /** Whether the feed registers schemas, whose ids the application must resolve. */
+  readonly holdsFeedSchemas: boolean;
 }
 
 /** Throws INVALID_ARGUMENT. */
-export function schemaRegistrySpecOf(options: SchemaRegistryOptions): SchemaRegistrySpec {
-  const { schemaRegistry: url, schemaRegistryPort: port = 0, dependencies = [] } = options;
+export function schemaRegistrySpecOf(
+  { url, port = 0 }: { readonly url: string | undefined; readonly port: number | undefined },
+  dependencies: readonly DependencySpec[],
+  { schemas }: DeliverySpec,
+): SchemaRegistrySpec {
   if (url !== undefined && !(/^https?:\/\/[^,]+$/.test(url) && URL.canParse(url))) {
     const message = "--schema-registry needs one HTTP URL, such as http://localhost:8081.";
     throw new ClusterError("INVALID_ARGUMENT", message);
   }
-  const isDependency = dependencies.some((each) => URL_VARIABLE.test(longFormOf(each).name));
+  const isDependency = dependencies.some(({ name }) => URL_VARIABLE.test(name));
   const setsVariables = url !== undefined || !isDependency;
-  // The programs of a Compose project are checked when it has been read.
-  if (options.compose === undefined)
-    checkFeedIsReadable(options, programsOf(options), setsVariables);
   const listen = url?.startsWith("https:") === true ? null : { host: LOOPBACK, port };
-  return { url, listen, setsVariables };
+  const holdsFeedSchemas =
+    schemas.topic !== undefined && (schemas.key ?? schemas.value) !== undefined;
+  return { url, listen, setsVariables, holdsFeedSchemas };
 }
 
 /** Throws INVALID_ARGUMENT if none of the application's programs could resolve the schema ids of the feed. */
 export function checkFeedIsReadable(
-  options: SchemaRegistryOptions,
+  { url, setsVariables, holdsFeedSchemas }: SchemaRegistrySpec,
   programs: readonly Program[],
-  setsVariables: boolean,
 ): void {
-  if (options.schemaRegistry !== undefined || !feedsSchemaIds(options)) return;
+  if (url !== undefined || !holdsFeedSchemas) return;
   if (programs.some((each) => learnsOfRegistry(each, setsVariables))) return;
   const message = `The feed's schema would be in the run's registry, but the application uses another. Name that with --schema-registry, or give the application {${PLACEHOLDER}}.`;
   throw new ClusterError("INVALID_ARGUMENT", message);
-}
-
-function feedsSchemaIds(options: SchemaRegistryOptions): boolean {
-  const { schema, keySchema, wireFormat } = options;
-  if ((schema ?? keySchema) === undefined || wireFormat === "plain") return false;
-  return feedSpecOf(options)?.topic !== undefined;
-}
-
-/** Returns the programs that run on this machine. */
-export function programsOf(options: ApplicationOptions): Program[] {
-  if (!hasProcesses(options)) return [];
-  return processesOf(options).map(([, { command, env }]) => ({
-    command,
-    env: { ...options.env, ...env },
-  }));
 }
 
 /** Whether a program gets the URL of the run's registry, in its command or its variables. */

@@ -3,10 +3,9 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../timeline/run-events.ts";
 import type { Dependency } from "../../wire/dependency/relays.ts";
-import { type DeliveryOptions, deliverySpecOf } from "../delivery/spec.ts";
+import type { DeliverySpec } from "../delivery/spec.ts";
 import { type DependencyOptions, longFormOf } from "../dependency-option.ts";
-import type { ApplicationOptions } from "../options.ts";
-import { type Environment, processesOf } from "../processes/spec.ts";
+import { type ApplicationSpec, type Environment, targetsOf } from "../processes/spec.ts";
 import { type Location, parseLocation, requiresTls } from "./location.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
@@ -25,14 +24,24 @@ export type DependencySpec = Pick<Dependency, "name" | "listen" | "requiresTls">
       }
   );
 
-/** `inherited` has the variables that every process inherits. Throws INVALID_ARGUMENT. */
+/** Parses the option `dependencies`. `inherited` has the variables that every process inherits. Throws INVALID_ARGUMENT. */
 export function dependencySpecsOf(
-  options: ApplicationOptions & DeliveryOptions,
+  option: readonly (string | DependencyOptions)[],
+  application: ApplicationSpec,
   inherited: Environment,
 ): DependencySpec[] {
+  const environments = targetsOf(application).map(({ env }) => ({ ...inherited, ...env }));
+  return option.map((each) => specOf(longFormOf(each), environments));
+}
+
+/** Adds the sinks that the run itself serves. Throws INVALID_ARGUMENT if a name occurs twice. */
+export function withWebhooks(
+  servers: readonly DependencySpec[],
+  { sinks }: DeliverySpec,
+): DependencySpec[] {
   const specs = [
-    ...(options.dependencies ?? []).map((each) => specOf(longFormOf(each), options, inherited)),
-    ...deliverySpecOf(options).sinks.flatMap(({ webhook: name }) =>
+    ...servers,
+    ...sinks.flatMap(({ webhook: name }) =>
       name === undefined ? [] : ({ kind: "webhook", name } as const),
     ),
   ];
@@ -52,8 +61,7 @@ export function describeDependency(spec: DependencySpec): DependencyDescription 
 
 function specOf(
   { name, address, listen: listenPort }: DependencyOptions,
-  options: ApplicationOptions,
-  inherited: Environment,
+  environments: readonly Environment[],
 ): DependencySpec {
   // The text in the place of the name may be a URL with a password.
   if (!NAME.test(name))
@@ -61,9 +69,6 @@ function specOf(
   if (address === "")
     fail(`The address of ${name} is empty, or was not saved. Pass --dependency ${name}=ADDRESS.`);
   const listen = listenPort === undefined ? undefined : { host: LOOPBACK, port: listenPort };
-  const environments = processesOf(options)
-    .filter(([, { driver }]) => driver !== true)
-    .map(([, { env }]) => ({ ...inherited, ...options.env, ...env }));
   const common = { name, listen, requiresTls: environments.some(requiresTls) };
   if (address !== undefined) {
     const location = locationOf(`--dependency ${name}`, address);

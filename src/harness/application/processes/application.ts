@@ -6,19 +6,16 @@ import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../faults/application.ts";
 import type { Target } from "../../faults/target.ts";
-import type { ApplicationOptions } from "../options.ts";
 import type { Stream } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
-import { feedSpecOf } from "../delivery/spec.ts";
 import { Instance } from "./instance.ts";
 import { runShell } from "../execution/shell.ts";
 import {
-  DEFAULT_START_TIMEOUT_MS,
+  type ApplicationSpec,
   type Deployment,
   type Environment,
-  type InstanceSpec,
   instancesOf,
-  isService,
+  type InstanceSpec,
   type Routes,
   sharedEnvironmentOf,
   withBrokers,
@@ -44,18 +41,19 @@ interface ConnectionFacts {
 
 export interface ApplicationDependencies {
   readonly timeline: EventSink;
-  readonly options: ApplicationOptions;
-  /** Returns the options for the instances with an index. Default: `options` for all. */
-  readonly optionsOfInstance?: ((index: number) => ApplicationOptions) | undefined;
+  readonly application: ApplicationSpec;
+  /** Whether the feed writes to the stdin of the instances. */
+  readonly isFedOnStdin: boolean;
+  readonly startTimeoutMs: number;
   readonly bootstrapServers: string;
   /** The variables with which a client connects, and the run's own. */
   readonly env: Environment;
-  /** Supplies instances besides those of the options. */
+  /** Supplies instances besides those of `application`. */
   readonly deployment?: Deployment | undefined;
   readonly routes?: Routes | undefined;
   /** Receives every complete line. */
   readonly onLine: (line: OutputLine) => void;
-  /** Receives the output, before `options.stdio` has it printed. */
+  /** Receives the output, before `application.stdio` has it printed. */
   readonly onOutput: (text: string, stream: Stream) => void;
   /** Receives a sentence for the report, such as that a service exited and was restarted. */
   readonly onWarning: (sentence: string) => void;
@@ -100,17 +98,16 @@ export class Application {
 
   /** Starts nothing. Call `stop` in the end, even if the application has exited. */
   constructor(dependencies: ApplicationDependencies) {
-    const { options, bootstrapServers, env, deployment, routes } = dependencies;
+    const { application, bootstrapServers, env, deployment, routes } = dependencies;
     this.#dependencies = dependencies;
-    this.#env = sharedEnvironmentOf(options, bootstrapServers, env);
-    const { optionsOfInstance = () => options } = dependencies;
-    const processes = instancesOf(optionsOfInstance, bootstrapServers, env, routes);
+    this.#env = sharedEnvironmentOf(application, bootstrapServers, env);
+    const processes = instancesOf(application, bootstrapServers, env, routes);
     const specs = deployment?.instancesWith(processes) ?? processes;
     this.#instances = specs.map((spec) => this.#instanceOf(spec, specs.length === 1));
     this.#targets = this.#instances.filter(({ spec }) => !spec.isDriver);
     this.#drivers = this.#instances.filter(({ spec }) => spec.isDriver);
     this.names = this.#targets.map(({ spec }) => spec.name);
-    this.#isRepeating = options.repeat === true;
+    this.#isRepeating = application.repeats;
     this.exited = new Promise((resolve) => (this.#onExited = resolve));
     void this.exited.then((exit) =>
       dependencies.timeline.append({ kind: "application-exit", ...exit }),
@@ -128,15 +125,15 @@ export class Application {
   }
 
   /** Runs the option `reset`. Rejects with START_FAILED if it fails. */
-  async reset(): Promise<void> {
-    const { options, bootstrapServers, routes } = this.#dependencies;
-    if (options.reset === undefined) return;
-    const signal = AbortSignal.any([this.#stopped.signal, options.signal ?? []].flat());
-    const program = { command: [withBrokers(options.reset, bootstrapServers)], env: this.#env };
+  async reset(interrupted: AbortSignal): Promise<void> {
+    const { application, bootstrapServers, routes } = this.#dependencies;
+    if (application.reset === null) return;
+    const signal = AbortSignal.any([this.#stopped.signal, interrupted]);
+    const program = { command: [withBrokers(application.reset, bootstrapServers)], env: this.#env };
     const { command, env } = routes?.direct(program) ?? program;
     const { failure } = await runShell(command.join(" "), {
       env,
-      timeoutMs: this.#startTimeoutMs(),
+      timeoutMs: this.#dependencies.startTimeoutMs,
       signal,
     });
     if (failure === null || signal.aborted) return;
@@ -271,8 +268,8 @@ export class Application {
   }
 
   #instanceOf(spec: InstanceSpec, isAlone: boolean): Instance {
-    const { timeline, options, onLine, onOutput, onWarning } = this.#dependencies;
-    const { stdio = "pipe" } = options;
+    const { timeline, application, isFedOnStdin, onLine, onOutput, onWarning } = this.#dependencies;
+    const { stdio } = application;
     const passOn = (text: string, stream: Stream): void => {
       onOutput(text, stream);
       if (stdio === "inherit") process[stream].write(text);
@@ -281,14 +278,15 @@ export class Application {
     const unfedStdin = isAlone && stdio !== "pipe" ? "inherit" : "ignore";
     return new Instance(spec, {
       timeline,
-      stdin: feedSpecOf(options)?.usesStdin === true && !spec.isDriver ? "pipe" : unfedStdin,
+      stdin: isFedOnStdin && !spec.isDriver ? "pipe" : unfedStdin,
       ...(isAlone && { onText: passOn }),
       onLine: (text, stream) => {
         if (!isAlone) passOn(`${spec.name} | ${text}\n`, stream);
         onLine({ timeMs: clock.wallMs(), process: spec.name, stream, text });
       },
       onWarning,
-      expireClients: isService(options) && !spec.isDriver ? (ports) => this.#expire(ports) : null,
+      expireClients:
+        application.isService && !spec.isDriver ? (ports) => this.#expire(ports) : null,
       onExit: this.#restartPolicyOf(spec),
     });
   }
@@ -305,12 +303,12 @@ export class Application {
   }
 
   #restartPolicyOf(spec: InstanceSpec) {
-    const { options, onWarning, onCrash } = this.#dependencies;
+    const { application, onWarning, onCrash } = this.#dependencies;
     let healthyExitCount = 0;
     return (exit: ApplicationExit, uptimeMs: number): number | ApplicationExit => {
       if (!exit.hasStarted) return this.#fail(spec, exit);
       if (spec.isDriver) return this.#onDriverExit(spec, exit);
-      if (!isService(options)) return this.#onCommandExit(exit);
+      if (!application.isService) return this.#onCommandExit(exit);
       if (this.#isFinishedJob(spec, exit)) return exit;
       if (uptimeMs >= STABLE_UPTIME_MS) {
         healthyExitCount = 0;
@@ -401,7 +399,7 @@ export class Application {
     if (port !== null) this.#owners.delete(port);
     // A plan's first step may come before the application has started.
     else if (!targets.some(({ isRunning }) => isRunning))
-      await targets[0]?.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
+      await targets[0]?.waitUntilReady(this.#dependencies.startTimeoutMs, this.#stopped.signal);
     const owner = port === null ? null : await this.#ownerOf(port, {});
     // Behind a proxy or in a container, no instance owns the connection.
     const instance = owner ?? this.#anyRunningClient(targets);
@@ -414,7 +412,7 @@ export class Application {
       interrupt: (signal) => instance.interrupt(signal),
       resume: () => {
         instance.resume();
-        return instance.waitUntilReady(this.#startTimeoutMs(), this.#stopped.signal);
+        return instance.waitUntilReady(this.#dependencies.startTimeoutMs, this.#stopped.signal);
       },
     };
   }
@@ -423,9 +421,5 @@ export class Application {
     const { deployment } = this.#dependencies;
     const running = targets.filter(({ isRunning }) => isRunning);
     return running.find(({ spec }) => deployment?.hasConnected(spec.name)) ?? running[0];
-  }
-
-  #startTimeoutMs(): number {
-    return this.#dependencies.options.startTimeoutMs ?? DEFAULT_START_TIMEOUT_MS;
   }
 }

@@ -1,11 +1,9 @@
-// Turns the options of a run into the list of instances to start.
+// The application's programs: as the options describe them, and as instances that can be started.
 import { must } from "../../../base/assert.ts";
-import type { ApplicationOptions, ProcessOptions } from "../options.ts";
+import type { ApplicationOptions, ProcessOptions, SetupStep } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
 import { parseReadiness, type Readiness } from "./readiness.ts";
-
-export const DEFAULT_START_TIMEOUT_MS = 60_000;
 
 /** The variables from which frameworks read the brokers' addresses. */
 const BROKER_VARIABLES = [
@@ -27,6 +25,38 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface Program {
   readonly command: readonly string[];
   readonly env: Environment;
+}
+
+/** How to start the application. Its commands and variables still have `{brokers}` and the names of dependencies. */
+export interface ApplicationSpec {
+  /** The processes on this machine. A Compose project alone has none. */
+  readonly processes: readonly ProcessSpec[];
+  readonly compose: ComposeSpec | null;
+  /** The variables of all processes, and of the commands of `reset`, `setup`, `check` and the sinks. */
+  readonly env: Environment;
+  /** Whether the application runs until it is stopped, and may be restarted. */
+  readonly isService: boolean;
+  /** Whether a command that has ended is run again. */
+  readonly repeats: boolean;
+  readonly reset: string | null;
+  readonly setup: readonly SetupStep[];
+  readonly stdio: NonNullable<ApplicationOptions["stdio"]>;
+}
+
+/** One of the application's processes. Its command and variables are those of its first instance. */
+export interface ProcessSpec extends Program {
+  readonly name: string;
+  readonly isDriver: boolean;
+  /** They differ in the value of `{port}`. */
+  readonly instances: readonly (Program & { readonly ready: Readiness | null })[];
+}
+
+export interface ComposeSpec {
+  readonly files: readonly string[];
+  /** The roles that the user has given to services. Those of the others are guessed. */
+  readonly roles: NonNullable<ApplicationOptions["services"]>;
+  /** The number of containers of each of the application's services. Default: as in the files. */
+  readonly instances: number | undefined;
 }
 
 /** Gives a program the addresses of the application's dependencies. */
@@ -72,30 +102,70 @@ export function isService({
   return service === true || (feed ?? instances ?? processes ?? compose ?? setup) !== undefined;
 }
 
-/** Whether the options name a program to run on this machine. */
-export function hasProcesses({ command, processes }: ApplicationOptions): boolean {
-  return (command ?? processes) !== undefined;
+/** Returns the options of the processes on this machine, by name. The option `command` is the process "application". */
+export function processesOf({
+  command,
+  instances,
+  processes = {},
+}: ApplicationOptions): [string, ProcessOptions][] {
+  return command === undefined
+    ? Object.entries(processes)
+    : [["application", { command, instances }]];
 }
 
-/** Returns the application's processes by name. The option `command` is the process "application", and so is a Compose project alone. */
-export function processesOf(options: ApplicationOptions): [string, ProcessOptions][] {
-  const { compose = [], instances } = options;
+/**
+ * Parses the options that say how to start the application. `optionsAt` returns them for the instances with an index.
+ * Throws INVALID_ARGUMENT if a readiness check is invalid.
+ */
+export function applicationSpecOf(
+  optionsAt: (index: number) => ApplicationOptions,
+): ApplicationSpec {
+  const options = optionsAt(0);
   const {
-    command = ["docker", "compose", ...compose.flatMap((file) => ["-f", file]), "up"],
-    processes = { application: { command, instances } },
+    compose: files,
+    services: roles = {},
+    env = {},
+    reset = null,
+    setup = [],
+    stdio = "pipe",
   } = options;
-  return Object.entries(processes);
+  const processes = processesOf(options).map(
+    ([name, { instances: length = 1, driver }]): ProcessSpec => {
+      const isDriver = driver === true;
+      // A driver calls the first instance.
+      const instances = Array.from({ length }, (_, index) =>
+        programOf(name, optionsAt(isDriver ? 0 : index)),
+      );
+      return { ...must(instances[0], "a process has an instance"), name, isDriver, instances };
+    },
+  );
+  const instances = processes.length === 0 ? options.instances : undefined;
+  return {
+    processes,
+    compose: files === undefined ? null : { files, roles, instances },
+    env,
+    isService: isService(options),
+    repeats: options.repeat === true,
+    reset,
+    setup,
+    stdio,
+  };
 }
 
-/** Returns the names of the processes on this machine that get faults. */
-export function targetNamesOf(options: ApplicationOptions): string[] {
-  if (!hasProcesses(options)) return [];
-  return processesOf(options).flatMap(([name, { driver }]) => (driver === true ? [] : name));
+/** Returns the command that stands for the application in a report. */
+export function mainCommandOf(options: ApplicationOptions): readonly string[] {
+  const files = (options.compose ?? []).flatMap((file) => ["-f", file]);
+  return processesOf(options)[0]?.[1].command ?? ["docker", "compose", ...files, "up"];
+}
+
+/** Returns the processes that get faults. */
+export function targetsOf({ processes }: ApplicationSpec): ProcessSpec[] {
+  return processes.filter(({ isDriver }) => !isDriver);
 }
 
 /** Returns the variables that all processes get. `own` are those of the run. */
 export function sharedEnvironmentOf(
-  { env }: ApplicationOptions,
+  { env }: ApplicationSpec,
   brokers: string,
   own: Environment,
 ): Environment {
@@ -108,42 +178,31 @@ export function sharedEnvironmentOf(
   };
 }
 
-/**
- * `optionsOf` returns the options for the instances with an index, and `own` are the variables of the run. Throws
- * INVALID_ARGUMENT if a readiness check is invalid.
- */
+/** Returns the instances on this machine. `own` are the variables of the run. */
 export function instancesOf(
-  optionsOf: (index: number) => ApplicationOptions,
+  application: ApplicationSpec,
   brokers: string,
   own: Environment,
   routes?: Routes,
 ): InstanceSpec[] {
-  if (!hasProcesses(optionsOf(0))) return [];
-  return processesOf(optionsOf(0)).flatMap(([name, { instances = 1, driver }]) =>
-    Array.from({ length: instances }, (_, index): InstanceSpec => {
-      // A driver calls the first instance.
-      const options = optionsOf(driver === true ? 0 : index);
-      const { command, env, ready } = must(
-        new Map(processesOf(options)).get(name),
-        "all instances have the same processes",
-      );
+  return application.processes.flatMap(({ name, isDriver, instances }) =>
+    instances.map(({ command, env, ready }, index): InstanceSpec => {
       const program = {
         command: command.map((argument) => withBrokers(argument, brokers)),
         env: {
-          ...sharedEnvironmentOf(options, brokers, own),
+          ...sharedEnvironmentOf(application, brokers, own),
           ...valuesWithBrokers(env, brokers),
           HOLDFAST_INSTANCE: String(index + 1),
         },
       };
       const direct = (): Program => routes?.direct(program) ?? program;
-      const routed = (): Program =>
-        driver === true ? direct() : (routes?.relayed(program) ?? program);
+      const routed = (): Program => (isDriver ? direct() : (routes?.relayed(program) ?? program));
       return {
-        name: instanceNameOf(name, index, instances),
+        name: instanceNameOf(name, index, instances.length),
         launch: (streams) => new ProcessExecution({ ...routed(), ...streams, ownsDaemons: true }),
         env: direct().env,
-        ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
-        isDriver: driver === true,
+        ready,
+        isDriver,
       };
     }),
   );
@@ -157,8 +216,20 @@ export function withBrokers(text: string, brokers: string): string {
   return text.replaceAll("{brokers}", () => brokers);
 }
 
-function valuesWithBrokers(env: ApplicationOptions["env"] = {}, brokers: string): Environment {
+function programOf(name: string, options: ApplicationOptions): ProcessSpec["instances"][number] {
+  const { command, env, ready } = must(
+    new Map(processesOf(options)).get(name),
+    "all instances have the same processes",
+  );
+  return {
+    command,
+    env: { ...options.env, ...env },
+    ready: ready === undefined ? null : parseReadiness(`processes.${name}.ready`, ready),
+  };
+}
+
+function valuesWithBrokers(env: Environment, brokers: string): Environment {
   return Object.fromEntries(
-    Object.entries(env).map(([name, value]) => [name, withBrokers(value, brokers)]),
+    Object.entries(env).map(([name, value]) => [name, value && withBrokers(value, brokers)]),
   );
 }

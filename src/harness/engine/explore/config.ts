@@ -10,10 +10,9 @@ import type { Reporter } from "../../report/reporter.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
-import { deliverySpecOf } from "../../application/delivery/spec.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
-import { redactorOf } from "../secrets.ts";
+import { redactorOf, secretsOf } from "../secrets.ts";
 import { SCHEMA_KIT, schemasOf } from "../option-table/schema-kit.ts";
 import { isModuleList } from "../option-table/saving.ts";
 import { EXPLORE_OPTIONS } from "./option-table.ts";
@@ -95,8 +94,8 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   };
 }
 
-function checkNames(faults: readonly string[], { options, scenarios }: RunConfig): void {
-  checkSkip(options, scenarios, faults);
+function checkNames(faults: readonly string[], { skip, scenarios }: RunConfig): void {
+  checkSkip(skip, scenarios, faults);
   const unknown = faults.find((name) => !scenarios.has(name) && !isRequestName(name));
   if (unknown === undefined) return;
   throw new ClusterError(
@@ -120,9 +119,10 @@ function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): Coded
 }
 
 function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Fingerprint {
-  const { feed, accepted, sinks } = deliverySpecOf(run.options);
+  const { feed, accepted, sinks } = run.delivery;
   const outputs = [feed, accepted, ...sinks].flatMap((each) => each?.path ?? []);
   const paths = [
+    ...(options.compose ?? []),
     ...processesOf(options).flatMap(([, { command }]) => command),
     ...(isModuleList(options.scenarios) ? options.scenarios : []),
   ].filter((path) => isProgramFile(path) && !outputs.includes(resolve(path)));
@@ -132,7 +132,7 @@ function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Finge
     key === "users" && !Array.isArray(value) ? Object.keys(value ?? {}) : withSortedKeys(value),
   );
   return {
-    options: hashOf(redactorOf(options, {})(text)),
+    options: hashOf(redactorOf(secretsOf(options), {})(text)),
     files: Object.fromEntries(paths.map((path) => [path, hashOf(readFileSync(path))])),
   };
 }

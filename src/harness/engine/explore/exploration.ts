@@ -89,7 +89,7 @@ export class Exploration {
       failureCount: this.#state.failures.length,
       elapsedMs: this.#elapsedMs,
       remainingMs:
-        points.length === 0 ? null : Math.round((OVERHEAD * workMs) / this.#config.run.jobs.count),
+        points.length === 0 ? null : Math.round((OVERHEAD * workMs) / this.#config.run.jobCount),
       budgetMs: this.#config.budgetMs,
     };
   }
@@ -111,7 +111,7 @@ export class Exploration {
       }
       if (state.survey === null) await this.#as(1, "the run without faults", () => this.#survey());
       if (state.survey === null) return;
-      if (this.#config.run.jobs.count > 1) this.warnings.push(JOBS_WARNING);
+      if (this.#config.run.jobCount > 1) this.warnings.push(JOBS_WARNING);
       await this.#scheduler.run((job) => this.#takeWork(job));
       state.end = this.#endOf();
     } catch (error) {

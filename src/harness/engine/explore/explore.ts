@@ -27,7 +27,7 @@ export async function explore(
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
   checkPlatform();
   const config = exploreConfigOf(options);
-  await checkSchemaFiles(config.run.options);
+  await checkSchemaFiles(config.run.delivery);
   config.signal.throwIfAborted();
   const directory = new ExplorationDirectory(options.report);
   await directory.checkUnused();

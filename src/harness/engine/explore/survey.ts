@@ -178,7 +178,10 @@ export class SurveyReader implements EventReader {
     (event.request.timestampMs < this.#stopMs ? this.#running : this.#stopping).add(event.request);
   }
 
-  surveyOf({ situation, scenarios, options }: RunConfig, ofTarget: readonly Capability[]): Survey {
+  surveyOf(
+    { situation, scenarios, skip, outageMs }: RunConfig,
+    ofTarget: readonly Capability[],
+  ): Survey {
     const capabilities: Capability[] = [...ofTarget, "application"];
     const steady = this.#running.steady(this.#traffic);
     return {
@@ -193,11 +196,9 @@ export class SurveyReader implements EventReader {
           ([, { apis }]) =>
             apis.length === 0 || steady.some(({ traits }) => apis.includes(traits.api)),
         )
-        .filter(([name]) => options.skip?.includes(name) !== true)
+        .filter(([name]) => !skip.includes(name))
         .filter(([, scenario]) => isExplored(scenario, situation))
-        .flatMap(([name, scenario]) =>
-          aimsOf(name, scenario, this.#traffic, situation, options.outageMs),
-        )
+        .flatMap(([name, scenario]) => aimsOf(name, scenario, this.#traffic, situation, outageMs))
         .filter(
           ({ isOptional, endpoint }) =>
             isOptional !== true || this.#calls.get(endpoint)?.isSteady === true,

@@ -1,6 +1,5 @@
 // The table of a run's options, in the sections of `holdfast run --help`. CONTRIBUTING.md says how to add one.
 import { PROFILES } from "../../../server/config/profiles.ts";
-import { DEFAULT_START_TIMEOUT_MS } from "../../application/processes/spec.ts";
 import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import type { Plan } from "../../faults/plan.ts";
 import { SCENARIO_SETS } from "../../faults/selection.ts";
@@ -258,7 +257,7 @@ export const TIME_LIMIT_OPTIONS = {
     type: values.duration,
     flag: "--start-timeout <time>",
     help: "How long the application may take to be ready and to send a request",
-    default: DEFAULT_START_TIMEOUT_MS,
+    default: 60_000,
     save: save.asIs,
   },
   recoveryTimeoutMs: {

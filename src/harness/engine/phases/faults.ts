@@ -51,7 +51,7 @@ export class FaultPhase {
   #hasRunOut = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
-    const { scenarios, options } = config;
+    const { scenarios, skip } = config;
     const { strategy, timeline } = dependencies;
     this.#dependencies = dependencies;
     this.#config = config;
@@ -79,7 +79,7 @@ export class FaultPhase {
     const [named, { fromSets }] = [strategy.named.map(stepNameOf), strategy];
     this.names = [...named, ...fromSets];
     this.#log = new StepLog(timeline);
-    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: options.skip ?? [] });
+    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: skip });
     this.recordPlan();
   }
 
@@ -208,7 +208,7 @@ export class FaultPhase {
   /** The option `bail`: waits for the inputs that were left behind, and resolves with whether the faults end here. */
   async #bails(signal: AbortSignal): Promise<boolean> {
     const { recovery, likely, timeline } = this.#dependencies;
-    if (this.#config.options.bail !== true) return false;
+    if (!this.#config.bails) return false;
     await recovery.waitForLeftBehind(signal, ({ mayBeExcused }) => !mayBeExcused);
     if (likely.current === null) return false;
     timeline.append({ kind: "obstacle", code: "bailed" });

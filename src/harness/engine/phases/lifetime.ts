@@ -58,7 +58,7 @@ function service({ state, tracker, faults }: LifetimeDependencies): Lifetime {
 /** A command may end at any time, so it gets no baseline: its first write meets a fault. */
 function command(
   { state, faults, notify }: LifetimeDependencies,
-  { commandTimeoutMs, options }: RunConfig,
+  { commandTimeoutMs, application }: RunConfig,
 ): Lifetime {
   let writes: Pick<TargetSession, "next"> | undefined;
   const isConsumer = (): boolean =>
@@ -83,7 +83,7 @@ function command(
     end: "the command to exit",
     // A service that is not described as one looks like a run that hangs.
     warnOfLateEnd() {
-      if (options.repeat === true) return undefined;
+      if (application.repeats) return undefined;
       const sentence = `The faults are over, and the command may run on for ${formatSeconds(commandTimeoutMs)} (--timeout). If it never ends by itself, pass --service.`;
       return clock.after(Math.min(WARNING_DELAY_MS, commandTimeoutMs), () => notify(sentence));
     },

@@ -32,7 +32,7 @@ type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
 
 /** Returns the list of a run: the scenarios that `names` select, except those that are skipped or impossible. */
 export function scenariosOf(names: readonly string[], config: RunConfig): Selected[] {
-  const leftOut = [...config.unsupportedScenarios, ...(config.options.skip ?? [])];
+  const leftOut = [...config.unsupportedScenarios, ...config.skip];
   return selectScenarios(names, config.scenarios, config.situation).filter(
     ({ name }) => !leftOut.includes(name),
   );
@@ -123,9 +123,8 @@ export class Rounds implements Strategy {
    * The steps for the other writes to a dependency are tried but not planned, because any of those may cease.
    */
   planned(): readonly Point[] {
-    const { situation, options } = this.#config;
-    const hasSink =
-      situation.isService && ((options.expect ?? []).length > 0 || options.check !== undefined);
+    const { situation } = this.#config;
+    const hasSink = situation.isService && (situation.sink !== null || situation.hasCheck);
     const isOwed = (point: ScenarioPoint): boolean =>
       (!hasSink && point.steps[0].endpoint === undefined) || this.#recurs(point);
     return this.#selected.flatMap((selected) =>
@@ -137,9 +136,9 @@ export class Rounds implements Strategy {
 
   /** A command that runs once may be short, so brief scenarios follow each other without a pause. */
   next(recoveryTimeoutMs: number): readonly Point[] {
-    const { situation, options } = this.#config;
+    const { situation, application, outageMs } = this.#config;
     const open = this.#open();
-    const isHurried = !situation.isService && options.repeat !== true && this.#count === 0;
+    const isHurried = !situation.isService && !application.repeats && this.#count === 0;
     const end = open.findIndex(
       ({ steps: [{ scenario }] }) => !isHurried || this.#scenarioOf(scenario).isBrief !== true,
     );
@@ -152,7 +151,7 @@ export class Rounds implements Strategy {
         ...aim,
         seed: this.#random.uint32(),
         timeoutMs: Math.ceil(Math.min(timeoutMs, recoveryTimeoutMs)),
-        ...(options.outageMs !== undefined && { outageMs: options.outageMs }),
+        ...(outageMs !== undefined && { outageMs }),
         ...(index === points.length - 1 && { pauseMs: this.#choosePauseMs() }),
       };
       return { id, steps: [step] };
@@ -252,7 +251,10 @@ export class Rounds implements Strategy {
   /** Whether input has gone all the way to the sinks during the latest step, and nothing was written meanwhile. */
   #hasBypassedWrites(): boolean {
     const { startMs, reachedSinks } = this.#step;
-    const sinkCount = Math.max(1, (this.#config.options.expect ?? []).length);
+    const sinkCount = Math.max(
+      1,
+      this.#config.delivery.sinks.filter(({ isAlternative }) => !isAlternative).length,
+    );
     return (
       reachedSinks.size >= sinkCount && (this.#traffic.intervalOf(WRITES)?.lastMs ?? 0) < startMs
     );

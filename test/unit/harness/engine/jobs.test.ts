@@ -1,13 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { configOf } from "../../../../src/harness/engine/config.ts";
-import { configOfJob, optionsOfInstance } from "../../../../src/harness/engine/jobs.ts";
+import { configOf, configOfJob } from "../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../src/harness/engine/options.ts";
 import { readSavedRun, RunDirectory } from "../../../../src/harness/engine/saved-run.ts";
 import { temporaryFolder } from "../../../e2e/run/support.ts";
 
 const PIPELINE = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };
 
-const jobsOf = (options: RunOptions) => configOf({ ...PIPELINE, ...options }).jobs;
+const jobsOf = (options: RunOptions) => configOf({ ...PIPELINE, ...options }).jobCount;
 
 describe("the number of jobs", () => {
   test.for<[RunOptions, string]>([
@@ -17,7 +16,7 @@ describe("the number of jobs", () => {
       "the port of a dependency's relay",
     ],
   ])("is one with %o, and more are rejected", ([options, name]) => {
-    expect(jobsOf(options).count).toBe(1);
+    expect(jobsOf(options)).toBe(1);
     expect(() => jobsOf({ ...options, jobs: 2 })).toThrow(`they would share ${name}.`);
   });
 });
@@ -35,15 +34,16 @@ describe("the placeholders", () => {
     const config = configOf({ ...options, dataDir: "data/{job}" });
     const [first, second] = await Promise.all([configOfJob(config, 1), configOfJob(config, 2)]);
     const ports = [first, second].flatMap((each) =>
-      [0, 1].map((index) => optionsOfInstance(each, index).command?.[1]),
+      each.application.processes[0]!.instances.map(({ command }) => command[1]),
     );
     expect(new Set(ports).size).toBe(4);
     expect(second).toMatchObject({
-      options: {
-        command: ["app", ports[2], "${job}"],
-        feed: `http://localhost:${ports[2]}/{id}`,
-        expect: ["file:out-2.txt"],
-        env: { HOLDFAST_JOB: "2" },
+      application: {
+        processes: [{ command: ["app", ports[2], "${job}"], env: { HOLDFAST_JOB: "2" } }],
+      },
+      delivery: {
+        feed: { url: `http://localhost:${ports[2]}/{id}` },
+        sinks: [{ name: "file:out-2.txt" }],
       },
       dependencies: [{ location: { address: { port: 5432 } } }],
       spec: { dataDir: "data/2" },

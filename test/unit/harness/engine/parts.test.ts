@@ -31,17 +31,15 @@ const HARMED = { findings: [LOST] };
 async function play(results: readonly (Partial<AuditReport> | Error)[], options: RunOptions = {}) {
   const path = temporaryFolder();
   const trial: SchedulerDependencies["trial"] = async (config, { strategy }) => {
-    const result = results[config.job.number - 1];
+    const result = results[Number(config.application.env["HOLDFAST_JOB"]) - 1];
     if (result instanceof Error) throw result;
     const coverage = { ...NO_COVERAGE, hit: strategy.named.map(stepNameOf) };
     const report = {
       ...auditReport({ coverage, ...result }),
       run: { ...RUN, replay: "replay a", replayOnKafka: "replay a --target kafka" },
     };
-    await (
-      await RunDirectory.prepare(config.options.report!, config)
-    ).save({ version: 1, steps: [] });
-    await writeReports(config.options.report!, report);
+    await (await RunDirectory.prepare(config.reportPath!, config)).save({ version: 1, steps: [] });
+    await writeReports(config.reportPath!, report);
     return { report, capabilities: [] };
   };
   const config = configOf({ command: ["app"], jobs: results.length, report: path, ...options });

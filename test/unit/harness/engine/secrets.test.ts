@@ -1,12 +1,17 @@
 import { expect, test } from "vitest";
 import { propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
-import { redactFact, redacting, redactorOf } from "../../../../src/harness/engine/secrets.ts";
+import {
+  redactFact,
+  redacting,
+  redactorOf,
+  secretsOf,
+} from "../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
 
 const redact = redactorOf(
-  {
+  secretsOf({
     env: { API_KEY: "key-of-the-run", TOPIC: "orders" },
     headers: { Authorization: "Bearer abcdef" },
     processes: {
@@ -15,7 +20,7 @@ const redact = redactorOf(
         env: { DB_SECRET: "key-of-the-run-too" },
       },
     },
-  },
+  }),
   {
     KAFKA_SASL_PASSWORD: "hunter22",
     DB_PASS: "hunter33",
@@ -74,7 +79,7 @@ test("no text of the timeline keeps a secret", () => {
 
 test("hides a password in each spelling", () => {
   const password = 'p"a\\ss wörd';
-  const hide = redactorOf({ env: { KAFKA_PASSWORD: password } }, {});
+  const hide = redactorOf(secretsOf({ env: { KAFKA_PASSWORD: password } }), {});
   for (const text of [password, JSON.stringify(password), propertiesText({ login: password })])
     expect(hide(text)).toMatch(/^(login=|")?\[hidden\]"?$/);
 });
@@ -107,11 +112,17 @@ test.for([
     "postgres has orders_of_the_shop",
   ],
 ] as const)("with the dependency %s, %s becomes %s", ([address, text, expected]) => {
-  expect(redactorOf({ dependencies: ["SERVER"] }, { SERVER: address })(text)).toBe(expected);
+  expect(redactorOf(secretsOf({ dependencies: ["SERVER"] }), { SERVER: address })(text)).toBe(
+    expected,
+  );
 });
 
 test("hides the password of a URL in the Compose project wherever it is repeated", () => {
-  const hide = redactorOf({}, {}, { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" });
+  const hide = redactorOf(
+    secretsOf({}),
+    {},
+    { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" },
+  );
   expect(hide("exec:mysql -popen-sesame shop")).toBe("exec:mysql -p[hidden] shop");
 });
 
@@ -121,7 +132,7 @@ test.for([
 ] as const)(
   "the password %s leaves other uses of that word alone",
   ([password, text, expected]) => {
-    expect(redactorOf({}, {}, { "0.DB_PASSWORD": password })(text)).toBe(expected);
+    expect(redactorOf(secretsOf({}), {}, { "0.DB_PASSWORD": password })(text)).toBe(expected);
   },
 );
 
@@ -129,7 +140,7 @@ test("two sinks whose names differ only in a hidden part stay apart", () => {
   const facts: RunFact[] = [];
   const writer = { append: (fact: RunFact) => void facts.push(fact) } as unknown as TimelineWriter;
   const [orders, refunds] = ["http://api/orders", "http://api/refunds"];
-  const timeline = redacting(writer, redactorOf({}, {}, { orders, refunds }));
+  const timeline = redacting(writer, redactorOf(secretsOf({}), {}, { orders, refunds }));
   const [first, second] = [`exec:curl ${orders}`, `exec:curl ${refunds}`];
   timeline.append({
     kind: "description",
@@ -145,7 +156,10 @@ test("two sinks whose names differ only in a hidden part stay apart", () => {
 });
 
 test("hides each line of a secret that has several", () => {
-  const hide = redactorOf({ env: { SIGNING_SECRET: "first-line\r\n        \n  second-line" } }, {});
+  const hide = redactorOf(
+    secretsOf({ env: { SIGNING_SECRET: "first-line\r\n        \n  second-line" } }),
+    {},
+  );
   expect(hide("read second-line")).toBe("read [hidden]");
   expect(hide("        at main")).toBe("        at main");
 });

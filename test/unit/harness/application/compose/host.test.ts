@@ -10,7 +10,10 @@ import {
   withoutPortsOnLoopback,
 } from "../../../../../src/harness/application/compose/host.ts";
 import { Relay } from "../../../../../src/harness/application/compose/relay.ts";
-import { instancesOf } from "../../../../../src/harness/application/processes/spec.ts";
+import {
+  applicationSpecOf,
+  instancesOf,
+} from "../../../../../src/harness/application/processes/spec.ts";
 import { freePorts } from "../../../../support/ports.ts";
 
 /** Starts a server that greets with its name and the client's port. */
@@ -72,7 +75,11 @@ test.runIf(process.platform === "linux")(
     ];
     const processes = { worker: { command }, load: { command, driver: true } };
     const clients = [];
-    for (const spec of instancesOf(() => ({ processes }), "", {})) {
+    for (const spec of instancesOf(
+      applicationSpecOf(() => ({ processes })),
+      "",
+      {},
+    )) {
       let onLine: (line: string) => void = ignore;
       const greeting = new Promise<string>((resolve) => (onLine = resolve));
       const execution = host.adopt(spec).launch({ stdin: "ignore", onLine });

@@ -86,7 +86,7 @@ test("a server that cannot have all of its ports gets no relay", async () => {
     route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
     servers: [first, { service: "b", hosts: ["b"], ports: [other, port], opaquePorts: [] }],
     named: [],
-    schemaRegistry: { url: undefined, listen: null, setsVariables: true },
+    schemaRegistry: { url: undefined, listen: null, setsVariables: true, holdsFeedSchemas: false },
     addressOf: () => undefined,
   });
   expect(detours).toMatchObject({
@@ -104,7 +104,7 @@ test("PGSSLMODE in a container of the application reaches the relays", async () 
     route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
     servers: serversOf({ ...plan, project }, (name) => (name === "db" ? [`${port}/tcp`] : [])),
     named: [],
-    schemaRegistry: { url: undefined, listen: null, setsVariables: true },
+    schemaRegistry: { url: undefined, listen: null, setsVariables: true, holdsFeedSchemas: false },
     addressOf: () => undefined,
   });
   expect(dependencies).toMatchObject([{ name: "db", requiresTls: true }]);

@@ -4,7 +4,7 @@ import {
   type SentInput,
 } from "../../../../../src/harness/application/delivery/check-command.ts";
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
-import { redactFact, redactorOf } from "../../../../../src/harness/engine/secrets.ts";
+import { redactFact, redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
 import type { RunEvent, RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { PipelineRun } from "../../checks/support/pipeline-run.ts";
@@ -70,7 +70,7 @@ test("the command need not read more input than a pipe holds", async () => {
 
 test("its lines pass the redaction of secrets", async () => {
   const result = await resultOf("echo cannot reach postgres://app:hunter2@db");
-  expect(redactFact(result, redactorOf({ command: ["app"] }, {}))).toMatchObject({
+  expect(redactFact(result, redactorOf(secretsOf({ command: ["app"] }), {}))).toMatchObject({
     lines: ["cannot reach postgres://app:[hidden]@db"],
   });
 });

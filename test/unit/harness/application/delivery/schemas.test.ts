@@ -149,7 +149,7 @@ test.for<[DeliveryOptions, string]>([
   [{ wireFormat: "plain" }, "--wire-format needs a schema"],
   [{ schema, feed: undefined }, "--schema describes the input of --feed"],
 ])("rejects %j", async ([options, message]) => {
-  const check = async () => checkSchemaFiles({ feed, ...options });
+  const check = async () => checkSchemaFiles(deliverySpecOf({ feed, ...options }));
   await expect(check()).rejects.toThrow(message);
 });
 
@@ -159,9 +159,9 @@ test.for([
   ["a.proto", 'import "absent.proto";', "absent.proto is neither beside"],
   ["a.json", '{"type":"lnog"}', "type must be"],
 ] as const)("rejects %s with %s", async ([name, text, reason]) => {
-  await expect(checkSchemaFiles({ feed, schema: fileWith(name, text) })).rejects.toThrow(
-    new RegExp(`^Invalid --schema ".*${name}": .*${reason}`),
-  );
+  await expect(
+    checkSchemaFiles(deliverySpecOf({ feed, schema: fileWith(name, text) })),
+  ).rejects.toThrow(new RegExp(`^Invalid --schema ".*${name}": .*${reason}`));
 });
 
 test("a line feed takes a JSON Schema", async () => {

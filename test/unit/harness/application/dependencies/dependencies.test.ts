@@ -4,20 +4,23 @@ import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { Dependencies } from "../../../../../src/harness/application/dependencies/dependencies.ts";
-import { dependencySpecsOf } from "../../../../../src/harness/application/dependencies/spec.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { listening, RawClient } from "../../../../support/dependency-relay.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "../delivery/support.ts";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
 
 async function setUp(options: RunOptions, writeStdin = (_line: string) => Promise.resolve(true)) {
   const facts: RunFact[] = [];
-  const dependencies: Dependencies = new Dependencies(dependencySpecsOf(options, {}), {
-    timeline: { append: (fact) => facts.push(fact), nowMs: () => 0 },
-    inputs: () => tracker,
-  });
+  const dependencies: Dependencies = new Dependencies(
+    configOf({ command: ["app"], ...options }).dependencies,
+    {
+      timeline: { append: (fact) => facts.push(fact), nowMs: () => 0 },
+      inputs: () => tracker,
+    },
+  );
   const tracker = trackerOf(options, {
     writeStdin,
     requestsTo: (name) => dependencies.requestsTo(name),

@@ -1,21 +1,21 @@
 import { expect, onTestFinished, test } from "vitest";
-import {
-  SchemaRegistryRelay,
-  schemaRegistrySpecOf,
-} from "../../../../../src/harness/application/dependencies/schema-registry.ts";
-import { redactorOf } from "../../../../../src/harness/engine/secrets.ts";
+import { SchemaRegistryRelay } from "../../../../../src/harness/application/dependencies/schema-registry.ts";
+import { redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
 import { startSchemaRegistry } from "../../../../../src/harness/targets/schema-registry/server.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import type { RunOptions } from "../../../../../src/index.ts";
 import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
 
 const PROGRAM = { command: ["app", "--url={schema-registry}"], env: {} };
+
+const specOf = (options: RunOptions) => configOf({ command: ["app"], ...options }).schemaRegistry;
 
 async function setUp(options: RunOptions = {}) {
   const server = await startSchemaRegistry({}, null);
   const facts: RunFact[] = [];
-  const relay = new SchemaRegistryRelay(schemaRegistrySpecOf(options), {
+  const relay = new SchemaRegistryRelay(specOf(options), {
     timeline: { append: (fact) => facts.push(fact) },
     clusterUrl: server.url,
     instanceAt: () => Promise.resolve(null),
@@ -43,7 +43,7 @@ test("the application reaches the registry through the relay, and a driver direc
 test("the variables do not override a registry that the application has, or may have", async () => {
   const env = { APP_SCHEMA_REGISTRY_URL: "http://own" };
   expect((await setUp()).relay.direct({ ...PROGRAM, env }).env).toEqual(env);
-  const { relay } = await setUp({ dependencies: ["SCHEMA_REGISTRY_URL"] });
+  const { relay } = await setUp({ dependencies: ["SCHEMA_REGISTRY_URL=http://own"] });
   expect(relay.direct(PROGRAM).env).toEqual({});
 });
 
@@ -53,21 +53,23 @@ test("the user's registry must be a reachable URL, and its password stays secret
   await expect((await setUp(options)).relay.open()).rejects.toThrow(
     `Cannot reach the schema registry at 127.0.0.1:${port} (ECONNREFUSED).`,
   );
-  expect(redactorOf(options, {})("user.info=app:swordfish")).toBe("user.info=app:[hidden]");
-  expect(() => schemaRegistrySpecOf({ schemaRegistry: "localhost:1" })).toThrow("HTTP URL");
+  expect(redactorOf(secretsOf(options), {})("user.info=app:swordfish")).toBe(
+    "user.info=app:[hidden]",
+  );
+  expect(() => specOf({ schemaRegistry: "localhost:1" })).toThrow("HTTP URL");
 });
 
 test("a feed does not register its schema where the application would not look for it", () => {
   const fed = { command: ["app"], feed: "topic:orders", schema: "order.avsc" };
   const own = { ...fed, env: { APP_SCHEMA_REGISTRY_URL: "http://own" } };
-  const dependency = { ...fed, dependencies: ["SCHEMA_REGISTRY_URL"] };
+  const dependency = { ...fed, dependencies: ["SCHEMA_REGISTRY_URL=http://own"] };
   for (const options of [own, dependency])
-    expect(() => schemaRegistrySpecOf(options)).toThrow("the application uses another");
-  expect(() => schemaRegistrySpecOf(fed)).not.toThrow();
+    expect(() => specOf(options)).toThrow("the application uses another");
+  expect(() => specOf(fed)).not.toThrow();
   for (const remedy of [
     { schemaRegistry: "http://own" },
     { command: PROGRAM.command },
     { wireFormat: "plain" as const },
   ])
-    expect(() => schemaRegistrySpecOf({ ...own, ...remedy })).not.toThrow();
+    expect(() => specOf({ ...own, ...remedy })).not.toThrow();
 });

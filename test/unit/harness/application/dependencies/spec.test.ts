@@ -7,8 +7,11 @@ import {
 import {
   dependencySpecsOf,
   describeDependency,
+  withWebhooks,
 } from "../../../../../src/harness/application/dependencies/spec.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
+import { applicationSpecOf } from "../../../../../src/harness/application/processes/spec.ts";
+import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
 
 describe("a location", () => {
   // The text with `HOST` for its address, that address as it is written, the one that it means, and the protocol.
@@ -47,8 +50,14 @@ test.for([
 });
 
 describe("the dependencies of a run", () => {
-  const specsOf = (options: RunOptions, DB?: string) =>
-    dependencySpecsOf({ command: ["app"], dependencies: ["DB"], ...options }, { DB });
+  const specsOf = (options: RunOptions, DB?: string) => {
+    const application = applicationSpecOf(() => ({
+      processes: { app: { command: ["app"] } },
+      ...options,
+    }));
+    const servers = dependencySpecsOf(options.dependencies ?? ["DB"], application, { DB });
+    return withWebhooks(servers, deliverySpecOf(options));
+  };
 
   test("are the variables, the placeholders and the webhooks", () => {
     const dependencies = [

@@ -9,6 +9,7 @@ import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Application } from "../../../../../src/harness/application/processes/application.ts";
 import { Instance } from "../../../../../src/harness/application/processes/instance.ts";
 import { until } from "../../../../support/until.ts";
+import { applicationSpecOf } from "../../../../../src/harness/application/processes/spec.ts";
 
 const NEVER = new AbortController().signal;
 const WAIT = "exec sleep 1000";
@@ -21,7 +22,9 @@ function setUp(options: RunOptions) {
   const expired: number[] = [];
   const application = new Application({
     timeline: { append: () => undefined },
-    options,
+    application: applicationSpecOf(() => options),
+    isFedOnStdin: options.feed === "stdin",
+    startTimeoutMs: options.startTimeoutMs ?? 60_000,
     bootstrapServers: "b:1",
     env: { DIR: directory },
     onLine: ({ process, text }) => lines.push(`${process}: ${text}`),
@@ -76,7 +79,7 @@ describe("a command", () => {
 
   test("has a reset whose failure shows its output", async () => {
     const { application } = setUp({ command: ["true"], reset: "echo no database; exit 2" });
-    await expect(application.reset()).rejects.toThrow("exited with code 2 (no database)");
+    await expect(application.reset(NEVER)).rejects.toThrow("exited with code 2 (no database)");
   });
 });
 
