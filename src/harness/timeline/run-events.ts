@@ -426,6 +426,8 @@ export interface InputEvent {
   readonly partition: number;
   /** Set for a record of a topic. */
   readonly offset?: number | undefined;
+  /** The time from sending the input to this event. Set if the feed has sent it. */
+  readonly latencyMs?: number | undefined;
   /** Set for an input that a scenario has made differently from the description. */
   readonly variant?: InputVariant | undefined;
 }

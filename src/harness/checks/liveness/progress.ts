@@ -15,7 +15,8 @@ export class Progress {
   readonly work: Work;
   readonly beginMs: number;
   readonly deadline: Deadline;
-  readonly firstNewInput: number;
+  /** The input after the last one that was sent before the wait began. */
+  firstNewInput: number;
   readonly #awaitsCommits: boolean;
   readonly #firstOutputCount: number;
   readonly #oldPartitions: ReadonlySet<number>;
@@ -109,7 +110,7 @@ export class Progress {
       if (!this.#firstLags.has(event.group)) this.#firstLags.set(event.group, event);
     const signs = [
       this.#readArrivals(),
-      event.kind === "input" && this.#readInput(),
+      event.kind === "input" && this.#readInput(event.timeMs - (event.latencyMs ?? 0)),
       (event.kind === "group-lag" || event.kind === "sink-read") && this.#haveCountersMoved(),
     ];
     if (signs.includes(true)) this.deadline.onProgress(event.timeMs);
@@ -129,8 +130,14 @@ export class Progress {
     return hasProgressed;
   }
 
-  /** Returns whether the last input is the first new one of an old partition, whose time runs from then. */
-  #readInput(): boolean {
+  /** Returns whether the last input is old, or the first new one of an old partition. Its time runs from now. */
+  #readInput(sentMs: number): boolean {
+    // The application may have processed it long before its acknowledgement, so its output shows no recovery.
+    if (sentMs < this.beginMs) {
+      this.firstNewInput = this.work.inputCount;
+      this.#hasDelivered.clear();
+      return true;
+    }
     const partition = this.work.deliveries.partitionOf(this.work.inputCount - 1);
     if (this.#hasDelivered.has(partition)) return false;
     this.#hasDelivered.set(partition, false);

@@ -149,6 +149,7 @@ export class SimTrial {
       const record = { key: Buffer.from(id), value: Buffer.from(id) };
       const records = buildBatch({ records: [record], timestampMs: this.#world.clock.wallMs });
       const topicData = [{ name, partitionData: [{ index, records }] }];
+      const sentMs = this.#timeline.nowMs();
       const sending = client.send({
         to: { kind: "leader", partition },
         api: APIS.produce,
@@ -161,7 +162,8 @@ export class SimTrial {
       if (offset !== undefined) {
         this.#inputs.set(id, this.#inputs.size);
         this.#endOffsets.set(index, offset + 1);
-        this.#timeline.append({ kind: "input", id, partition: index, offset });
+        const latencyMs = this.#timeline.nowMs() - sentMs;
+        this.#timeline.append({ kind: "input", id, partition: index, offset, latencyMs });
       }
       await this.#world.sleep(FEED_INTERVAL_MS);
     }

@@ -35,6 +35,16 @@ describe("recover-each-partition", () => {
     expect([status, run.waitedMs]).toEqual([RECOVERED, 11_000]);
   });
 
+  test("input that was sent during the fault shows no recovery, however late it is acknowledged", () => {
+    const run = pipeline();
+    run.lags.set("billing", { pending: 3, committed: 6 });
+    const status = run.wait("recovery", (second) => {
+      run.acceptAfter(second === 1 ? 5_000 : 0, [0, 1, 2]);
+      run.deliver(() => second === 1);
+    });
+    expect(status.state).toBe("stalled");
+  });
+
   test("a stall names the process that keeps getting an error", () => {
     const run = pipeline();
     run.accept(0);

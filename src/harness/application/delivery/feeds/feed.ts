@@ -3,8 +3,8 @@ import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 import type { RequestStep } from "../common/request-step.ts";
 import type { Inputs } from "./inputs.ts";
 
-/** The position at which an input was accepted, and its variant. */
-export type Receipt = Pick<InputEvent, "partition" | "offset" | "variant">;
+/** The position at which an input was accepted, its variant, and how long that took. */
+export type Receipt = Pick<InputEvent, "partition" | "offset" | "variant" | "latencyMs">;
 
 /** A parsed `feed` option, with the traits of its kind. */
 export interface FeedSpec extends Endpoint {

@@ -232,12 +232,13 @@ export class Feeder {
   }
 
   async #deliver(id: string, variant?: InputVariant, beside?: string): Promise<void> {
-    const { feed, onAccepted, onResult } = this.#options;
+    const { feed, clock, onAccepted, onResult } = this.#options;
+    const sentMs = clock.nowMs();
     try {
       const receipt = await feed.send(id, variant, beside);
       if (this.#state === "stopped") return;
       this.#acceptedCount += 1;
-      onAccepted(id, variant === undefined ? receipt : { ...receipt, variant });
+      onAccepted(id, { variant, latencyMs: Math.ceil(clock.nowMs() - sentMs), ...receipt });
       onResult(null);
     } catch (error) {
       if (this.#state !== "stopped") onResult(reasonOf(error));

@@ -116,9 +116,14 @@ export class ScriptedRun {
 
   /** Accepts an input for each of these partitions. */
   accept(...partitions: readonly number[]): void {
+    this.acceptAfter(0, partitions);
+  }
+
+  /** Like `accept`, for inputs that were sent `latencyMs` ago. */
+  acceptAfter(latencyMs: number, partitions: readonly number[]): void {
     for (const partition of partitions) {
       this.pending.set(this.#inputCount, partition);
-      this.append({ kind: "input", id: String(this.#inputCount++), partition });
+      this.append({ kind: "input", id: String(this.#inputCount++), partition, latencyMs });
     }
   }
 
