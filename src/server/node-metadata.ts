@@ -188,6 +188,7 @@ async function openPeers(
           node.metadata?.serve(request) ??
           Promise.reject(new KafkaError("NOT_CONTROLLER", "The node is starting")),
         brokerGone: (session) => node.metadata?.brokerGone(session),
+        activeBrokers: () => (node.metadata === null ? [] : activeBrokers(node.metadata.image)),
       },
       giveUpLease: () => {
         if (profile !== "kafka") node.lifecycle?.giveUpLease();

@@ -44,7 +44,8 @@ interface IncomingStream {
   readonly stream: RpcStream;
   /** The address that the node advertises. */
   readonly address: RpcAddress | null;
-  readonly openedAtMs: number;
+  /** When the stream opened, or when the node last rejected a pre-vote without being the leader. */
+  graceFromMs: number;
 }
 
 /** A leader, and the stream on which it sends records to this node. */
@@ -73,6 +74,12 @@ const REQUESTS: ReadonlySet<RaftMessage["kind"]> = new Set([
   "askPromise",
   "askFormed",
 ]);
+
+/** Whether a message helps its recipient to become the leader, or to pass check-quorum. */
+function supportsLeader(message: RaftMessage): boolean {
+  if (message.kind === "voteResponse") return message.isGranted;
+  return message.kind === "fetch" || message.kind === "fetchSnapshot";
+}
 
 export function noRaftTraffic(): RaftTraffic {
   return { incomingBytes: 0, outgoingBytes: 0, sentRequests: 0, receivedResponses: 0 };
@@ -133,7 +140,7 @@ export class PeerTransport implements RaftTransport {
   }
 
   send(to: number, message: RaftMessage): void {
-    for (const stream of this.#streamsTo(to)) {
+    for (const stream of this.#streamsTo(to, message)) {
       if (stream.queuedBytes > MAX_QUEUED_BYTES) continue;
       const bytes = encodeRaftMessage(message);
       this.traffic.outgoingBytes += bytes.length;
@@ -203,27 +210,25 @@ export class PeerTransport implements RaftTransport {
    * Returns the streams that lead to a node. If several processes claim its id, all of them get the
    * message, and each ignores the responses that do not match its own request.
    */
-  #streamsTo(nodeId: number): Sender[] {
+  #streamsTo(nodeId: number, message: RaftMessage): Sender[] {
     const link = this.#links.get(nodeId);
     const links = [link, ...this.#bootstrapLinks.keys()];
     const open = links.find((candidate) => candidate?.peer?.nodeId === nodeId);
     if (open !== undefined) return [open];
-    const incoming = this.#incomingStreams.get(nodeId);
-    if (incoming !== undefined) {
-      return [...incoming.values()]
-        .filter((each) => this.#maySendOn(each, nodeId))
-        .map(({ stream }) => stream);
-    }
+    const incoming = [...(this.#incomingStreams.get(nodeId)?.values() ?? [])].filter(
+      (each) => !supportsLeader(message) || this.#mayLead(each, nodeId),
+    );
+    if (incoming.length > 0) return incoming.map(({ stream }) => stream);
     // Queue on a link that is still connecting, since it has not failed yet.
     return link?.isConnecting === true ? [link] : [];
   }
 
   /**
-   * Whether a node's own stream may stand in for the link to it. For a voter that holds only until
-   * the link has had time to connect. A voter that accepts no connections could otherwise be the
-   * leader, receive no heartbeats, and fence every other broker (rule `two-way-reachability`).
+   * Whether to support a node as the leader although the link to it is down. For a voter that holds
+   * only for a grace period, in which the link can connect. A leader that accepts no connections
+   * would receive no heartbeats, and fence every other broker (rule `two-way-reachability`).
    */
-  #maySendOn({ address, openedAtMs }: IncomingStream, nodeId: number): boolean {
+  #mayLead({ address, graceFromMs }: IncomingStream, nodeId: number): boolean {
     const link = this.#links.get(nodeId);
     if (link === undefined) return true;
     // An address from the voter set may be outdated, and only the metadata log can correct it.
@@ -231,7 +236,7 @@ export class PeerTransport implements RaftTransport {
       !this.#options.addresses.has(nodeId) &&
       address !== null &&
       addressText(address) !== addressText(link.address);
-    return hasMoved || this.#dependencies.clock.nowMs() - openedAtMs < RECONNECT_WITHIN_MS;
+    return hasMoved || this.#dependencies.clock.nowMs() - graceFromMs < RECONNECT_WITHIN_MS;
   }
 
   #openBootstrap(address: RpcAddress): void {
@@ -318,7 +323,7 @@ export class PeerTransport implements RaftTransport {
     // Replace any previous stream: the peer has restarted, or lost that stream before this node
     // noticed.
     streams.get(directoryId)?.stream.destroy();
-    streams.set(directoryId, { stream, address, openedAtMs: this.#dependencies.clock.nowMs() });
+    streams.set(directoryId, { stream, address, graceFromMs: this.#dependencies.clock.nowMs() });
     const forget = (): void => {
       if (streams.get(directoryId)?.stream !== stream) return;
       streams.delete(directoryId);
@@ -369,6 +374,18 @@ export class PeerTransport implements RaftTransport {
     if (message.kind === "fetchResponse" && message.epoch >= (this.#recordSource?.epoch ?? 0)) {
       this.#recordSource = { leaderId: nodeId, epoch: message.epoch, stream, isReset: false };
     }
+    this.#maybeRenewGrace(peer, message);
     this.#listener?.onMessage({ nodeId, directoryId }, message);
+  }
+
+  /**
+   * A voter that rejects a pre-vote may have the longest log. No other voter can then win until it
+   * has been the leader for long enough to replicate that log.
+   */
+  #maybeRenewGrace({ nodeId, directoryId }: Hello, message: RaftMessage): void {
+    if (message.kind !== "voteResponse") return;
+    if (!message.isPreVote || message.isGranted || message.leaderId === nodeId) return;
+    const incoming = this.#incomingStreams.get(nodeId)?.get(directoryId);
+    if (incoming !== undefined) incoming.graceFromMs = this.#dependencies.clock.nowMs();
   }
 }

@@ -1,4 +1,3 @@
-import { addressText } from "../../base/address.ts";
 import { type Clock, schedulePeerTimeout, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
@@ -12,6 +11,7 @@ import {
   type RpcStream,
 } from "../../base/rpc.ts";
 import { CONTROLLER_APIS } from "../../protocol/apis.ts";
+import { codecFor } from "../../protocol/codec/codec.ts";
 import { type ErrorName, KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
@@ -23,7 +23,7 @@ import {
   decodeControlRequest,
   encodeControlResponse,
 } from "./control-codec.ts";
-import { Reachability } from "./reachability.ts";
+import { type BrokerAddress, Reachability } from "./reachability.ts";
 
 /**
  * Describes a broker that is gone: it has no control stream and has failed a probe (rule `fast-failure-detection`).
@@ -62,6 +62,8 @@ export interface ControlServerOptions {
   readonly leader: () => LeaderAndEpoch;
   /** Returns the address at which to probe a broker. Default: the one that it advertises. */
   readonly addressOf?: (brokerId: number, advertised: RpcAddress) => RpcAddress;
+  /** Returns the unfenced brokers, with their advertised addresses. */
+  readonly activeBrokers: () => readonly BrokerAddress[];
   /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
   readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerResponse>;
   readonly onSessionLost: (session: LostSession) => void;
@@ -72,8 +74,6 @@ interface Session {
   readonly stream: RpcStream;
   /** The most recent broker epoch that the broker sent. */
   brokerEpoch: number | null;
-  /** Null until the node has sent a request as a registered broker. */
-  reachability: Reachability | null;
   /** The number of requests in flight. */
   requestCount: number;
   /**
@@ -119,6 +119,7 @@ export class ControlServer {
   /** The most recent session of each node, by node id. */
   readonly #sessions = new Map<number, Session>();
   readonly #probes = new Map<number, Probe>();
+  readonly #reachability: Reachability;
   #expecting: Timer | null = null;
   #lastRejection = "";
   #isClosed = false;
@@ -126,6 +127,11 @@ export class ControlServer {
   constructor(dependencies: ControlServerDependencies, options: ControlServerOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
+    this.#reachability = new Reachability({
+      ...dependencies,
+      open: (address, listener) =>
+        dependencies.rpc.open(address, PROBE_SERVICE, encodeHello(options.hello()), listener),
+    });
   }
 
   /**
@@ -138,6 +144,7 @@ export class ControlServer {
     // Since these probes began, another controller may have renewed the brokers' leases.
     for (const probe of this.#probes.values()) probe.cancel();
     this.#probes.clear();
+    this.#reachability.clear();
     this.#expecting = this.#dependencies.clock.after(EXPECTED_WITHIN_MS, () => {
       for (const { brokerId, brokerEpoch, address } of brokers) {
         if (this.#sessions.has(brokerId) || this.#probes.has(brokerId)) continue;
@@ -151,10 +158,8 @@ export class ControlServer {
   close(): void {
     this.#isClosed = true;
     this.#expecting?.cancel();
-    for (const { stream, reachability } of this.#sessions.values()) {
-      stream.end();
-      reachability?.close();
-    }
+    this.#reachability.close();
+    for (const { stream } of this.#sessions.values()) stream.end();
     for (const probe of this.#probes.values()) probe.cancel();
     this.#sessions.clear();
     this.#probes.clear();
@@ -184,19 +189,11 @@ export class ControlServer {
     const { nodeId, brokerEpoch } = hello;
     const resetCountsFromMs =
       this.#dependencies.clock.nowMs() + (this.#sessions.has(nodeId) ? 2 * PING_MS : 0);
-    const session: Session = {
-      hello,
-      stream,
-      brokerEpoch,
-      reachability: null,
-      requestCount: 0,
-      resetCountsFromMs,
-    };
+    const session: Session = { hello, stream, brokerEpoch, requestCount: 0, resetCountsFromMs };
     // The node is evidently alive, so cancel any probe and replace its old stream.
     this.#probes.get(nodeId)?.cancel();
     this.#probes.delete(nodeId);
     this.#sessions.get(nodeId)?.stream.destroy();
-    this.#removeSession(nodeId);
     this.#sessions.set(nodeId, session);
     return {
       onMessage: (bytes: Buffer) => this.#onMessage(session, bytes),
@@ -236,13 +233,13 @@ export class ControlServer {
   ): Promise<ControlResponse["outcome"]> {
     const { serve, leader } = this.#options;
     try {
-      const probed = this.#checkReachable(session);
-      // A leader that has just become unreachable must not remove its successors from the ISR.
-      if (probed !== null && apiKey === CONTROLLER_APIS.alterPartition.key) {
-        await probed;
-        void this.#checkReachable(session);
+      const request = { apiKey, apiVersion, body };
+      const test = this.#startTest(session, request);
+      if (test !== null) {
+        await test;
+        this.#checkReachable(session);
       }
-      const response = await serve({ apiKey, apiVersion, body }, session.hello);
+      const response = await serve(request, session.hello);
       return { kind: "success", response: response };
     } catch (error) {
       return { kind: "error", ...this.#errorOf(error), leader: leader() };
@@ -250,35 +247,47 @@ export class ControlServer {
   }
 
   /**
-   * Throws a retriable KafkaError if the broker accepts no connections. Its followers cannot
-   * replicate from it, so its lease and its session must expire, as in a network partition (rule
-   * `two-way-reachability`). Returns a promise for the end of the latest probe, or null if the result
-   * does not matter.
+   * Starts a test of whether the broker accepts connections, if one is needed (rule
+   * `two-way-reachability`). Returns the test if the request must wait for it, and otherwise null.
    */
-  #checkReachable(session: Session): Promise<void> | null {
-    const { clock, rpc } = this.#dependencies;
-    const { nodeId, address: advertised } = session.hello;
-    if (session.brokerEpoch === null || advertised === null) return null;
-    const address = this.#options.addressOf?.(nodeId, advertised) ?? advertised;
-    session.reachability ??= new Reachability(clock, (listener) =>
-      rpc.open(address, PROBE_SERVICE, encodeHello(this.#options.hello()), listener),
+  #startTest({ hello, brokerEpoch }: Session, request: ControllerRequest): Promise<void> | null {
+    const { nodeId: brokerId, address } = hello;
+    if (brokerEpoch === null || address === null) return null;
+    const active = this.#options.activeBrokers();
+    const selfId = this.#options.hello().nodeId;
+    const others = active.filter((each) => each.brokerId !== brokerId && each.brokerId !== selfId);
+    const last = this.#reachability.resultOf(brokerId);
+    // An old success is not enough to unfence a broker, or to let it remove its successors from an ISR.
+    const isCritical =
+      request.apiKey === CONTROLLER_APIS.alterPartition.key ||
+      !active.some((each) => each.brokerId === brokerId);
+    const mustWait =
+      last === "unreachable" || (last === "reachable" && isCritical && others.length > 0);
+    if (!mustWait && !this.#reachability.isTestDue(brokerId)) return null;
+    const test = this.#reachability.test(
+      this.#resolve({ brokerId, address }),
+      others.map((other) => this.#resolve(other)),
     );
-    const probed = session.reachability.refresh();
-    const others = [...this.#sessions.values()].filter((other) => other !== session);
-    const count = (state: Reachability["state"]): number =>
-      others.filter(({ reachability }) => reachability?.state === state).length;
-    // Unless this controller reaches most other brokers, the fault is probably on its own side.
-    if (count("reachable") <= count("unreachable")) return null;
-    if (session.reachability.state !== "unreachable") return probed;
+    return mustWait && !wantsShutDown(request) ? test : null;
+  }
+
+  /**
+   * Throws a retriable KafkaError if the broker has failed its test or disconnected during it. Its
+   * followers cannot replicate from it, so its lease and its session must expire.
+   */
+  #checkReachable(session: Session): void {
+    const { nodeId } = session.hello;
+    const isConnected = this.#sessions.get(nodeId) === session;
+    if (isConnected && this.#reachability.resultOf(nodeId) !== "unreachable") return;
     throw new KafkaError(
       "NOT_CONTROLLER",
-      `The controller cannot connect to broker ${nodeId} at ${addressText(address)}. Check that the address is correct and that no firewall blocks it.`,
+      `The controller cannot connect to broker ${nodeId}. Check that its address is correct and that no firewall blocks it.`,
     );
   }
 
-  #removeSession(nodeId: number): void {
-    this.#sessions.get(nodeId)?.reachability?.close();
-    this.#sessions.delete(nodeId);
+  /** Replaces a broker's advertised address with the one at which to probe it. */
+  #resolve({ brokerId, address }: BrokerAddress): BrokerAddress {
+    return { brokerId, address: this.#options.addressOf?.(brokerId, address) ?? address };
   }
 
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
@@ -299,14 +308,14 @@ export class ControlServer {
       `Closing the control stream of node ${nodeId}: ${message}`,
     );
     session.stream.destroy();
-    if (this.#sessions.get(nodeId) === session) this.#removeSession(nodeId);
+    if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
   }
 
   #onEnd(session: Session, { kind }: RpcEnd): void {
     const { hello, brokerEpoch } = session;
     const { nodeId, address } = hello;
     if (this.#sessions.get(nodeId) !== session) return;
-    this.#removeSession(nodeId);
+    this.#sessions.delete(nodeId);
     if (this.#isClosed || brokerEpoch === null || address === null) return;
     const isReset =
       kind === "reset" && this.#dependencies.clock.nowMs() >= session.resetCountsFromMs;
@@ -315,7 +324,7 @@ export class ControlServer {
   }
 
   #probe(advertised: RpcAddress, session: LostSession): void {
-    const address = this.#options.addressOf?.(session.brokerId, advertised) ?? advertised;
+    const { address } = this.#resolve({ brokerId: session.brokerId, address: advertised });
     const opening = encodeHello(this.#options.hello());
     const target = { address, opening, isReset: session.how === "reset" };
     const probe = new Probe(this.#dependencies, target, (isGone) => {
@@ -324,6 +333,13 @@ export class ControlServer {
     });
     this.#probes.set(session.brokerId, probe);
   }
+}
+
+/** Whether the request is a heartbeat that asks for controlled shutdown, which only gives up leaderships. */
+function wantsShutDown({ apiKey, apiVersion, body }: ControllerRequest): boolean {
+  const { key, minVersion, maxVersion, request } = CONTROLLER_APIS.brokerHeartbeat;
+  if (apiKey !== key || apiVersion < minVersion || apiVersion > maxVersion) return false;
+  return codecFor(request, apiVersion).decode(body).wantShutDown;
 }
 
 interface ProbeTarget {

@@ -93,6 +93,7 @@ export type MissingBatchesSource = (
 export interface ControllerService {
   serve(request: ControllerRequest): Promise<ControllerResponse>;
   brokerGone(session: LostSession): void;
+  activeBrokers(): readonly ActiveBroker[];
 }
 
 /** The parts of the node that the peer streams call into. */
@@ -143,8 +144,7 @@ export class NodePeers {
     const link = { ...dependencies, rpc };
     this.hello = (): Hello => {
       const { clusterId, directoryId, brokerEpoch } = state();
-      const { host } = options.advertised;
-      const address = { host, port: this.#port };
+      const address = { host: options.advertised.host, port: this.#port };
       return { clusterId, directoryId, brokerEpoch, address, nodeId: options.nodeId };
     };
     const { hello } = this;
@@ -187,6 +187,7 @@ export class NodePeers {
       hello,
       leader,
       addressOf: (brokerId, advertised) => this.brokerAddress(brokerId, advertised),
+      activeBrokers: () => service.activeBrokers(),
       serve: (request) => service.serve(request),
       onSessionLost: (session) => {
         if (!this.#mayHoldLease(session)) service.brokerGone(session);

@@ -1,7 +1,6 @@
 import { Partition } from "../../replica/partition/partition.ts";
 import type { FirewallRule } from "../runtime/rpc.ts";
 import { isInSync, until, waitFor } from "./convergence.ts";
-import type { ClusterNode } from "./node.ts";
 import type { ClusterWorld } from "./world.ts";
 
 /** Time to notice the firewall, elect a controller and let a broker session expire. */
@@ -15,8 +14,7 @@ const STABLE_MS = 10_000;
  * until all replicas are in sync again.
  */
 export async function checkMajorityServes(world: ClusterWorld, rule: FirewallRule): Promise<void> {
-  const others = world.nodes.filter(({ machine }) => machine !== rule.machine);
-  const problem = (): string | null => findOutage(world, others);
+  const problem = (): string | null => findOutage(world, rule);
   world.result.logEvent(`firewall ${JSON.stringify(rule)}, with no other fault active`);
   const remove = world.rpc.addFirewallRule(rule);
   const deadlineMs = world.clock.nowMs + TAKEOVER_MS;
@@ -34,8 +32,13 @@ export async function checkMajorityServes(world: ClusterWorld, rule: FirewallRul
   await until(world, isInSync, "all replicas to be in sync after a firewall was removed");
 }
 
-/** Returns the reason why `nodes` cannot serve without the remaining nodes, or null if they can. */
-function findOutage(world: ClusterWorld, nodes: readonly ClusterNode[]): string | null {
+/** Returns the reason why the cluster cannot serve despite the firewall, or null if it can. */
+function findOutage(world: ClusterWorld, rule: FirewallRule): string | null {
+  // An active controller that still accepts connections may stay in office, and its broker unfenced.
+  const nodes = world.nodes.filter(
+    (node) =>
+      node.machine !== rule.machine || (rule.direction === "outbound" && node === world.leader),
+  );
   const ids = nodes.map(({ id }) => id);
   if (!nodes.some((node) => node === world.leader)) return "no other node is the active controller";
   for (const { brokerId, isFenced } of world.reference.image.brokers.values()) {
@@ -46,7 +49,9 @@ function findOutage(world: ClusterWorld, nodes: readonly ClusterNode[]): string 
     const leader = world.partitionLeader(partition);
     const replica = leader === null ? undefined : world.replica(leader, partition);
     if (!(replica instanceof Partition) || !replica.mayAck) return true;
-    return replica.replicas.some((id) => replica.isr.includes(id) !== ids.includes(id));
+    const canBeInSync = (id: number): boolean =>
+      id === leader?.id ? ids.includes(id) : world.node(id).machine !== rule.machine;
+    return replica.replicas.some((id) => replica.isr.includes(id) !== canBeInSync(id));
   });
   if (stuck === undefined) return null;
   return `${stuck.key} cannot commit on the other brokers: ${JSON.stringify(world.partition(stuck))}`;

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { Partition } from "../../../src/replica/partition/partition.ts";
-import { isInSync, waitFor } from "../../../src/sim/cluster/convergence.ts";
+import { isInSync, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
 import { checkMajorityServes } from "../../../src/sim/cluster/firewall.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
@@ -26,18 +26,22 @@ const ROLES = [
   { role: "a broker-only node", nodes: SEPARATE, pick: otherBroker },
 ];
 
+interface Setup extends Omit<(typeof ROLES)[number], "role"> {
+  readonly config?: Record<string, string>;
+}
+
 /**
  * Runs the script on the picked node, which leads the partition if it is a broker. The partition
  * has no successor for a leader that manages to shrink the ISR, which it tries after 4 seconds.
  */
 async function withNode(
-  { nodes, pick }: Omit<(typeof ROLES)[number], "role">,
+  { nodes, pick, config }: Setup,
   script: (world: ClusterWorld, node: ClusterNode) => Promise<void>,
 ): Promise<void> {
   const random = new SeededRandom("firewall");
   const world = await threeNodes(random, {
     nodes,
-    config: { "replica.lag.time.max.ms": "4000", "min.insync.replicas": "1" },
+    config: { "replica.lag.time.max.ms": "4000", "min.insync.replicas": "1", ...config },
     topics: [{ name: PARTITION.topic, partitionCount: 1, replicationFactor: 3, config: {} }],
   });
   await runScript(world, random, async () => {
@@ -60,13 +64,13 @@ function hasTwoAcknowledgingLeaders(world: ClusterWorld): boolean {
   );
 }
 
-describe.for(ROLES)("the other nodes take over from $role", (role) => {
+describe.for(ROLES)("the cluster serves despite a firewall on $role", (role) => {
   test.for([
     { direction: "inbound", action: "reset" },
     { direction: "inbound", action: "drop" },
     { direction: "outbound", action: "reset" },
     { direction: "outbound", action: "drop" },
-  ] as const)("after its lease, if a firewall has the rule $direction $action", (rule) =>
+  ] as const)("with one lease at a time, under the rule $direction $action", (rule) =>
     withNode(role, async (world, { machine }) => {
       const overlap = waitFor(world, hasTwoAcknowledgingLeaders, 20_000);
       await checkMajorityServes(world, { machine, ...rule });
@@ -99,10 +103,76 @@ test("a voter that accepts no new connections does not stay the active controlle
     await checkMajorityServes(world, rule);
   }));
 
-test("a controller that can connect to no broker fences none", () =>
-  withNode({ nodes: SEPARATE.slice(0, 4), pick: activeController }, async (world, { machine }) => {
-    world.rpc.addFirewallRule({ machine, direction: "outbound", action: "drop" });
-    const hasFenced = (): boolean =>
-      [...world.reference.image.brokers.values()].some(({ isFenced }) => isFenced);
-    expect(await waitFor(world, hasFenced, 30_000)).toBe(false);
-  }));
+function blockInbound(world: ClusterWorld, { machine }: ClusterNode): void {
+  world.rpc.addFirewallRule({ machine, direction: "inbound", action: "reset" });
+}
+
+function isFenced(world: ClusterWorld, { id }: ClusterNode): boolean {
+  return world.reference.image.brokers.get(id)!.isFenced;
+}
+
+test.for(["an equal", "the longest"])(
+  "an unreachable voter with %s log keeps the quorum alive when the leader stops",
+  (log) =>
+    withNode({ nodes: SEPARATE, pick: activeController }, async (world, old) => {
+      const [closed, other] = world.controllers.filter((node) => node !== old);
+      blockInbound(world, closed!);
+      await world.sleep(10_000);
+      if (log === "the longest") world.rpc.links.block(old.machine, other!.machine);
+      await new TopicAdmin(world, "creator").create(
+        { name: "extra", partitionCount: 1, replicationFactor: 1, config: {} },
+        0,
+      );
+      old.powerOff();
+      expect(await waitFor(world, () => world.leader === other, 25_000)).toBe(true);
+      expect(await waitFor(world, () => world.leader !== other, 10_000)).toBe(false);
+    }),
+);
+
+describe("an unreachable broker", () => {
+  const setup = { nodes: SEPARATE, pick: otherBroker };
+  const events: Record<string, (world: ClusterWorld, node: ClusterNode) => void> = {
+    "it reconnects": (world, node) =>
+      world.rpc.breakConnections(node.machine, world.leader!.machine),
+    "the controller changes": (world) => world.leader!.kill(),
+    "the other brokers stop": (world, node) => {
+      for (const other of world.brokers) if (other !== node) other.kill();
+    },
+  };
+
+  test.for(Object.entries(events))("stays fenced when %s", ([, cause]) =>
+    withNode(setup, async (world, node) => {
+      blockInbound(world, node);
+      await until(world, () => isFenced(world, node), "the broker to be fenced");
+      // A broker can be unfenced only once it has applied its fencing.
+      await world.sleep(3_000);
+      cause(world, node);
+      expect(await waitFor(world, () => !isFenced(world, node), 10_000)).toBe(false);
+    }),
+  );
+
+  test("completes a controlled shutdown promptly", () =>
+    withNode(setup, async (world, node) => {
+      blockInbound(world, node);
+      await world.sleep(6_000);
+      const startMs = world.clock.nowMs;
+      await node.stop();
+      expect(world.clock.nowMs - startMs).toBeLessThan(3_000);
+    }));
+});
+
+test.for(["drop", "reset"] as const)(
+  "a controller that can connect to no broker fences none (%s)",
+  (action) => {
+    const config = { "broker.session.timeout.ms": "2000", "broker.heartbeat.interval.ms": "500" };
+    const setup = { nodes: SEPARATE.slice(0, 4), pick: activeController, config };
+    return withNode(setup, async (world, { machine }) => {
+      // Reconnect one broker, so that its requests are out of step with those of the others.
+      world.rpc.breakConnections(machine, world.node(1).machine);
+      await world.sleep(6_000);
+      world.rpc.addFirewallRule({ machine, direction: "outbound", action });
+      const hasFenced = (): boolean => world.brokers.some((node) => isFenced(world, node));
+      expect(await waitFor(world, hasFenced, 15_000)).toBe(false);
+    });
+  },
+);

@@ -115,7 +115,7 @@ describe("PeerTransport", () => {
     expect(observer.received).toEqual([[{ nodeId: 1, directoryId: directory(1) }, fetch(6)]]);
   });
 
-  test("sends on a voter's own stream only while that is new (two-way-reachability)", async () => {
+  test("fetches on a voter's own stream only while that is new (two-way-reachability)", async () => {
     nodes.net.addFirewallRule({ machine: "node-2", direction: "inbound", action: "reset" });
     const [one, two] = [await start(1), await start(2)];
     await nodes.runFor(100);
@@ -124,6 +124,15 @@ describe("PeerTransport", () => {
     one.transport.send(2, fetch(2));
     await nodes.runFor(100);
     expect(two.received.map(([, message]) => message)).toEqual([fetch(1)]);
+  });
+
+  test("queues a fetch on a connecting link if the voter's own stream is old", async () => {
+    const [one, two] = [await start(1, { addresses: new Map() }), await start(2)];
+    await nodes.runFor(10_000);
+    one.transport.setAddress(2, addressOf(2));
+    one.transport.send(2, fetch(1));
+    await nodes.runFor(100);
+    expect(two.received).toHaveLength(1);
   });
 
   test("keeps sending on the stream of a dynamic voter that has moved", async () => {

@@ -2,6 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
+import { CONTROLLER_APIS } from "../../../../src/protocol/apis.ts";
 import { KafkaError, ProtocolError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { encodeHello, type Hello } from "../../../../src/rpc/hello.ts";
 import type { LeaderAndEpoch } from "../../../../src/raft/raft-client.ts";
@@ -49,10 +50,14 @@ describe("the control stream", () => {
     const { rpc, clock } = nodes.process(`node-${nodeId}`);
     const requests: [from: number, body: string][] = [];
     const lost: LostSession[] = [];
-    const state = { serve: reversed };
+    const warnings: string[] = [];
+    const warn = (_fields: object, text: string) => void warnings.push(text);
+    const state = { serve: reversed, activeIds: [] as number[] };
     const server = new ControlServer(
-      { rpc, clock, logger: SILENT_LOGGER },
+      { rpc, clock, logger: { ...SILENT_LOGGER, warn } },
       {
+        activeBrokers: () =>
+          state.activeIds.map((brokerId) => ({ brokerId, address: addressOf(brokerId) })),
         hello: () => helloOf(nodeId),
         leader: knownLeader,
         serve: (received, from) => {
@@ -67,7 +72,7 @@ describe("the control stream", () => {
       clock.kill();
       rpc.kill();
     };
-    return { server, rpc, requests, lost, state, kill };
+    return { server, rpc, requests, lost, warnings, state, kill };
   }
 
   async function broker(nodeId: number, brokerEpoch: () => number | null = () => 40) {
@@ -113,6 +118,28 @@ describe("the control stream", () => {
       [2, "ed"],
       [0, ""],
     ]);
+  });
+
+  test("rejects AlterPartition from a broker that has just become unreachable, and warns once", async () => {
+    const { state, warnings } = await controller(1);
+    state.activeIds = [8, 9];
+    const [other, { client }] = [await broker(8), await broker(9)];
+    const alter = (from: ControlClient) =>
+      outcomeOf(
+        from.request({ ...request(""), apiKey: CONTROLLER_APIS.alterPartition.key }, 5_000),
+      );
+    await alter(other.client);
+    expect(await alter(client)).toMatchObject({ lastOffset: 0 });
+    const remove = nodes.net.addFirewallRule({
+      machine: "node-9",
+      direction: "inbound",
+      action: "reset",
+    });
+    expect(await alter(client)).toMatchObject({ errorName: "NOT_CONTROLLER" });
+    expect(await alter(client)).toMatchObject({ errorName: "NOT_CONTROLLER" });
+    expect(warnings).toEqual([expect.stringContaining("broker 9 at node-9:9093")]);
+    remove();
+    expect(await alter(client)).toMatchObject({ lastOffset: 0 });
   });
 
   test("returns a null offset for a request that wrote no records", async () => {

@@ -81,6 +81,7 @@ describe("nodes connected over real gRPC", () => {
   test("send requests to the active controller, which detects when their process exits", async () => {
     const lost: LostSession[] = [];
     const server = new ControlServer(dependencies, {
+      activeBrokers: () => [],
       hello: () => helloOf(1),
       leader: () => ({ leaderId: 1, leaderEpoch: 3 }),
       serve: ({ body }) => Promise.resolve({ lastOffset: body.length, body }),
