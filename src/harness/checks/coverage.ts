@@ -25,7 +25,7 @@ export class Coverage implements EventReader {
   #named: readonly string[] = [];
   #fromSets: readonly string[] = [];
   #skipped: readonly string[] = [];
-  /** Whether the trial is one of several jobs, whose `union` decides what is owed. */
+  /** Whether an earlier build has shared the plan among jobs, so that this timeline owes no step. */
   #isShared = false;
   /** The names of the planned steps, by id. */
   readonly #planned = new Map<string, string>();

@@ -183,8 +183,12 @@ export async function copyRun(source: string, destination: string): Promise<RunR
 export function readReport(directory: string): RunReport {
   const { json: path } = reportPathsOf(directory);
   const value = readJsonFile(path, REMEDY);
-  // Only Holdfast writes this file. The schema catches another file of that name.
-  return withRemedy(() => parse(path, reportSchema, value)) as unknown as RunReport;
+  // Only Holdfast writes this file, so its outline tells its format.
+  if (reportSchema.safeParse(value).success) return value as RunReport;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `${path} is not the report of a run, or another release of Holdfast has written it. ${REMEDY}`,
+  );
 }
 
 /** Returns the shell command line that repeats a saved run. */

@@ -29,7 +29,7 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   }),
   confirmed: () => ({
     reason: "The run ended at this failure, so later scenarios were not played.",
-    remedy: "Pass --jobs 1 to play the whole plan.",
+    remedy: "Run it again to play the whole plan.",
   }),
   "steps-left-out": ({ count, total, error }) => ({
     reason: `The replay left out ${count} of the plan's ${total} steps: ${error}`,

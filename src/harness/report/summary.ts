@@ -89,7 +89,9 @@ function totalsOf(report: Report): string[] {
       ({ sink, count }) =>
         `Each id is owed ${count} different outputs in ${sink}, as in the baseline.`,
     ),
-    (traffic.length === 0 ? "" : `${noun}${exploration ? " in all runs" : ""}: ${traffic.join(", ")}. `) +
+    (traffic.length === 0
+      ? ""
+      : `${noun}${exploration ? " (all runs)" : ""}: ${traffic.join(", ")}. `) +
       `${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}.`,
   ];
 }

@@ -148,6 +148,7 @@ export interface EngineErrorEvent {
 export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
   | { readonly code: "bailed" }
+  // Only in timelines of earlier builds, which played a failure again in one job.
   | { readonly code: "confirmed" }
   | {
       readonly code: "steps-left-out";
@@ -241,7 +242,7 @@ export interface FaultsChosenEvent {
   readonly skipped: readonly string[];
 }
 
-/** Other jobs of the run have been started, and may play the steps that this one plans. */
+/** Only in timelines of earlier builds: other jobs may have played the steps that this one plans. */
 export interface PlanSharedEvent {
   readonly kind: "plan-shared";
 }

@@ -91,7 +91,7 @@ test("passes for a safe application, with the archive from a URL", async () => {
 test("leaves out the evidence of an exploration's failures, and merge accepts the rest", async () => {
   const args = `explore --bail --depth 1 ${LOSSY}`;
   const { exitCode, outputs, summary } = await runAction({ args, report: "my exploration" });
-  expect(summary).toMatch(/^<h3>Holdfast FAILED: .*Failure 1: /s);
+  expect(summary).toMatch(/^<h3>Holdfast FAILED: .*\(failure 1\)/s);
   expect(exitCode).toBe(3);
   const shared = outputs["report"]!;
   expect(filesIn(join(shared, "failures/1"))).toEqual(RUN_FILES);

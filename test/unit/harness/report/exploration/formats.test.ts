@@ -26,7 +26,8 @@ describe("the summary", () => {
       "FAILED: 12 acknowledged records lost
         The budget ran out, so there may be failures that it has not found.
         Points: 2 survived, 1 failed, 1 inconclusive, 1 not reached, 1 untried. 9 runs at depth 2 (single faults and pairs).
-        Records in all runs: 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 125.0 s on Holdfast, profile durable, seed 7.
+        Records (all runs): 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 125.0 s on Holdfast, profile durable, seed
+        7.
 
       error [lost]: 12 acknowledged records lost (failure 1)
         Found: 12 acknowledged records are missing from orders-0.
@@ -61,7 +62,8 @@ describe("the summary", () => {
           To check end to end, give holdfast explore the application's input with --feed or --accepted, and its output with
           --expect.
           Points: 2 survived, 1 not reached. 9 runs at depth 2 (single faults and pairs).
-          Records in all runs: 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 125.0 s on Holdfast, profile durable, seed 7."
+          Records (all runs): 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 125.0 s on Holdfast, profile durable, seed
+          7."
       `);
   });
 
