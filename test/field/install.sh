@@ -1,71 +1,59 @@
 #!/bin/bash
-# Usage: install.sh FOLDER
-# Installs the software of the application in FOLDER, at pinned versions, in the cache folder. Idempotent.
+# Usage: install.sh FOLDER [SERVER...]
+# Installs the application in FOLDER in the cache folder, unless that has been done, and links FOLDER/software to it.
+# The application has a script of its own, or the file of a package manager with exact versions.
 set -euo pipefail
-application=$(basename "$1")
-sources=$(cd "$(dirname "$0")" && pwd)
-spring=$sources/../../examples/spring-gateway
-. "$sources/../bench/kafka/env.sh"
-[[ $1 != */study/programs/* ]] || application=study-$application
-target=$CACHE/field/$application
+shopt -s nullglob
+script=$(realpath "$0")
+tests=$(dirname "$script")/..
+. "$tests/bench/kafka/env.sh"
 cd "$1"
+mkdir -p "$CACHE/field"
 
-install_postgres() {
-  compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || { apt-get update -qq && apt-get install -y -qq postgresql; }
+apt_install() {
+  flock "$CACHE/field/apt.lock" sh -c "apt-get update -qq && apt-get install -y -qq $1"
 }
 
-install_redis() {
-  command -v redis-server >/dev/null || { apt-get update -qq && apt-get install -y -qq redis-server; }
-}
-
-install_jars() {
-  mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$target/libs"
-}
-
-install_python_packages() {
-  python3 -m venv "$target"
-  "$target/bin/pip" install -q --disable-pip-version-check -r requirements.txt
-}
-
-install_node_packages() {
-  cp package.json "$target"
-  npm install --prefix "$target" --silent --no-audit --no-fund --ignore-scripts
-}
-
-compile_java() {
-  javac -J-XX:TieredStopAtLevel=1 -proc:none -cp "$target/libs/*" -d "$target/classes" ./*.java
-}
-
-# A program of the study has a script of its own, or the file of a package manager.
-install_program() {
-  ! grep -q '"postgres"' program.json || install_postgres
-  ! grep -q '"redis"' program.json || install_redis
-  if [ -f install.sh ]; then bash install.sh "$target"
-  elif [ -f pom.xml ]; then install_jars && { ! compgen -G '*.java' >/dev/null || compile_java; }
-  elif [ -f requirements.txt ]; then install_python_packages
-  elif [ -f package.json ]; then install_node_packages
-  else bash "$sources/../support/build-go.sh" . "$target/program"
+install_software() {
+  if [ -f install.sh ]; then bash install.sh "$target"; return; fi
+  if [ -f requirements.txt ]; then
+    python3 -m venv "$target"
+    "$target/bin/pip" install -q --disable-pip-version-check -r requirements.txt
+  fi
+  if [ -f package.json ]; then
+    cp package.json "$target"
+    npm install --prefix "$target" --silent --no-audit --no-fund --ignore-scripts
+  fi
+  if [ -f go.mod ]; then GOFLAGS=-mod=mod bash "$tests/support/build-go.sh" . "$target/program"; fi
+  if [ -f pom.xml ]; then
+    mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$target/libs"
+  else
+    # Kafka Streams and Kafka Connect are among the jars of test/bench/kafka/setup.sh.
+    ln -s "$LIBS" "$target/libs"
+  fi
+  if compgen -G '*.java' >/dev/null; then
+    javac -J-XX:TieredStopAtLevel=1 -parameters -cp "$target/libs/*" -d "$target/classes" ./*.java
   fi
 }
 
-wanted=$({ echo "$KV"; find . "$sources" "$spring" -maxdepth 1 -regextype egrep -regex '.*(\.(sh|xml|java|go|mod|txt)|/package\.json)' | sort | xargs cat; } | sha256sum)
-[ "$(cat "$target/.done" 2>/dev/null)" != "$wanted" ] || exit 0
-rm -rf "$target"
-mkdir -p "$target"
-case $application in
-  study-*) install_program ;;
-  rsyslog) bash install.sh "$target" ;;
-  spring-jdbc | camel) install_postgres; install_jars; compile_java ;;
-  spring-*) bash "$spring/install.sh" "$target" ;;
-  faststream) install_postgres; bash install.sh "$target" ;;
-  celery) install_redis; install_python_packages ;;
-  relays) install_postgres; install_redis; install_python_packages; install_jars; compile_java ;;
-  avro | bytewax | notifier | schemas) install_python_packages ;;
-  mutants) install_postgres; install_python_packages; install_node_packages ;;
-  dependencies) install_postgres ;;
-  watermill) bash "$sources/../support/build-go.sh" . "$target/router" ;;
-  # Kafka Streams and Kafka Connect are among the jars of test/bench/kafka/setup.sh.
-  streams*) ln -s "$LIBS" "$target/libs" && compile_java ;;
-  connect-*) ln -s "$LIBS" "$target/libs" ;;
-esac
-echo "$wanted" >"$target/.done"
+command -v kcat >/dev/null || apt_install kcat
+for server in "${@:2}"; do
+  case $server in
+    postgres) compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || apt_install postgresql ;;
+    redis) command -v redis-server >/dev/null || apt_install redis-server ;;
+  esac
+done
+
+# Applications with the same packages and compiled sources share an installation.
+inputs='.*(\.(java|go)|/(install\.sh|requirements\.txt|package\.json|go\.mod|pom\.xml)|/src/.*)'
+hash=$({ echo "$KV"; find . -type f -regextype egrep -regex "$inputs" | sort | xargs cat "$script"; } | sha256sum)
+target=$CACHE/field/${hash:0:16}
+exec 9>"$target.lock"
+flock 9
+if [ ! -f "$target/.done" ]; then
+  rm -rf "$target"
+  mkdir "$target"
+  install_software 9>&-
+  touch "$target/.done"
+fi
+ln -sfn "$target" software

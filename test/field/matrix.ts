@@ -3,7 +3,7 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { FindingKind, RunReport } from "../../src/index.ts";
-import { markdownTable, readJson } from "./reported/support/study.ts";
+import { markdownTable, readJson } from "./support/study.ts";
 
 const PAGE = "docs/reference/scenario-matrix.md";
 

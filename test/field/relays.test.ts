@@ -1,32 +1,34 @@
 // The relay in front of Debian's PostgreSQL and Redis, with their real clients.
 import { writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
 import pg from "pg";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ignore } from "../../src/base/ignore.ts";
 import type { CallRule } from "../../src/harness/faults/dependency.ts";
 import { FIRST_ID, startRelay } from "../support/dependency-relay.ts";
 import { outputOf, runProgram } from "../support/programs.ts";
-import { PEERS_FOLDER } from "../support/python.ts";
 import { until } from "../support/until.ts";
-import { startPostgres } from "./support/postgres.ts";
-import { observeRedis } from "./support/redis.ts";
-import { install } from "./support/run.ts";
+import { startPostgres, startRedis } from "./support/servers.ts";
+import { installCopy } from "./support/workspace.ts";
 
-const FOLDER = "test/field/relays";
-const SOFTWARE = join(PEERS_FOLDER, "field/relays");
+const FOLDER = "test-results/relays";
+const SOFTWARE = `${FOLDER}/software`;
 const INSERT = "insert into orders values ($1)";
 const DEADLOCK: CallRule = { times: 1, fault: { action: "error", error: "40P01" } };
 const id = (input: number) => String(FIRST_ID + input);
 
-beforeAll(() => install(FOLDER));
+beforeAll(() => installCopy("test/field/relays", FOLDER, ["postgres", "redis"]));
+
+async function linesOf(command: string, args: readonly string[]): Promise<string[]> {
+  return (await outputOf(command, args)).split("\n").filter((line) => line !== "");
+}
 
 /** Starts a server with the table `orders`, a relay, and a client of that. */
 async function start() {
-  const { env, query } = await startPostgres();
+  const env = await startPostgres(onTestFinished);
+  const query = (sql: string) => linesOf("psql", [env.DATABASE_URL, "-Atc", sql]);
   await query("create table orders (id bigint primary key)");
-  const relay = await startRelay({ host: "127.0.0.1", port: Number(env["PGPORT"]) });
+  const relay = await startRelay({ host: "127.0.0.1", port: Number(env.PGPORT) });
   const url = `postgresql://shop@127.0.0.1:${relay.port}/postgres`;
   const connect = async () => {
     const client = new pg.Client(url).on("error", ignore);
@@ -268,8 +270,8 @@ describe("PostgreSQL", () => {
 });
 
 test("Redis gets a pipeline unchanged, and a command whose response is lost", async () => {
-  const { env, read } = await observeRedis(tmpdir());
-  const upstream = { host: "127.0.0.1", port: Number(new URL(env!["REDIS_URL"]!).port) };
+  const { REDIS_URL } = await startRedis(tmpdir(), onTestFinished);
+  const upstream = { host: "127.0.0.1", port: Number(new URL(REDIS_URL).port) };
   const { port, relays } = await startRelay(upstream);
   const ids = Array.from({ length: 20_000 }, (_, input) => id(input));
   const commands = ids.slice(1).map((each) => `RPUSH orders ${each}\r\n`);
@@ -279,6 +281,6 @@ test("Redis gets a pipeline unchanged, and a command whose response is lost", as
   expect(await outputOf("redis-cli", [...redis, "--pipe"], commands.join(""))).toContain(
     "errors: 0",
   );
-  expect((await read(() => Promise.resolve([]))).arrived).toEqual(ids);
+  expect(await linesOf("redis-cli", ["-u", REDIS_URL, "lrange", "orders", "0", "-1"])).toEqual(ids);
   expect(rule.hits).toHaveLength(1);
 });

@@ -1,24 +1,21 @@
 // Pipelines with Confluent's Python serializers and a `long` id. Each is described by one command line, without a driver.
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
-import { beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { join } from "node:path";
+import { beforeEach, describe, expect, test } from "vitest";
 import { type AuditReport, startCluster } from "../../src/index.ts";
 import { holdfast } from "../support/cli.ts";
 import { START_TIMEOUT_MS } from "../support/clusters.ts";
 import { outputOf } from "../support/programs.ts";
-import { PEERS_FOLDER } from "../support/python.ts";
-import { install } from "./support/run.ts";
+import { installCopy } from "./support/workspace.ts";
 
 const SOURCES = "test/field/schemas";
-const PYTHON = resolve(PEERS_FOLDER, "field/schemas/bin/python");
+const PYTHON = "software/bin/python";
 let folder: string;
 
-beforeAll(() => install(SOURCES));
-
-beforeEach(() => {
+beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "holdfast-schemas-"));
-  cpSync(SOURCES, folder, { recursive: true });
+  await installCopy(SOURCES, folder);
   return () => rmSync(folder, { recursive: true });
 });
 

@@ -1,6 +1,6 @@
 // What runs on every commit, and what runs nightly. test/unit/tiers/jobs.test.ts fails if a test
 // file, a test program or a simulator workload is in neither tier.
-import { namesIn, type Twin } from "../field/reported/support/cases.ts";
+import { exploredBugs, variantsOf } from "../field/support/cases.ts";
 import { partOf } from "../support/parts.ts";
 import {
   type Check,
@@ -143,10 +143,12 @@ const QUORUM_ROUNDS = "test/e2e/quorum/kill.test.ts";
 export const NIGHTLY_JOB_MINUTES = 120;
 
 const CORES = 2;
+/** Each shard of the corpus has about nine variants, of which three play at a time. */
+const SCORE_SHARDS = Math.ceil(variantsOf("all").length / 9);
 /** The number of field tests that run at a time. Each needs about half a core. */
 const FIELD_LANES = 2 * CORES;
 /** The field tests that run several clusters at once, or explore, and so need both cores. */
-const WIDE_FIELD_TESTS = ["mutants/exploration", "outcomes", "verdicts"];
+const WIDE_FIELD_TESTS = ["exploration", "outcomes", "verdicts"];
 
 /**
  * The nightly tier. Each check takes about 20 minutes or less on two cores, and each job about 80.
@@ -232,17 +234,20 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     suite("ecosystem", { needs: ["kafka"] }),
   ),
 
-  ...split(
-    "field",
-    { checksPerJob: 12, laneCount: FIELD_LANES },
-    fieldTestsExcept(WIDE_FIELD_TESTS),
-  ),
+  ...split("field", { checksPerJob: 12, laneCount: FIELD_LANES }, [
+    ...fieldTestsExcept([...WIDE_FIELD_TESTS, "advice"]),
+    ...adviceTests(6),
+  ]),
   job("field-wide", ...WIDE_FIELD_TESTS.map(field)),
+  ...split("score", { checksPerJob: 4 }, parts(SCORE_SHARDS).map(score)),
   // The budgets are in wall time, so each exploration has the machine to itself.
   ...split("reported", { checksPerJob: 8 }, [
-    ...namesIn("cases").map((name) => reported(name, "buggy", "--budget 10m")),
-    ...namesIn("cases").map((name) => reported(name, "fixed", "--budget 5m")),
-    ...namesIn("correct").map((name) => reported(name, "fixed", "--budget 20m --depth 1")),
+    ...exploredBugs().flatMap(({ name }) => [
+      explored(name, "--budget 10m"),
+      explored(name.replace("/buggy", "/fixed"), "--budget 5m"),
+    ]),
+    explored("java-exactly-once-pipeline/correct", "--budget 20m --depth 1"),
+    explored("librdkafka-consumer/correct", "--budget 20m --depth 1"),
   ]),
 
   job(
@@ -394,11 +399,26 @@ function fieldTestsExcept(excluded: readonly string[]): Check[] {
     .map(field);
 }
 
-/** Returns a check that explores one twin of an application in test/field/reported. */
-function reported(name: string, twin: Twin, flags: string): Check {
-  const options = `--out "$RESULTS/reported" --twin ${twin} ${flags}`;
-  const command = `${TSX} test/field/reported/measure.ts ${name} ${options}`;
-  return withKafka(program(`reported-${name}-${twin}`, command, "go"));
+function adviceTests(partCount: number): Check[] {
+  return parts(partCount).map((part) =>
+    suite("field", {
+      name: `field-advice-${part}`,
+      files: ["test/field/advice.test.ts"],
+      env: `HOLDFAST_PART=${part}/${partCount}`,
+      needs: ["kafka", "go"],
+    }),
+  );
+}
+
+function score(shard: number): Check {
+  const command = `npm run score -- all --shard ${shard}/${SCORE_SHARDS} --out "$RESULTS/score-${shard}"`;
+  return withKafka(program(`score-shard-${shard}`, command, "go"));
+}
+
+/** Returns a check that explores one variant of the corpus. */
+function explored(name: string, flags: string): Check {
+  const command = `${TSX} test/field/explore.ts ${name} --out "$RESULTS/reported" ${flags}`;
+  return withKafka(program(`reported-${name.replace("/", "-")}`, command, "go"));
 }
 
 function kill(name: string, files: readonly string[], ...needs: readonly Toolchain[]): Check {

@@ -64,7 +64,9 @@ export function pack({ source, request }: Timeline, hidden: readonly string[]): 
   });
   const leak = hidden.find((each) => json.includes(each));
   if (leak !== undefined) throw new Error(`A record contains "${leak}". Run it with other values.`);
-  return brotliCompressSync(json, { params: { [constants.BROTLI_PARAM_LGWIN]: 24 } });
+  // The highest quality would take ten minutes of CPU for the core of the corpus.
+  const params = { [constants.BROTLI_PARAM_LGWIN]: 24, [constants.BROTLI_PARAM_QUALITY]: 9 };
+  return brotliCompressSync(json, { params });
 }
 
 export function unpack(fixture: Buffer): Timeline {

@@ -1,37 +1,7 @@
 // Usage: node --import tsx test/timelines/record.ts REPORT_DIRECTORY NAME
-import { deepStrictEqual } from "node:assert";
-import { mkdirSync, writeFileSync } from "node:fs";
-import { homedir, hostname } from "node:os";
-import { join, resolve } from "node:path";
-import { format } from "oxfmt";
-import { openSavedEvidence } from "../../src/harness/engine/saved-run.ts";
-import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "./fixture.ts";
-
-const MAX_BYTES = 100_000;
-/** A shorter text would occur by chance. */
-const MIN_HIDDEN_LENGTH = 5;
+import { saveFixture } from "./save.ts";
 
 const [directory, name] = process.argv.slice(2);
 if (directory === undefined || name === undefined)
   throw new Error("Pass the report directory of a run, and a name for its fixture.");
-const saved = openSavedEvidence(directory);
-const local = [resolve(directory), process.cwd(), homedir(), hostname()];
-const fixture = pack(
-  saved,
-  local.filter(({ length }) => length >= MIN_HIDDEN_LENGTH),
-);
-const outcome = await outcomeOf(saved);
-deepStrictEqual(await outcomeOf(unpack(fixture)), outcome, "Packing has changed the outcome.");
-if (fixture.length > MAX_BYTES) {
-  throw new Error(
-    `The fixture would have ${fixture.length} bytes, and the limit is ${MAX_BYTES}. Record a run with fewer --faults or a lower --rate.`,
-  );
-}
-const path = join(FIXTURE_DIRECTORY, name);
-mkdirSync(FIXTURE_DIRECTORY, { recursive: true });
-writeFileSync(`${path}.br`, fixture);
-writeFileSync(
-  `${path}.json`,
-  (await format(`${path}.json`, JSON.stringify(outcome, null, 2))).code,
-);
-console.log(`${path}.br has ${fixture.length} bytes.`, outcome);
+await saveFixture(directory, name);

@@ -8,10 +8,10 @@ import {
   countOption,
   Study,
   targetsOption,
-} from "../reported/support/study.ts";
+} from "../support/study.ts";
 import { CLIENTS_PAGE, currentClientsPage } from "./support/page.ts";
 import { check, confirm, explore } from "./support/stages.ts";
-import { CLIENTS, nameOf, runOptionsOf, type Subject, subjectsOf } from "./support/subjects.ts";
+import { CLIENTS, installClient, nameOf, type Subject, subjectsOf } from "./support/subjects.ts";
 
 const STAGES = ["check", "explore", "confirm", "page"];
 
@@ -36,6 +36,8 @@ const replays = {
 };
 const study = new Study(values.out);
 
+if (stages.some((stage) => stage !== "page"))
+  for (const client of clients) await installClient(study, client);
 if (stages.includes("check")) await forEachSubject((subject) => check(study, subject));
 if (stages.includes("explore"))
   for (const client of clients) await study.attempt(client, () => exploreClient(client));
@@ -45,8 +47,6 @@ if (stages.includes("page")) writeFileSync(CLIENTS_PAGE, currentClientsPage());
 /** An exploration mostly waits for timeouts, so those of one client run side by side. */
 async function exploreClient(client: string): Promise<void> {
   const subjects = subjectsOf(client);
-  // They share one installation.
-  await runOptionsOf(subjects[0]!);
   const explorations = subjects.map((subject) => {
     const share = CLIENTS[client]![subject.role].isSafestDefault ? 2 : 1;
     return study.attempt(nameOf(subject), () =>

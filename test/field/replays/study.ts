@@ -1,9 +1,9 @@
 // Replays every pitfall and reported bug on Holdfast and on Apache Kafka. README.md describes the options.
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { describeReplay, replay, type ReplayTarget } from "../reported/support/replay.ts";
-import { countOption, Study, targetsOption, writeJson } from "../reported/support/study.ts";
+import { describeReplay, replay, type ReplayTarget } from "../support/replay.ts";
+import { countOption, Study, targetsOption, writeJson } from "../support/study.ts";
 import { currentReplaysPage, REPLAYS_PAGE } from "./support/page.ts";
 import { allSubjects, readResult, resultFileOf, type Subject } from "./support/subjects.ts";
 
@@ -22,7 +22,7 @@ if (unknown !== undefined)
   throw new Error(`"${unknown}" is unknown. Choose from: ${words.join(", ")}.`);
 
 const [targets, maxRuns] = [targetsOption(values.target), countOption("runs", values.runs)];
-const study = new Study(values.out);
+const study = new Study(resolve(values.out));
 for (const subject of subjects) {
   if (positionals.length > 0 && !positionals.includes(subject.name)) continue;
   for (const target of targets)
@@ -33,9 +33,8 @@ writeFileSync(REPLAYS_PAGE, currentReplaysPage());
 async function replayOn(target: ReplayTarget, subject: Subject): Promise<void> {
   if (readResult(subject)[target] !== undefined) return;
   const { name, plan } = subject;
-  const playOnce = await subject.prepare();
   const play = (run: number) =>
-    playOnce({
+    subject.play({
       target,
       directory: join(study.directory, `${name}.${target}.${run}`),
       signal: study.signal,

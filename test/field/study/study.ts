@@ -2,26 +2,22 @@
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import type { Plan } from "../../../src/index.ts";
 import {
   budgetOption,
   checkWords,
   chosenOf,
   countOption,
-  readJson,
   Study,
   targetsOption,
-} from "../reported/support/study.ts";
+} from "../support/study.ts";
 import { currentFoundPage, FOUND_PAGE } from "./support/page.ts";
 import { loadProgram, type Program, programNames } from "./support/programs.ts";
-import { check, confirm, explore, run } from "./support/stages.ts";
-import { install } from "./support/workspace.ts";
+import { confirm, explore } from "./support/stages.ts";
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     budget: { type: "string", default: "10m" },
-    plan: { type: "string" },
     finding: { type: "string" },
     target: { type: "string" },
     runs: { type: "string", default: "2" },
@@ -32,9 +28,6 @@ const study = new Study(resolve(values.out));
 const targets = targetsOption(values.target);
 
 const STAGES: Readonly<Record<string, (program: Program) => Promise<void>>> = {
-  install,
-  check: (program) => check(study, program, { plan: planOption(values.plan), target: targets[0] }),
-  run: (program) => run(study, program),
   explore: (program) => explore(study, program, budgetOption(values.budget)),
   async confirm(program) {
     const maxRuns = countOption("runs", values.runs);
@@ -49,14 +42,8 @@ const STAGES: Readonly<Record<string, (program: Program) => Promise<void>>> = {
 const stageNames = [...Object.keys(STAGES), "page"];
 checkWords(positionals, "program", [...stageNames, ...programNames()]);
 
-const stages = chosenOf(positionals, stageNames) ?? ["run", "explore", "confirm", "page"];
+const stages = chosenOf(positionals, stageNames) ?? stageNames;
 for (const name of chosenOf(positionals, programNames()) ?? programNames())
   for (const [stage, perform] of Object.entries(STAGES))
     if (stages.includes(stage)) await study.attempt(name, () => perform(loadProgram(name)));
 if (stages.includes("page")) writeFileSync(FOUND_PAGE, currentFoundPage());
-
-function planOption(file: string | undefined): Plan | undefined {
-  const plan = file === undefined ? undefined : readJson(file);
-  if (file !== undefined && plan === undefined) throw new Error(`--plan: ${file} does not exist.`);
-  return plan as Plan | undefined;
-}

@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Plan, RunReport, Verdict } from "../../../src/index.ts";
 import { CLIENTS_PAGE, clientsPage, currentClientsPage } from "../../field/clients/support/page.ts";
 import type { Failure, Result } from "../../field/clients/support/results.ts";
 import { currentReplaysPage, REPLAYS_PAGE, replaysPage } from "../../field/replays/support/page.ts";
 import { allSubjects } from "../../field/replays/support/subjects.ts";
-import { obstacleOf, type Replay, replay } from "../../field/reported/support/replay.ts";
+import { obstacleOf, type Replay, replay } from "../../field/support/replay.ts";
 import {
   currentFoundPage,
   type Entry,
@@ -13,9 +13,6 @@ import {
   foundPage,
 } from "../../field/study/support/page.ts";
 import type { Program } from "../../field/study/support/programs.ts";
-
-// The studies' runs use the built library. These tests start none.
-vi.mock("../../field/reported/support/library.ts", () => ({ holdfast: {} }));
 
 const planOf = (scenario: string): Plan => ({ version: 1, steps: [{ scenario }] });
 const PASSED: Replay = {

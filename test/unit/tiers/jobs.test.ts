@@ -149,12 +149,12 @@ test("each name in a tier belongs to one job or one check", () => {
 });
 
 test("the name of a job selects all of its checks, and the name of a check only that check", () => {
-  const selected = select(NIGHTLY_JOBS, ["lab", "field-spring"]);
+  const selected = select(NIGHTLY_JOBS, ["lab", "field-relays"]);
   expect(selected).toHaveLength(2);
   expect(checksIn(selected).map(({ name }) => name)).toEqual([
     "lab-durable",
     "lab-kafka",
-    "field-spring",
+    "field-relays",
   ]);
 });
 

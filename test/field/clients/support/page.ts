@@ -6,8 +6,8 @@ import {
   planTextOf,
   type Replay,
   showsHarm,
-} from "../../reported/support/replay.ts";
-import { markdownTable, readJson } from "../../reported/support/study.ts";
+} from "../../support/replay.ts";
+import { markdownTable, readJson } from "../../support/study.ts";
 import { type Failure, readResult, type Result } from "./results.ts";
 import { CLIENTS, STUDY_FOLDER, subjectsOf } from "./subjects.ts";
 

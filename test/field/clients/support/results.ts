@@ -5,8 +5,8 @@ import type {
   ExplorationDetails,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
-import type { Replay } from "../../reported/support/replay.ts";
-import { readJson, writeJson } from "../../reported/support/study.ts";
+import type { Replay } from "../../support/replay.ts";
+import { readJson, writeJson } from "../../support/study.ts";
 import { nameOf, STUDY_FOLDER, type Subject } from "./subjects.ts";
 
 export interface Failure {

@@ -7,25 +7,24 @@ import {
   type ExplorationDetails,
   POINT_STATES,
 } from "../../../../src/harness/report/exploration/types.ts";
-import { holdfast } from "../../reported/support/library.ts";
+import { holdfast } from "../../support/library.ts";
 import {
   describeReplay,
   type Replay,
   replay,
   type ReplayTarget,
   showsHarm,
-} from "../../reported/support/replay.ts";
-import { runChecked } from "../../reported/support/single-run.ts";
-import type { Study } from "../../reported/support/study.ts";
-import { TruthReporter } from "../../reported/support/truth.ts";
+} from "../../support/replay.ts";
+import { runChecked, TruthReporter } from "../../support/truth-reporter.ts";
+import type { Study } from "../../support/study.ts";
 import { type Failure, readResult, type Result, writeResult } from "./results.ts";
 import {
   CLIENTS,
-  descriptionOf,
   nameOf,
   runOptionsOf,
   settingsOf,
   type Subject,
+  truthSourcesOf,
 } from "./subjects.ts";
 import type { Reporter, RunReport } from "../../../../src/harness/report/reporter.ts";
 
@@ -35,8 +34,8 @@ const PROGRESS_INTERVAL_MS = 60_000;
 /** Runs a subject without faults, and rejects unless both the report and the truth are clean. */
 export async function check(study: Study, subject: Subject): Promise<void> {
   const log = join(folderOf(study, subject), "check.log");
-  const { report, truth } = await runChecked(descriptionOf(subject), log, {
-    ...(await runOptionsOf(subject)),
+  const { report, truth } = await runChecked(truthSourcesOf(subject), log, {
+    ...runOptionsOf(study, subject),
     faults: ["none"],
     signal: study.signal,
   });
@@ -57,8 +56,8 @@ export async function explore(
   const earlier = readResult(subject);
   if (earlier?.version === setup.version && String(earlier.settings) === String(setup.settings))
     return;
-  const report = await holdfast.explore({
-    ...(await runOptionsOf(subject)),
+  const report = await holdfast().explore({
+    ...runOptionsOf(study, subject),
     budgetMs,
     jobs,
     report: join(folderOf(study, subject), "exploration"),
@@ -76,7 +75,7 @@ export async function explore(
   writeResult({
     ...subject,
     ...setup,
-    guarantee: descriptionOf(subject).guarantee!,
+    guarantee: runOptionsOf(study, subject).guarantee!,
     date: new Date().toISOString().slice(0, 10),
     seconds: Math.round(report.exploration.elapsedMs / 1000),
     jobs,
@@ -95,7 +94,7 @@ function reporterOf(study: Study, subject: Subject): Reporter {
   return {
     onRun() {
       const log = join(folderOf(study, subject), `run-${Date.now()}.log`);
-      return new TruthReporter(descriptionOf(subject), log, ({ unconfirmed }) => {
+      return new TruthReporter(truthSourcesOf(subject), log, ({ unconfirmed }) => {
         if (unconfirmed.length > 0)
           study.log(`${name}: The truth does not confirm "${unconfirmed.join(", ")}". See ${log}.`);
       });
@@ -139,12 +138,12 @@ export async function confirm(
   for (const [index, failure] of result.failures.entries()) {
     const name = `${nameOf(subject)} failure ${index + 1}`;
     const play: Player = async (played, target, plan) => {
-      const options = await runOptionsOf(played);
+      const options = runOptionsOf(study, played);
       const label = `failure-${index + 1}.${played.variant}.${target}.${plan.steps.length}-steps`;
       const playOnce = (run: number) => {
         const report = join(folderOf(study, subject), `${label}.${run}`);
         const all = { ...options, target, plan, report, signal: study.signal };
-        return runChecked(descriptionOf(played), `${report}.log`, all);
+        return runChecked(truthSourcesOf(played), `${report}.log`, all);
       };
       const replayed = await replay({ target, plan, maxRuns, play: playOnce });
       study.log(`${name}, ${played.variant}, on ${target}: ${describeReplay(replayed)}`);

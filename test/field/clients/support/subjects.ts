@@ -1,10 +1,12 @@
 // Loads clients.json, and builds the programs that the study explores.
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import * as z from "zod";
 import type { RunOptions } from "../../../../src/index.ts";
-import { buildApplication, type Description } from "../../reported/support/cases.ts";
+import type { Study } from "../../support/study.ts";
+import type { TruthSources } from "../../support/truth.ts";
+import { installCopy } from "../../support/workspace.ts";
 
 export const STUDY_FOLDER = fileURLToPath(new URL("..", import.meta.url));
 export const ROLES = ["producer", "consumer"] as const;
@@ -23,8 +25,8 @@ const roleEntry = z.strictObject({
 const clientEntry = z.strictObject({
   title: z.string(),
   version: z.string(),
-  registry: z.enum(["pypi", "npm", "go", "maven"]),
-  packages: z.array(z.string()),
+  /** Starts the program in `{folder}`, the installed copy of apps/CLIENT. */
+  command: z.string(),
   producer: roleEntry,
   consumer: roleEntry,
   /** Bugs that the safest settings do not prevent, and that this study has not shown. The texts are Markdown. */
@@ -59,30 +61,29 @@ export function settingsOf({ client, role, variant }: Subject): string[] {
   return variant === "safest" ? CLIENTS[client]![role].safest : [];
 }
 
-export function descriptionOf({ client, role, variant }: Subject): Description {
-  const topics = { orders: { partitions: 3 } };
-  const isIdempotent = variant === "safest" && CLIENTS[client]![role].isIdempotent;
-  const guarantee: Description["guarantee"] = isIdempotent
-    ? ["exactly-once", "ordered"]
-    : ["at-least-once"];
-  const flow =
-    role === "producer"
-      ? { service: true, accepted: "stdout:accepted (\\S+)", expect: ["topic:orders"] }
-      : { feed: "topic:orders", value: "{id}", expect: ["stdout:handled (\\S+)"] };
-  return { ...flow, topics, guarantee };
+export function truthSourcesOf({ role }: Subject): TruthSources {
+  return role === "producer"
+    ? { inputs: "stdout:accepted (\\S+)", outputs: ["topic:orders"] }
+    : { inputs: "topic:orders", outputs: ["stdout:handled (\\S+)"] };
 }
 
-/** Installs the client unless that has been done, and resolves with the options that run the subject. */
-export async function runOptionsOf(subject: Subject): Promise<RunOptions> {
-  const { registry, packages, version } = CLIENTS[subject.client]!;
-  const { command, env } = await buildApplication(
-    join(STUDY_FOLDER, "apps", subject.client),
-    registry,
-    packages.map((each) => each.replace("{version}", version)),
-  );
+export function installClient({ directory }: Study, client: string): Promise<void> {
+  return installCopy(join(STUDY_FOLDER, "apps", client), resolve(directory, client));
+}
+
+/** Returns the options that run a subject, once its client is installed. */
+export function runOptionsOf({ directory }: Study, subject: Subject): RunOptions {
+  const { client, role, variant } = subject;
+  const { inputs, outputs } = truthSourcesOf(subject);
+  const isIdempotent = variant === "safest" && CLIENTS[client]![role].isIdempotent;
+  const words = [...CLIENTS[client]!.command.split(" "), role, variant, ...settingsOf(subject)];
   return {
-    ...(descriptionOf(subject) as RunOptions),
-    command: [...command, subject.role, subject.variant, ...settingsOf(subject)],
-    env,
+    command: words.map((word) => word.replaceAll("{folder}", resolve(directory, client))),
+    ...(role === "producer"
+      ? { service: true, accepted: inputs }
+      : { feed: inputs, value: "{id}" }),
+    expect: outputs,
+    topics: { orders: { partitions: 3 } },
+    guarantee: isIdempotent ? ["exactly-once", "ordered"] : ["at-least-once"],
   };
 }

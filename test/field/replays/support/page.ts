@@ -1,7 +1,7 @@
 // Generates docs/reference/kafka-replays.md from the results.
 import { join } from "node:path";
-import { describeReplay, type Replay, showsHarm } from "../../reported/support/replay.ts";
-import { markdownTable, readJson } from "../../reported/support/study.ts";
+import { describeReplay, type Replay, showsHarm } from "../../support/replay.ts";
+import { markdownTable, readJson } from "../../support/study.ts";
 import { allSubjects, readResult, REPLAYS_FOLDER, type Result, type Subject } from "./subjects.ts";
 
 export const REPLAYS_PAGE = join(REPLAYS_FOLDER, "../../../docs/reference/kafka-replays.md");

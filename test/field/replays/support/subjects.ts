@@ -1,28 +1,15 @@
 // The pitfalls and the reported bugs, each with the plan that triggers it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import {
-  closeSync,
-  cpSync,
-  existsSync,
-  openSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-} from "node:fs";
-import { join, resolve } from "node:path";
+import { closeSync, cpSync, existsSync, openSync, rmSync, symlinkSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Plan, PlanStep, RunReport } from "../../../../src/index.ts";
-import {
-  installJars,
-  installPythonPackages,
-  loadCase,
-  namesIn,
-  optionsOf,
-} from "../../reported/support/cases.ts";
-import type { PlayedRun, Replay, ReplayTarget } from "../../reported/support/replay.ts";
-import { runChecked } from "../../reported/support/single-run.ts";
-import { readJson, writeJson } from "../../reported/support/study.ts";
+import { exploredBugs, type Variant } from "../../support/cases.ts";
+import { install, inWorkspace } from "../../support/workspace.ts";
+import type { PlayedRun, Replay, ReplayTarget } from "../../support/replay.ts";
+import { runChecked } from "../../support/truth-reporter.ts";
+import { readJson, writeJson } from "../../support/study.ts";
 
 export const REPLAYS_FOLDER = fileURLToPath(new URL("..", import.meta.url));
 const ROOT = join(REPLAYS_FOLDER, "../../..");
@@ -41,8 +28,8 @@ export interface Subject {
   /** The example's folder relative to docs/reference, or the public report. */
   readonly link: string;
   readonly plan: Plan;
-  /** Installs what the application needs, and resolves with a function that plays the plan once. */
-  prepare(): Promise<(options: PlayOptions) => Promise<PlayedRun>>;
+  /** Plays the plan once. */
+  play(options: PlayOptions): Promise<PlayedRun>;
 }
 
 /** The committed replays of one subject. */
@@ -52,7 +39,7 @@ export function allSubjects(): Subject[] {
   const pitfalls = readJson(join(REPLAYS_FOLDER, "pitfalls.json")) as Record<string, PlanStep[]>;
   return [
     ...Object.entries(pitfalls).map(([name, steps]) => pitfall(name, { version: 1, steps })),
-    ...namesIn("cases").map((name) => reportedBug(name)),
+    ...exploredBugs().map(reportedBug),
   ];
 }
 
@@ -66,51 +53,47 @@ export function resultFileOf(name: string): string {
   return join(REPLAYS_FOLDER, "results", `${name}.json`);
 }
 
-function reportedBug(name: string): Subject {
-  const { folder, reports, options } = loadCase(name);
+function reportedBug(variant: Variant): Subject {
+  const { folder, reports, truth } = variant;
   const plan = readJson(join(folder, "trigger.json")) as Plan;
-  const prepare: Subject["prepare"] = async () => {
-    const application = await optionsOf(name, "buggy");
-    return ({ directory, ...rest }) =>
-      runChecked(options, `${directory}.log`, { ...application, ...rest, plan, report: directory });
-  };
-  return { name, group: "reported bug", link: reports![0]!, plan, prepare };
+  const play: Subject["play"] = ({ directory, ...rest }) =>
+    inWorkspace(variant, directory, (options) =>
+      runChecked(truth, `${directory}.log`, { ...options, ...rest, plan, report: "report" }),
+    );
+  return { name: basename(folder), group: "reported bug", link: reports[0]!, plan, play };
 }
 
 function pitfall(name: string, plan: Plan): Subject {
-  const prepare: Subject["prepare"] = async () => {
-    const read = (file: string): string => readFileSync(join(PITFALLS, file), "utf8");
-    const { scripts } = JSON.parse(read("package.json")) as { scripts: Record<string, string> };
-    const dependencies = read("pom.xml").matchAll(
-      /<dependency>\s*<groupId>(.+?)<.*?<artifactId>(.+?)<.*?<version>(.+?)</gs,
-    );
-    const jars = await installJars([...dependencies].map((match) => match.slice(1).join(":")));
-    const python = await installPythonPackages(read("requirements.txt").trim().split("\n"));
-    return (options) => playPitfall(scripts[name]!, plan, { jars, python }, options);
-  };
-  return { name, group: "pitfall", link: `../../examples/pitfalls/${name}`, plan, prepare };
+  const play: Subject["play"] = (options) => playPitfall(name, plan, options);
+  return { name, group: "pitfall", link: `../../examples/pitfalls/${name}`, plan, play };
 }
 
 /** Runs a pitfall's own command line, with a plan and a target, in a copy of the example. */
 async function playPitfall(
-  line: string,
+  name: string,
   plan: Plan,
-  installed: { readonly jars: string; readonly python: string },
   { target, directory, signal }: PlayOptions,
 ): Promise<PlayedRun> {
+  const { scripts } = readJson(join(PITFALLS, "package.json")) as {
+    scripts: Record<string, string>;
+  };
   rmSync(directory, { recursive: true, force: true });
-  cpSync(PITFALLS, directory, {
-    recursive: true,
-    filter: (path) => !/\/(node_modules|lib)$/.test(path),
-  });
+  // The example gets this repository's Node packages instead of its own.
+  const filter = (path: string) => !/\/(node_modules|lib|package\.json)$/.test(path);
+  cpSync(PITFALLS, directory, { recursive: true, filter });
+  await install(directory, []);
+  cpSync(join(PITFALLS, "package.json"), join(directory, "package.json"));
   symlinkSync(join(ROOT, "node_modules"), join(directory, "node_modules"));
-  symlinkSync(installed.jars, join(directory, "lib"));
+  symlinkSync("software/libs", join(directory, "lib"));
   writeJson(join(directory, "plan.json"), plan);
-  const script = line.replace("holdfast run", `exec "$@" run --target ${target} --plan plan.json`);
+  const script = scripts[name]!.replace(
+    "holdfast run",
+    `exec "$@" run --target ${target} --plan plan.json`,
+  );
   const log = openSync(`${directory}.log`, "w");
   const child = spawn("sh", ["-c", script, "sh", process.execPath, resolve(ROOT, "bin/holdfast")], {
     cwd: directory,
-    env: { ...process.env, PYTHONPATH: installed.python },
+    env: { ...process.env, PATH: `${directory}/software/bin:${process.env["PATH"]}` },
     stdio: ["ignore", log, log],
     signal,
   });

@@ -6,8 +6,8 @@ import {
   planTextOf,
   type Replay,
   showsHarm,
-} from "../../reported/support/replay.ts";
-import { markdownTable } from "../../reported/support/study.ts";
+} from "../../support/replay.ts";
+import { markdownTable } from "../../support/study.ts";
 import { type Finding, loadProgram, type Program, programNames, STUDY_FOLDER } from "./programs.ts";
 import { type ExplorationResult, readResult, type RunResult } from "./results.ts";
 
@@ -35,8 +35,8 @@ The list and the protocol in \`test/field/study/README.md\` were fixed before th
 tested before, whose results are not blind. Every verdict was compared with a
 *truth* that does not use the audit: the topics as kcat reads them, the database's rows, or an HTTP service's own log. It shows stalls only in topics.
 
-\`npm run study:programs -- page\` generates this page from \`test/field/study\`. To repeat the study, delete the folder \`results\` there,
-and run \`npm run study:programs\`.`;
+\`npm run study:programs -- page\` generates this page from \`test/field/study\`. \`npm run study:programs\` repeats the explorations and
+the replays. The default runs below are the study's own; [the score](score.md) has later ones.`;
 
 const BUGS = `## Bugs
 
@@ -187,7 +187,7 @@ function reportOf(bug: Entry): string {
   const { id, program, holdfast, kafka } = bug;
   const fields = {
     Version: `${bug.component}, in ${program.title} ${program.version}.`,
-    Config: `${program.config} The whole program is in \`test/field/study/programs/${program.name}\`.`,
+    Config: `${program.config} The whole program is in \`test/field/cases/study-${program.name}\`.`,
     Expected: bug.expected,
     Seen: bug.seen,
     Cause: bug.cause,

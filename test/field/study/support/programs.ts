@@ -1,25 +1,20 @@
 // The hand-written files of the study: each program's program.json and findings.yaml.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { parse } from "yaml";
 import * as z from "zod";
 import type { Plan } from "../../../../src/index.ts";
+import { caseNames, readYaml, type Variant, variantsOf } from "../../support/cases.ts";
 
 export const STUDY_FOLDER = fileURLToPath(new URL("..", import.meta.url));
-const PROGRAMS_FOLDER = join(STUDY_FOLDER, "programs");
-
-const store = z.string().regex(/^(topic|file|exec):/);
+/** A program is the case with this prefix and its name. */
+const PREFIX = "study-";
 
 const programFile = z.strictObject({
   title: z.string(),
   version: z.string(),
   /** A sentence with the settings that matter. */
   config: z.string(),
-  /** The servers that the study starts for it. */
-  needs: z.array(z.enum(["postgres", "redis", "http-service", "http-recorder"])).default([]),
-  /** The stores from which the study itself reads the ids after each run. */
-  truth: z.strictObject({ inputs: store, outputs: z.array(store).min(1) }),
 });
 
 /** All texts are Markdown. */
@@ -56,24 +51,23 @@ export type Finding = z.infer<typeof finding>;
 
 export interface Program extends z.infer<typeof programFile> {
   readonly name: string;
-  readonly folder: string;
+  readonly variant: Variant;
   readonly findings: readonly Finding[];
 }
 
 export function programNames(): string[] {
-  return existsSync(PROGRAMS_FOLDER) ? readdirSync(PROGRAMS_FOLDER).toSorted() : [];
+  return caseNames().flatMap((name) => (name.startsWith(PREFIX) ? name.slice(PREFIX.length) : []));
 }
 
 /** Reads a program's files. Throws if one is invalid. */
 export function loadProgram(name: string): Program {
-  const folder = join(PROGRAMS_FOLDER, name);
-  const findingsFile = join(folder, "findings.yaml");
-  const findings = existsSync(findingsFile) ? read(findingsFile, z.array(finding)) : [];
-  return { ...read(join(folder, "program.json"), programFile), name, folder, findings };
-}
-
-function read<T>(file: string, schema: z.ZodType<T>): T {
-  const parsed = schema.safeParse(parse(readFileSync(file, "utf8")));
-  if (!parsed.success) throw new Error(`${file} is invalid:\n${z.prettifyError(parsed.error)}`);
-  return parsed.data;
+  const [variant] = variantsOf(PREFIX + name);
+  const findingsFile = join(variant.folder, "findings.yaml");
+  const findings = existsSync(findingsFile) ? readYaml(findingsFile, z.array(finding)) : [];
+  return {
+    ...readYaml(join(variant.folder, "program.json"), programFile),
+    name,
+    variant,
+    findings,
+  };
 }

@@ -5,9 +5,9 @@ import type {
   ExplorationDetails,
   PointState,
 } from "../../../../src/harness/report/exploration/types.ts";
-import type { Replay, ReplayTarget } from "../../reported/support/replay.ts";
-import { readJson, writeJson } from "../../reported/support/study.ts";
-import type { Truth } from "../../reported/support/truth.ts";
+import type { Replay, ReplayTarget } from "../../support/replay.ts";
+import { readJson, writeJson } from "../../support/study.ts";
+import type { Truth } from "../../support/truth.ts";
 import { STUDY_FOLDER } from "./programs.ts";
 
 interface Try {

@@ -3,48 +3,14 @@ import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { RunOptions } from "../../../../src/index.ts";
 import { POINT_STATES } from "../../../../src/harness/report/exploration/types.ts";
-import type { Description } from "../../reported/support/cases.ts";
-import { holdfast } from "../../reported/support/library.ts";
-import { describeReplay, replay, type ReplayTarget } from "../../reported/support/replay.ts";
-import { describeRun, runChecked } from "../../reported/support/single-run.ts";
-import type { Study } from "../../reported/support/study.ts";
-import { type CheckedRun, TruthReporter } from "../../reported/support/truth.ts";
+import { holdfast } from "../../support/library.ts";
+import { describeReplay, replay, type ReplayTarget } from "../../support/replay.ts";
+import { type CheckedRun, runChecked, TruthReporter } from "../../support/truth-reporter.ts";
+import type { Study } from "../../support/study.ts";
+import { ACCEPTED_LOG } from "../../support/servers.ts";
+import { inWorkspace } from "../../support/workspace.ts";
 import type { Finding, Program } from "./programs.ts";
 import { type ExplorationResult, readResult, writeResult } from "./results.ts";
-import { ACCEPTED_LOG, inWorkspace } from "./workspace.ts";
-
-/** Runs a program under a plan, or else without faults, and records nothing. */
-export async function check(
-  study: Study,
-  program: Program,
-  { plan, target }: Pick<RunOptions, "plan" | "target">,
-): Promise<void> {
-  const faults = plan === undefined ? { faults: ["none"] } : { plan };
-  await runOnce(study, program, `check-${Date.now()}`, { ...faults, target });
-}
-
-/** Runs a program under the default faults, and adds the result to its tries. */
-export async function run(study: Study, program: Program): Promise<void> {
-  const earlier = readResult(program.name, "run") ?? [];
-  const startMs = performance.now();
-  const { report, truth, disagreements } = await runOnce(
-    study,
-    program,
-    `run-${earlier.length + 1}`,
-    {},
-  );
-  const errors = report.findings.filter(({ severity }) => severity === "error");
-  const result = {
-    date: today(),
-    seconds: Math.round((performance.now() - startMs) / 1000),
-    verdict: report.verdict,
-    kinds: [...new Set(errors.map(({ kind }) => kind))].toSorted(),
-    scenarioCount: report.run.scenarios.length,
-    truth,
-    disagreements,
-  };
-  writeResult(program.name, "run", [...earlier, result]);
-}
 
 /** Explores a program in one job, and adds the result to its tries. */
 export async function explore(study: Study, program: Program, budgetMs: number): Promise<void> {
@@ -53,17 +19,17 @@ export async function explore(study: Study, program: Program, budgetMs: number):
   const disagreements: string[] = [];
   const log = (sentence: string) => study.log(`${program.name}: ${sentence}`);
   let runCount = 0;
-  const report = await inWorkspace(program, folder, (options) => {
+  const report = await inWorkspace(program.variant, folder, (options) => {
     const onRun = () => {
       const file = `run-${++runCount}.log`;
       writeFileSync(ACCEPTED_LOG, "");
-      return new TruthReporter(descriptionOf(program), file, (checked) => {
+      return new TruthReporter(program.variant.truth, file, (checked) => {
         log(`${file}: ${checked.report.verdict}, ${JSON.stringify(checked.truth)}`);
         disagreements.push(...disagreementsOf(checked, options).map((each) => `${file}: ${each}`));
       });
     };
     const limits = { budgetMs, jobs: 1, signal: study.signal };
-    return holdfast.explore({ ...options, ...limits, report: "report", reporters: [{ onRun }] });
+    return holdfast().explore({ ...options, ...limits, report: "report", reporters: [{ onRun }] });
   });
   study.signal.throwIfAborted();
   const pointsIn = (state: string) =>
@@ -100,14 +66,14 @@ export async function confirm(
 
 function runOnce(study: Study, program: Program, label: string, faults: Partial<RunOptions>) {
   const folder = folderOf(study, program, label);
-  return inWorkspace(program, folder, async (options) => {
+  return inWorkspace(program.variant, folder, async (options) => {
     const all = { ...options, ...faults, report: "report", signal: study.signal };
-    const checked = await runChecked(descriptionOf(program), "run.log", all);
+    const checked = await runChecked(program.variant.truth, "run.log", all);
     study.signal.throwIfAborted();
     const disagreements = disagreementsOf(checked, options);
     const summary = `${program.name}: ${checked.report.verdict}. See ${folder}.`;
-    study.log([...describeRun(checked), ...disagreements, summary].join("\n"));
-    return { ...checked, disagreements };
+    study.log([...disagreements, summary].join("\n"));
+    return checked;
   });
 }
 
@@ -120,10 +86,6 @@ function disagreementsOf(
   if (report.ok && truth.missing + duplicated > 0)
     return [`It passed with ${truth.missing} missing and ${duplicated} duplicated.`];
   return unconfirmed.map((harm) => `The truth does not confirm "${harm}".`);
-}
-
-function descriptionOf({ truth }: Program): Description {
-  return { feed: truth.inputs, expect: truth.outputs };
 }
 
 function folderOf(study: Study, { name }: Program, label: string): string {

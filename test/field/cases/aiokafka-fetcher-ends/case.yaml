@@ -1,0 +1,21 @@
+title: A consumer stays in its group and never fetches again
+reports: ["https://github.com/aio-libs/aiokafka/issues/983"]
+truth:
+  inputs: topic:orders
+  outputs: ['stdout:handled (\S+)']
+variants:
+  buggy:
+    verdict: failed
+    exploration: found
+    harm: [stalled]
+    cause: The assignment changes while a task is pending, and cancelling that task ends the fetcher's own.
+    causeCodes: [stall]
+    note: >-
+      The consumer handled nothing for the remaining 43 s. The twin handled every record. The bug is
+      a race, so a replay may miss it.
+  fixed:
+    verdict: passed
+    note: Since 0.11.0, cancelling a pending task does not end the fetcher's own task (#1007).
+    edits:
+      requirements.txt:
+        "aiokafka==0.10.0": "aiokafka==0.12.0"

@@ -1,0 +1,15 @@
+title: A consumer that catches its deserializer's error reads the same malformed record forever
+reports: ["https://github.com/aio-libs/aiokafka/issues/744"]
+truth:
+  inputs: topic:orders
+  outputs: [file:invoices.log]
+  blocked: (Skipping an invalid order.*\n){20}
+variants:
+  buggy:
+    verdict: failed
+    harm: [blocked]
+    cause: The position does not advance past a record whose deserializer raises.
+    causeCodes: [blocked]
+    note: Reproduced by hand with one record that is not JSON.
+  fixed:
+    verdict: passed

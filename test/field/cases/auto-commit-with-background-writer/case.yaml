@@ -1,0 +1,17 @@
+title: Auto-commit commits records that a background thread has not written yet
+reports:
+  - https://github.com/confluentinc/librdkafka/issues/1122
+  - https://github.com/confluentinc/confluent-kafka-dotnet/issues/527
+truth:
+  inputs: topic:documents
+  outputs: ['stdout:handled (\S+)']
+variants:
+  buggy:
+    verdict: failed
+    exploration: found
+    harm: [missing]
+    cause: The process crashes right after an automatic commit. The committed records are still in the queue of the writer.
+    causeCodes: [committed-before-interruption]
+  fixed:
+    verdict: passed
+    note: It stores each offset after the work.

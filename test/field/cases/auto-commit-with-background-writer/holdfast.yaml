@@ -1,0 +1,4 @@
+command: [software/bin/python, -u, app.py]
+topic: [documents:3]
+feed: topic:documents
+expect: ['stdout:handled (\S+)']

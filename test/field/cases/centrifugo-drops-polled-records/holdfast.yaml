@@ -1,0 +1,4 @@
+command: [software/program]
+topic: [orders:3]
+feed: topic:orders
+expect: [file:invoices.log]

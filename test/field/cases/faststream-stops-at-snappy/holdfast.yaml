@@ -1,0 +1,4 @@
+command: [software/bin/python, -u, app.py]
+topic: [orders:3]
+feed: topic:orders
+expect: [file:invoices.log]

@@ -1,0 +1,14 @@
+title: A burst fills the producer's queue, and the record that did not fit is not sent again
+reports: ["https://github.com/confluentinc/confluent-kafka-python/issues/235"]
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  buggy:
+    verdict: failed
+    harm: [missing]
+    cause: A record that meets a full queue is not produced again, and is committed.
+    causeCodes: [committed-without-result]
+    note: Reproduced by hand with 250,000 waiting records in one partition.
+  fixed:
+    verdict: passed

@@ -1,0 +1,21 @@
+title: A kafka-go consumer with an inbox table and exponential backoff
+include: [../../shared/go]
+needs: [postgres]
+truth:
+  inputs: topic:orders
+  outputs: ['exec:psql -Atc "select id from results"']
+variants:
+  correct:
+    verdict: passed
+  bounded:
+    verdict: failed
+    harm: [missing]
+    cause: The consumer gives up after 15 s of retries, and commits the record.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    note: trigger.json exposes it.
+  commit:
+    core: true
+    verdict: failed
+    harm: [missing]
+    cause: The error of COMMIT is ignored, so a transaction that never committed is not repeated.
+    causeCodes: [call-abandoned]

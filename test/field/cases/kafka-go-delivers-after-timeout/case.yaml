@@ -1,0 +1,15 @@
+title: kafka-go still delivers a record after the caller's timeout, so a retry duplicates it
+reports: ["https://github.com/segmentio/kafka-go/issues/1427"]
+truth:
+  inputs: stdout:accepted (\S+)
+  outputs: [topic:events]
+variants:
+  buggy:
+    verdict: failed
+    exploration: found
+    harm: [duplicated]
+    cause: The leader does not respond for longer than the caller's timeout. The caller retries, and the first write is still delivered.
+    causeCodes: [repeated-after-failure]
+  fixed:
+    verdict: passed
+    note: It waits for the result of each write. A lost response still causes a duplicate, because kafka-go has no idempotent producer.

@@ -1,0 +1,8 @@
+module app
+
+go 1.26.0
+
+require (
+	github.com/segmentio/kafka-go v0.4.50
+	github.com/lib/pq v1.10.9
+)

@@ -1,0 +1,21 @@
+title: poll() returns no more records although the partition has lag
+reports: ["https://github.com/dpkp/kafka-python/issues/3106"]
+truth:
+  inputs: topic:orders
+  outputs: ['stdout:handled (\S+)']
+variants:
+  buggy:
+    verdict: failed
+    exploration: found
+    harm: [stalled]
+    cause: >-
+      The metadata has a newer leader epoch than the last fetched record, so the partition awaits
+      offset validation. That never ends.
+    causeCodes: [stall]
+    note: 25 records were still pending after 60 s without progress. The twin handled every record.
+  fixed:
+    verdict: passed
+    note: Since 3.0.6, the consumer tracks the current leader epoch as well as the record's (#3107).
+    edits:
+      requirements.txt:
+        "kafka-python==3.0.5": "kafka-python==3.0.13"

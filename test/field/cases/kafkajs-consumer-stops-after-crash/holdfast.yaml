@@ -1,0 +1,4 @@
+command: [node, app.cjs]
+topic: [signups:3]
+feed: topic:signups
+expect: ['stdout:handled (\S+)']

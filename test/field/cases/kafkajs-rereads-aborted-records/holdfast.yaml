@@ -1,0 +1,4 @@
+command: [node, app.cjs]
+topic: [orders:3]
+feed: topic:orders
+expect: [file:invoices.log]

@@ -1,0 +1,5 @@
+command: [node, app.cjs]
+topic: [readings:3]
+service: true
+accepted: stdout:accepted (\S+)
+expect: [topic:readings]

@@ -1,0 +1,60 @@
+title: A PostgreSQL consumer that retries forever, with an inbox table
+include: [../../shared/node]
+needs: [postgres]
+truth:
+  inputs: topic:orders
+  outputs: ['exec:psql -Atc "select id from orders"']
+variants:
+  correct:
+    core: true
+    verdict: passed
+  retry-gives-up:
+    verdict: failed
+    harm: [missing]
+    cause: An outage outlasts three attempts, and the record is committed.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      ledger.cjs:
+        "{ heartbeat }": "{ heartbeat, attempts: 3 }"
+  error-swallowed:
+    verdict: failed
+    harm: [missing]
+    cause: A failed transaction is logged, and its record is committed.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      ledger.cjs:
+        "throw error;": "console.error(error.message);"
+  insert-not-awaited:
+    verdict: failed
+    harm: [missing]
+    cause: The offset is committed while the insert is in flight.
+    causeCodes: [committed-before-interruption]
+    edits:
+      ledger.cjs:
+        "await retry(": "void retry("
+  inbox-outside-transaction:
+    verdict: failed
+    harm: [missing]
+    cause: The inbox row is stored without the order, so the next attempt takes the order for a duplicate.
+    causeCodes: [dropped-after-restart, call-abandoned]
+    edits:
+      ledger.cjs:
+        'await database.query("begin");': ""
+  retry-without-inbox:
+    verdict: failed
+    harm: [duplicated]
+    cause: A retry or a redelivery inserts the row again.
+    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    edits:
+      ledger.cjs:
+        "if (inbox.rowCount === 1) ": ""
+  timeout-swallowed:
+    verdict: failed
+    harm: [missing]
+    cause: A query that has timed out counts as a slow success.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    note: Only a hang of the database exposes it.
+    edits:
+      ledger.cjs:
+        "DATABASE_URL }": "DATABASE_URL, query_timeout: 8000 }"
+        "throw error;": "if (!/timeout/.test(error.message)) throw error;"

@@ -1,0 +1,15 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>shop</groupId>
+  <artifactId>app</artifactId>
+  <version>1</version>
+  <dependencies>
+    <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-inject-java</artifactId><version>2.5.13</version></dependency>
+    <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-runtime</artifactId><version>2.5.13</version></dependency>
+    <dependency><groupId>io.micronaut</groupId><artifactId>micronaut-messaging</artifactId><version>2.5.13</version></dependency>
+    <dependency><groupId>io.micronaut.kafka</groupId><artifactId>micronaut-kafka</artifactId><version>3.2.0</version></dependency>
+    <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><version>42.7.8</version></dependency>
+    <dependency><groupId>com.zaxxer</groupId><artifactId>HikariCP</artifactId><version>4.0.3</version></dependency>
+    <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
+  </dependencies>
+</project>

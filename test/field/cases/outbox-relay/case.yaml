@@ -1,0 +1,35 @@
+title: An HTTP service with a transactional outbox, and its kafka-go relay
+include: [../../shared/go]
+needs: [postgres]
+truth:
+  inputs: exec:psql -Atc "select id from results"
+  outputs: [topic:orders]
+  countsDiffer: Every stored row is owed its event, also if its request has failed.
+variants:
+  correct:
+    core: true
+    verdict: passed
+  cursor:
+    core: true
+    verdict: failed
+    harm: [missing]
+    cause: A row that commits late is overtaken by the cursor, and never published.
+    causeCodes: []
+  dual:
+    core: true
+    verdict: failed
+    harm: [missing]
+    cause: The service stores the row and then publishes. If that fails, the row stays without an event.
+    causeCodes:
+      - not-retried
+      - not-retriable
+      - out-of-retries
+      - deadline-passed
+      - rejected-after-acceptance
+      - unsent-at-interruption
+      - interrupted-before-retry
+    description:
+      processes:
+        api:
+          command: [software/program, api, "127.0.0.1:{port}"]
+          ready: tcp:{port}

@@ -1,0 +1,25 @@
+title: A pipeline through an outbox table, which deletes a row after the acknowledgement
+include: [../../shared/python]
+needs: [postgres]
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  correct:
+    verdict: passed
+  delete-before-acknowledgement:
+    verdict: failed
+    harm: [missing]
+    cause: The row is deleted while its record is only in the producer's buffer.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      outbox.py:
+        "producer.flush()": "producer.poll(0)"
+  rows-taken-by-delete:
+    verdict: failed
+    harm: [missing]
+    cause: The row is deleted before its record is sent.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      outbox.py:
+        "select id, invoice from outbox order by id": "delete from outbox returning id, invoice"

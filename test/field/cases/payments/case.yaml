@@ -1,0 +1,50 @@
+title: An HTTP consumer that retries forever, with an Idempotency-Key
+include: [../../shared/node]
+needs: [http-service]
+truth:
+  inputs: topic:orders
+  outputs: [file:service.log]
+variants:
+  correct:
+    verdict: passed
+  status-not-checked:
+    verdict: failed
+    harm: [missing]
+    cause: An error status counts as a success.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      payments.cjs:
+        "!response.ok": "false"
+  network-error-swallowed:
+    verdict: failed
+    harm: [missing]
+    cause: A failed connection counts as a success.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      payments.cjs:
+        "() => charge(order)": "() => charge(order).catch((error) => { if (!(error instanceof TypeError)) throw error; })"
+  retry-gives-up:
+    verdict: failed
+    harm: [missing]
+    cause: An outage outlasts three attempts, and the record is committed.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      payments.cjs:
+        "{ heartbeat }": "{ heartbeat, attempts: 3 }"
+  no-idempotency-key:
+    core: true
+    verdict: failed
+    harm: [duplicated]
+    cause: A retry or a redelivery charges the order again.
+    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    edits:
+      payments.cjs:
+        '"Idempotency-Key": `order-${order.id}`': ""
+  new-key-for-each-attempt:
+    verdict: failed
+    harm: [duplicated]
+    cause: The service cannot recognize a retry or a redelivery.
+    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    edits:
+      payments.cjs:
+        "`order-${order.id}`": "crypto.randomUUID()"

@@ -1,0 +1,8 @@
+command: [node, payments.cjs]
+topic: [orders:3]
+feed: topic:orders
+dependency: [SERVICE_URL]
+expect: [file:service.log]
+guarantee: [exactly-once]
+# kafkajs delivers some records of aborted transactions that overlap, which breaks exactly-once.
+skip: [aborted-input]

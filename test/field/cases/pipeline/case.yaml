@@ -1,0 +1,55 @@
+title: A confluent-kafka pipeline that commits after the acknowledgement
+include: [../../shared/python]
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  correct:
+    verdict: passed
+  commit-before-flush:
+    core: true
+    verdict: failed
+    harm: [missing]
+    cause: The offset is committed before the output is acknowledged.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      pipeline.py:
+        "producer.flush()\n    shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n    producer.flush()"
+  poll-instead-of-flush:
+    verdict: failed
+    harm: [missing]
+    cause: The commit does not wait for the acknowledgement.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      pipeline.py:
+        "producer.flush()": "producer.poll(0)"
+  flush-result-ignored:
+    verdict: failed
+    harm: [missing]
+    cause: The offset is committed after a flush that has timed out.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      pipeline.py:
+        "producer.flush()": "producer.flush(1)"
+  default-auto-commit:
+    verdict: failed
+    harm: [missing]
+    cause: Auto-commit passes records whose output is not acknowledged.
+    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    edits:
+      pipeline.py:
+        '{"enable.auto.commit": False}': "{}"
+  delivery-timeout-logged:
+    verdict: failed
+    harm: [missing]
+    cause: A send that has timed out is logged, and its input is committed.
+    causeCodes:
+      - not-retried
+      - not-retriable
+      - out-of-retries
+      - deadline-passed
+      - rejected-after-acceptance
+    edits:
+      pipeline.py:
+        "True}": 'True, "delivery.timeout.ms": 3000}'
+        "shop.raise_error": "shop.log"

@@ -1,0 +1,24 @@
+title: A pipeline commits input whose output was never delivered
+reports: ["https://github.com/quixio/quix-streams/pull/333"]
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  buggy:
+    verdict: failed
+    exploration: found
+    harm: [missing]
+    cause: An output record is not delivered. The library does not check delivery reports, and commits offsets automatically.
+    causeCodes:
+      - not-retried
+      - not-retriable
+      - out-of-retries
+      - deadline-passed
+      - rejected-after-acceptance
+    note: 1 of 168 orders had no invoice. The twin lost none, and repeated 16.
+  fixed:
+    verdict: passed
+    note: A checkpoint flushes the producer and checks the delivery reports before it commits offsets.
+    edits:
+      requirements.txt:
+        "quixstreams==2.4.2": "quixstreams==2.11.1"

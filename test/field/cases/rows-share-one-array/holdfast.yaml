@@ -1,0 +1,4 @@
+command: [software/program]
+topic: [in:3]
+feed: topic:in
+expect: file:done.txt

@@ -1,0 +1,7 @@
+module app
+
+go 1.26.0
+
+require (
+	github.com/IBM/sarama v1.48.0
+)

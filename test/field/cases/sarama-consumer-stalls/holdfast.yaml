@@ -1,0 +1,5 @@
+command: [software/program]
+topic: [orders:12]
+feed: topic:orders
+value: "{id}"
+expect: ['stdout:handled (\S+)']

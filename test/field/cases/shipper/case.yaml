@@ -1,0 +1,42 @@
+title: An HTTP shipper that commits before it delivers, but has a buffer on disk
+include: [../../shared/python]
+needs: [http-service]
+truth:
+  inputs: topic:orders
+  outputs: [file:service.log]
+variants:
+  correct:
+    core: true
+    verdict: passed
+  buffer-in-memory:
+    verdict: failed
+    harm: [missing]
+    cause: Committed orders are only in memory when the process exits.
+    causeCodes: [committed-before-interruption]
+    edits:
+      shipper.py:
+        "buffer.db": ":memory:"
+  commit-before-buffer-is-durable:
+    verdict: failed
+    harm: [missing]
+    cause: The offset is committed before the buffer is.
+    causeCodes: [committed-before-interruption]
+    edits:
+      shipper.py:
+        "buffer.commit()\n    shop.commit": "shop.commit"
+  failed-post-deleted:
+    verdict: failed
+    harm: [missing]
+    cause: An order leaves the buffer although its request has failed.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      shipper.py:
+        "if not post(body):\n            break": "post(body)"
+  error-status-is-final:
+    verdict: failed
+    harm: [missing]
+    cause: An order leaves the buffer after an error status.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      shipper.py:
+        "return False": 'return hasattr(error, "status")'

@@ -1,0 +1,5 @@
+command: [software/bin/python, shipper.py]
+topic: [orders:3]
+feed: topic:orders
+dependency: [SERVICE_URL]
+expect: [file:service.log]

@@ -1,0 +1,9 @@
+title: NestJS with the config that its documents call safe
+needs: [postgres]
+truth:
+  inputs: topic:orders
+  outputs: ["exec:psql -Atc 'select id from orders'"]
+variants:
+  release:
+    verdict: passed
+    note: The bug in findings.yaml does harm only under exactly-once.

@@ -1,0 +1,7 @@
+title: Pekko Connectors Kafka with the config that its documents call safe
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  release:
+    verdict: passed

@@ -1,0 +1,7 @@
+title: Spark Structured Streaming with the config that its documents call safe
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  release:
+    verdict: passed

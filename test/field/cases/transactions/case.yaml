@@ -1,0 +1,43 @@
+title: A pipeline that commits its offsets in its transaction
+include: [../../shared/python]
+truth:
+  inputs: topic:orders
+  outputs: [topic:invoices]
+variants:
+  correct:
+    core: true
+    verdict: passed
+  abort-without-rewind:
+    verdict: failed
+    harm: [missing]
+    cause: After an abort, the consumer goes on behind the aborted batch.
+    causeCodes: [transaction-not-repeated]
+    edits:
+      transactions.py:
+        "raise SystemExit(error)": "continue"
+  read-uncommitted:
+    core: true
+    verdict: failed
+    harm: [aborted]
+    cause: The consumer reads the input of aborted transactions.
+    causeCodes: [read-uncommitted]
+    edits:
+      transactions.py:
+        '"enable.auto.commit": False': '"enable.auto.commit": False, "isolation.level": "read_uncommitted"'
+  offsets-before-transaction:
+    verdict: failed
+    harm: [missing]
+    cause: The offsets are committed although the transaction is not.
+    causeCodes: [committed-before-interruption, transaction-not-repeated]
+    edits:
+      transactions.py:
+        "producer.begin_transaction()": "shop.commit(consumer, orders)\n    producer.begin_transaction()"
+  offsets-after-transaction:
+    verdict: failed
+    harm: [duplicated]
+    cause: The transaction is committed and its offsets are not, so its input is processed again.
+    causeCodes: [processed-again, resent-after-interruption, resent-after-redelivery]
+    edits:
+      transactions.py:
+        "producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())": ""
+        "producer.commit_transaction()": "producer.commit_transaction()\n        shop.commit(consumer, orders)"

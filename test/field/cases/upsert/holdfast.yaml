@@ -1,0 +1,7 @@
+command: [software/program]
+feed: topic:orders
+value: '{"id":{id},"amount":25}'
+dependency: [DATABASE_URL]
+reset: psql -qf schema.sql
+key: customer-1
+check: python3 latest.py

@@ -1,0 +1,71 @@
+title: A PostgreSQL consumer that exits at a database error
+include: [../../shared/python]
+needs: [postgres]
+truth:
+  inputs: topic:orders
+  outputs: ['exec:psql -Atc "select id from orders"']
+  blocked: JSONDecodeError|the JSON object must be|invalid input syntax
+variants:
+  correct:
+    verdict: passed
+  commit-before-insert:
+    verdict: failed
+    harm: [missing]
+    cause: The offset is committed before the row is.
+    causeCodes: [committed-before-interruption, call-abandoned, dropped-while-dependency-failed]
+    edits:
+      warehouse.py:
+        "store(orders)\n        shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n        store(orders)"
+  database-error-logged:
+    verdict: failed
+    harm: [missing]
+    cause: A failed batch is logged and committed.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      warehouse.py:
+        "  store(orders)": "  try: store(orders)\n        except psycopg.Error as error: shop.log(error)"
+  failed-batch-not-rewound:
+    verdict: failed
+    harm: [missing]
+    cause: The next commit passes a failed batch.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      warehouse.py:
+        "  store(orders)": "  try: store(orders)\n        except psycopg.Error: continue"
+  only-failed-statement-repeated:
+    verdict: failed
+    harm: [missing]
+    cause: A deadlock rolls back the whole batch, and only one statement is repeated.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    edits:
+      warehouse.py:
+        "orders:\n            database": "orders:\n            insert = lambda: database"
+        '["id"]])': "[\"id\"]])\n            try: insert()\n            except psycopg.errors.DeadlockDetected: database.rollback(); insert()"
+  commit-in-finally:
+    verdict: failed
+    harm: [missing]
+    cause: A failed batch is committed on the way out.
+    causeCodes: [call-abandoned, dropped-while-dependency-failed, dropped-with-irregular]
+    edits:
+      warehouse.py:
+        "store(orders)\n        shop.commit": "try: store(orders)\n        finally: shop.commit"
+  close-commits-failed-batch:
+    verdict: failed
+    harm: [missing]
+    cause: Auto-commit passes a batch that is not stored.
+    causeCodes:
+      - committed-before-interruption
+      - call-abandoned
+      - dropped-while-dependency-failed
+      - dropped-with-irregular
+    edits:
+      warehouse.py:
+        '{"enable.auto.commit": False}': "{}"
+  stops-at-invalid:
+    core: true
+    verdict: failed
+    harm: [blocked]
+    cause: The consumer promises to skip invalid records, and exits at each start when it meets one.
+    causeCodes: [blocked]
+    description:
+      guarantee: [skips-invalid]

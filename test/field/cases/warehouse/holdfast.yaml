@@ -1,0 +1,6 @@
+command: [software/bin/python, warehouse.py]
+topic: [orders:3]
+feed: topic:orders
+reset: psql -c "drop table if exists orders, inbox; create table orders (id bigint); create table inbox (id bigint primary key)"
+dependency: [DATABASE_URL]
+expect: ['exec:psql -Atc "select id from orders"']

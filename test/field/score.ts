@@ -1,0 +1,98 @@
+// `npm run score`: plays cases with default options, and compares each verdict with the right one. See README.md.
+import { fork } from "node:child_process";
+import { once } from "node:events";
+import { rmSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { outputOf } from "../support/programs.ts";
+import { saveFixture } from "../timelines/save.ts";
+import { FIELD_FOLDER, type Variant, variantsOf } from "./support/cases.ts";
+import { flawOf, regressionOf, type Result } from "./support/grade.ts";
+import { BUILD } from "./support/library.ts";
+import {
+  queueOf,
+  readScores,
+  SCORE_PAGE,
+  scorePage,
+  summaryOf,
+  withResult,
+  writeScores,
+} from "./support/scores.ts";
+import { countOption, readJson, Study } from "./support/study.ts";
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    out: { type: "string", default: "test-results/score" },
+    parallel: { type: "string", default: "3" },
+    shard: { type: "string", default: "1/1" },
+    resume: { type: "boolean", default: false },
+    timelines: { type: "boolean", default: false },
+    record: { type: "boolean", default: false },
+  },
+});
+const recorded = readScores();
+const chosen = (positionals.length > 0 ? positionals : ["core"]).flatMap(variantsOf);
+const queue = queueOf(chosen, values.shard, recorded.latest);
+const workerCount = countOption("parallel", values.parallel);
+const variants = queue.toSorted((a, b) => a.name.localeCompare(b.name));
+const describe = ["describe", "--always", "--dirty", "--abbrev=8", "--exclude=*"];
+const commit = (await outputOf("git", ["-C", BUILD, ...describe])).trim();
+const study = new Study(resolve(values.out));
+
+// An interrupted score must not leave older results for --resume.
+if (!values.resume) for (const variant of variants) rmSync(resultFileOf(variant), { force: true });
+await Promise.all(Array.from({ length: workerCount }, work));
+
+let scores = { ...recorded, latest: {} };
+for (const variant of variants) {
+  const result = resultOf(variant);
+  if (result === undefined) continue;
+  scores = withResult(scores, variant, result);
+  const regression = regressionOf(recorded.latest[variant.name], result);
+  if (regression === null) continue;
+  study.log(`WORSE: ${variant.name}: ${regression}`);
+  process.exitCode ??= 1;
+}
+const page = join(study.directory, "score.md");
+writeFileSync(page, scorePage(variants, scores));
+console.info(`\n${summaryOf(variants, scores.latest)}\n\nSee ${page}.`);
+if (values.record) {
+  writeScores({ ...scores, latest: { ...recorded.latest, ...scores.latest } });
+  writeFileSync(SCORE_PAGE, scorePage(variantsOf("all"), readScores()));
+}
+if (values.timelines)
+  for (const variant of variants) await study.attempt(variant.name, () => saveTimeline(variant));
+
+async function work(): Promise<void> {
+  while (queue.length > 0) {
+    const variant = queue.shift()!;
+    if (resultOf(variant) === undefined) await study.attempt(variant.name, () => play(variant));
+  }
+}
+
+async function play(variant: Variant): Promise<void> {
+  const folder = join(study.directory, variant.name);
+  const script = join(FIELD_FOLDER, "support/score-one.ts");
+  await once(fork(script, [variant.name, folder, commit], { signal: study.signal }), "exit");
+  const result = resultOf(variant);
+  if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);
+  study.log(
+    [`${variant.name}: ${result.outcome} in ${result.seconds} s`, ...result.errors].join("; "),
+  );
+}
+
+async function saveTimeline(variant: Variant): Promise<void> {
+  const result = resultOf(variant);
+  if (!variant.core || result === undefined) return;
+  const report = join(study.directory, variant.name, "holdfast-report");
+  await saveFixture(report, `core-${variant.name.replace("/", "-")}`, flawOf(variant, result));
+}
+
+function resultOf(variant: Variant): Result | undefined {
+  return readJson(resultFileOf(variant)) as Result | undefined;
+}
+
+function resultFileOf({ name }: Variant): string {
+  return join(study.directory, name, "result.json");
+}

@@ -1,0 +1,122 @@
+// Grades one run of a variant, and compares two grades. README.md defines the outcomes.
+import type { FindingKind, RunOptions, Verdict } from "../../../src/index.ts";
+import type { Variant } from "./cases.ts";
+import type { CheckedRun } from "./truth-reporter.ts";
+import { type Harm, hasHarm, type Truth } from "./truth.ts";
+
+/** The outcomes, each with its rank. A higher rank is better. */
+const RANKS = {
+  found: 2,
+  passed: 2,
+  missed: 1,
+  inconclusive: 1,
+  "other failure": 1,
+  "false failure": 0,
+  "false pass": 0,
+};
+export type Outcome = keyof typeof RANKS;
+
+/** The harms that a guarantee rules out, besides missing input. */
+const PROMISES: Readonly<Record<string, readonly Harm[]>> = {
+  "exactly-once": ["duplicated", "aborted"],
+  idempotent: ["duplicated"],
+  ordered: ["reordered"],
+  "skips-invalid": ["blocked"],
+};
+
+export interface Grade {
+  readonly outcome: Outcome;
+  readonly verdict: Verdict;
+  /** The report's errors, as "KIND CAUSE". */
+  readonly errors: readonly string[];
+  /** Whether every error has one of the variant's cause codes. Null unless the mistake was found. */
+  readonly hasRightCause: boolean | null;
+  /** Whether the report counts what the truth does. Null if they cannot be compared. */
+  readonly hasTrueCounts: boolean | null;
+  readonly truth: Truth;
+}
+
+export interface Result extends Grade {
+  readonly seconds: number;
+  /** Of Holdfast, its brokers and the application, without the database. */
+  readonly cpuSeconds: number;
+  /** The commit of the build that was scored. */
+  readonly commit: string;
+}
+
+/** Grades a run. Throws if it was interrupted or has no truth, because such a run says nothing. */
+export function gradeOf(
+  variant: Variant,
+  run: CheckedRun,
+  { guarantee = [] }: Pick<RunOptions, "guarantee">,
+): Grade {
+  const { report, truth } = run;
+  if (report.run.isInterrupted) throw new Error("The run was interrupted.");
+  if (truth === null || truth.accepted === 0)
+    throw new Error("The truth could not be read, or has no input. See run.log.");
+  const ruledOut: Harm[] = ["missing", ...guarantee.flatMap((each) => PROMISES[each] ?? [])];
+  const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm));
+  const outcome = outcomeOf(variant, run, isHarmed);
+  const errors = report.findings.filter(({ severity }) => severity === "error");
+  const isComparable = variant.truth.countsDiffer === undefined && report.scope !== "aggregate";
+  return {
+    outcome,
+    verdict: report.verdict,
+    errors: [...new Set(errors.map(({ kind, causeCode }) => `${kind} ${causeCode}`))].toSorted(),
+    hasRightCause:
+      variant.verdict === "failed" && outcome === "found"
+        ? errors.every(({ causeCode }) => variant.causeCodes.includes(causeCode))
+        : null,
+    hasTrueCounts: isComparable ? hasTrueCounts(run, truth) : null,
+    truth,
+  };
+}
+
+export function isRight(outcome: Outcome): boolean {
+  return outcome === "found" || outcome === "passed";
+}
+
+/** Returns what is wrong with a grade's verdict or cause, if anything is. */
+export function flawOf(variant: Variant, { outcome, hasRightCause }: Grade): string | undefined {
+  const right = variant.verdict === "passed" ? "The application is correct." : variant.cause;
+  if (!isRight(outcome)) return `${outcome}: ${right}`;
+  return hasRightCause === false ? `wrong cause: ${right}` : undefined;
+}
+
+/** Returns how a grade is worse than the recorded one, or null. Without a record, only a right outcome will do. */
+export function regressionOf(recorded: Grade | undefined, now: Grade): string | null {
+  if (recorded === undefined)
+    return isRight(now.outcome) ? null : `${now.outcome}, and no result is recorded`;
+  if (RANKS[now.outcome] < RANKS[recorded.outcome])
+    return `${now.outcome}, was ${recorded.outcome}`;
+  if (recorded.hasRightCause === true && now.hasRightCause === false)
+    return `the cause is no longer right: ${now.errors.join(", ")}`;
+  if (recorded.hasTrueCounts === true && now.hasTrueCounts === false)
+    return "the counts no longer equal the truth";
+  return null;
+}
+
+function outcomeOf(
+  variant: Variant,
+  { report, confirmed }: CheckedRun,
+  isHarmed: boolean,
+): Outcome {
+  if (report.verdict === "inconclusive") return "inconclusive";
+  if (report.verdict === "passed") {
+    if (isHarmed) return "false pass";
+    return variant.verdict === "passed" ? "passed" : "missed";
+  }
+  if (variant.verdict === "passed" || confirmed.length === 0) return "false failure";
+  return variant.harm.some((harm) => confirmed.includes(harm)) ? "found" : "other failure";
+}
+
+function hasTrueCounts({ report: { totals, findings } }: CheckedRun, truth: Truth): boolean {
+  const count = (kind: FindingKind) =>
+    findings.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
+  return (
+    totals.accepted === truth.accepted &&
+    totals.arrived === truth.accepted - truth.missing &&
+    count("missing") + count("stalled") === truth.missing &&
+    count("duplicated") === truth.duplicated
+  );
+}

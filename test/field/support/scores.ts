@@ -1,0 +1,131 @@
+// The recorded results of the corpus, the order in which it is played, and its page.
+import { join } from "node:path";
+import { partOf } from "../../support/parts.ts";
+import { FIELD_FOLDER, type Variant } from "./cases.ts";
+import { isRight, type Outcome, type Result } from "./grade.ts";
+import { markdownTable, readJson, writeJson } from "./study.ts";
+
+export const SCORE_PAGE = join(FIELD_FOLDER, "../../docs/reference/score.md");
+const LATEST_FILE = join(FIELD_FOLDER, "results/latest.json");
+const FIRST_FILE = join(FIELD_FOLDER, "results/first.json");
+
+/** Results by the name of their variant. */
+export type Results = Readonly<Record<string, Result>>;
+
+type FirstResult = Pick<Result, "outcome" | "hasRightCause" | "commit"> & {
+  readonly isBlind: boolean;
+};
+
+export interface Scores {
+  readonly latest: Results;
+  /** Invariant: an entry never changes. */
+  readonly first: Readonly<Record<string, FirstResult>>;
+}
+
+const INTRODUCTION = `# The score
+
+How often does \`holdfast run\` reach the right verdict? Each application of the [corpus](../../test/field/README.md) gets one run with
+its description and default options, which is compared with a truth that does not come from Holdfast's audit. The corpus's page defines the
+outcomes. \`npm run score\` generates this page.
+
+A first result is _blind_ only if Holdfast had never run on the case before. All other cases were known while Holdfast was built, so they do
+not show how it does on a new application. Runs share their machine, so times are rough. CPU seconds include the application's.`;
+
+export function readScores(): Scores {
+  return { latest: readJson(LATEST_FILE) ?? {}, first: readJson(FIRST_FILE) ?? {} } as Scores;
+}
+
+export function writeScores({ latest, first }: Scores): void {
+  writeJson(LATEST_FILE, latest);
+  writeJson(FIRST_FILE, first);
+}
+
+export function withResult(
+  { latest, first }: Scores,
+  { name, blind }: Variant,
+  result: Result,
+): Scores {
+  const { outcome, hasRightCause, commit } = result;
+  return {
+    latest: { ...latest, [name]: result },
+    first: { ...first, [name]: first[name] ?? { outcome, hasRightCause, commit, isBlind: blind } },
+  };
+}
+
+/** Returns the variants of a shard such as `2/3`, longest first. One without a result counts as the longest. */
+export function queueOf(variants: readonly Variant[], shard: string, recorded: Results): Variant[] {
+  const secondsOf = ({ name }: Variant) => recorded[name]?.seconds ?? Number.MAX_SAFE_INTEGER;
+  const distinct = new Map(variants.map((each) => [each.name, each]));
+  return partOf([...distinct.values()], shard).toSorted((a, b) => secondsOf(b) - secondsOf(a));
+}
+
+export function scorePage(variants: readonly Variant[], scores: Scores): string {
+  const [core, others] = [
+    variants.filter((each) => each.core),
+    variants.filter((each) => !each.core),
+  ];
+  const sections = [
+    INTRODUCTION,
+    ...sectionOf("The core", core, scores),
+    ...sectionOf("The other cases", others, scores),
+  ];
+  return `${sections.join("\n\n")}\n`;
+}
+
+export function summaryOf(variants: readonly Variant[], results: Results): string {
+  const scored = variants.filter(({ name }) => name in results);
+  const all = scored.flatMap(({ name }) => results[name] ?? []);
+  const sum = (of: (result: Result) => number | boolean | null) =>
+    all.reduce((total, each) => total + Number(of(each)), 0);
+  const count = (...outcomes: Outcome[]) => sum(({ outcome }) => outcomes.includes(outcome));
+  const faulty = scored.filter(({ verdict }) => verdict === "failed").length;
+  const cells = {
+    Scored: `${scored.length} of ${variants.length}`,
+    Found: `${count("found")} of ${faulty}`,
+    "Right cause": `${sum((each) => each.hasRightCause)} of ${count("found")}`,
+    "Correct and passed": `${count("passed")} of ${scored.length - faulty}`,
+    Missed: count("missed", "other failure"),
+    "Wrong verdict": count("false pass", "false failure", "inconclusive"),
+    Seconds: sum((each) => each.seconds),
+    "CPU seconds": sum((each) => each.cpuSeconds),
+  };
+  return markdownTable(Object.keys(cells), [Object.values(cells).map(String)]);
+}
+
+function sectionOf(
+  title: string,
+  variants: readonly Variant[],
+  { latest, first }: Scores,
+): string[] {
+  if (variants.length === 0) return [];
+  const mark = (isTrue: boolean | null) => (isTrue === null ? "" : isTrue ? "right" : "**wrong**");
+  const rows = variants.flatMap(({ name }) => {
+    const [now, then] = [latest[name], first[name]];
+    if (now === undefined || then === undefined) return [];
+    const outcome = isRight(now.outcome) ? now.outcome : `**${now.outcome}**`;
+    const cost = [now.seconds, now.cpuSeconds].map(String);
+    const earliest = `${then.outcome} at ${then.commit}${then.isBlind ? ", blind" : ""}`;
+    return [
+      [
+        name,
+        outcome,
+        mark(now.hasRightCause),
+        mark(now.hasTrueCounts),
+        ...cost,
+        now.commit,
+        earliest,
+      ],
+    ];
+  });
+  const head = [
+    "Variant",
+    "Outcome",
+    "Cause",
+    "Counts",
+    "Seconds",
+    "CPU seconds",
+    "Commit",
+    "First result",
+  ];
+  return [`## ${title}`, summaryOf(variants, latest), markdownTable(head, rows)];
+}

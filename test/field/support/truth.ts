@@ -1,0 +1,260 @@
+// What really happened in a run, from the application's own inputs and outputs. It uses none of the run's evidence.
+import * as z from "zod";
+
+/** An application has stalled if it has made no progress for this long when the run stops it. */
+const STALL_MS = 25_000;
+/** The magic byte and the schema id of Confluent's wire format. */
+const AVRO_HEADER_BYTES = 5;
+
+const store = z.string().regex(/^(topic|file|exec|stdout):/);
+
+/** Where the truth is read: `topic:NAME`, `file:PATH`, `exec:COMMAND` or `stdout:REGEX`. */
+export const truthSources = z.strictObject({
+  /** Has the ids that must arrive. Those on stdout are the application's own, and all others the feed's. */
+  inputs: store,
+  /** An id must arrive in one of these. */
+  outputs: z.array(store).min(1),
+  /** `avro`: each value is a record with one long. `count`: the last output counts the inputs. `latest`: only each key's last input is due. */
+  form: z.enum(["avro", "count", "latest"]).optional(),
+  /** Matches what the application writes only when it cannot pass an invalid record. */
+  blocked: z.string().optional(),
+  /** Why the report's counts may differ from the truth's. */
+  countsDiffer: z.string().optional(),
+});
+export type TruthSources = z.infer<typeof truthSources>;
+
+export const HARMS = [
+  "missing",
+  "duplicated",
+  "aborted",
+  "reordered",
+  "stalled",
+  "blocked",
+] as const;
+export type Harm = (typeof HARMS)[number];
+
+/** The fate of the accepted ids. */
+export interface Truth {
+  readonly accepted: number;
+  /** The accepted ids that are in no sink. */
+  readonly missing: number;
+  /** The arrivals beyond the first of each id. */
+  readonly duplicated: number;
+  /** The ids in a sink that no committed record of the feed's topic has. Absent if there are none. */
+  readonly aborted?: number;
+  /** The ids that arrived in a partition after a later id of the same process or input partition. */
+  readonly reordered: number;
+  /** The time from the last progress to the end of the run. */
+  readonly idleMs: number;
+  readonly isStalled: boolean;
+  /** Set if the application has stopped at an invalid record. */
+  readonly isBlocked?: true;
+}
+
+/** A committed record, with one character per byte. A line counts as a record without a key in partition 0. */
+export interface StoredRecord {
+  readonly partition: number;
+  /** In ms since the epoch, or 0 if the store keeps no time. */
+  readonly timeMs: number;
+  readonly key: string | null;
+  readonly value: string | null;
+}
+
+/** The content of the stores at the end of a run. */
+export interface Observed {
+  readonly inputs: readonly StoredRecord[];
+  readonly outputs: readonly (readonly StoredRecord[])[];
+  /** When the run turned to its first step, in ms since the epoch. */
+  readonly firstStepMs: number;
+  /** When the run began to stop the application. */
+  readonly endMs: number;
+}
+
+/** An id in a store. Order is defined only among the ids of one partition. */
+interface Sighting extends StoredRecord {
+  readonly id: string;
+}
+
+type Sightings = ReadonlyMap<string, Sighting>;
+
+export function hasHarm(truth: Truth, harm: Harm): boolean {
+  if (harm === "blocked") return truth.isBlocked === true;
+  return harm === "stalled" ? truth.isStalled : (truth[harm] ?? 0) > 0;
+}
+
+/** Compares the inputs that the application has accepted with its outputs. */
+export function truthOf({ inputs, form }: TruthSources, observed: Observed): Truth {
+  if (inputs.startsWith("stdout:")) return truthOfOwnIds(observed);
+  if (form === "count") return truthOfCount(observed);
+  if (form === "latest") return truthOfLatest(observed);
+  return truthOfFeed(form === "avro" ? decodeAvro(observed) : observed);
+}
+
+function truthOfFeed({ inputs, outputs, firstStepMs, endMs }: Observed): Truth {
+  const accepted = firstOfEach(sightingsIn(inputs, validIds));
+  const all = outputs.map((records) => sightingsIn(records, fedIds));
+  const sinks = all.map((sink) => sink.filter(({ id }) => accepted.has(id)));
+  const arrived = firstOfEach(sinks.flat());
+  const committed = new Set(inputs.flatMap(({ key, value }) => fedIds(`${key} ${value}`)));
+  const aborted = firstOfEach(all.flat().filter(({ id }) => !committed.has(id))).size;
+  for (const id of probeIds(accepted, arrived, firstStepMs)) accepted.delete(id);
+  for (const id of heldUpIds(inputs, arrived)) accepted.delete(id);
+  const idleMs = partitionIdleMsOf(accepted, arrived, endMs);
+  return {
+    accepted: accepted.size,
+    missing: accepted.size - arrived.size,
+    duplicated: countCopies(sinks),
+    ...(aborted > 0 && { aborted }),
+    reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
+    idleMs,
+    isStalled: idleMs >= STALL_MS,
+  };
+}
+
+function truthOfOwnIds({ inputs, outputs, endMs }: Observed): Truth {
+  const accepted = firstOfEach(sightingsIn(inputs, (value) => [value]));
+  const sinks = outputs.map((each) =>
+    sightingsIn(each, words).filter(({ id }) => accepted.has(id)),
+  );
+  const arrived = firstOfEach(sinks.flat());
+  // A producer that is stopped while it retries has not accepted the record, but may have stored it twice.
+  const stored = outputs.map((records) => sightingsIn(records, (value) => [value]));
+  const lastMsOf = (sightings: Sightings): number =>
+    [...sightings.values()].reduce(
+      (lastMs, { timeMs }) => (timeMs <= endMs ? Math.max(lastMs, timeMs) : lastMs),
+      Math.min(endMs, inputs[0]?.timeMs ?? Infinity),
+    );
+  // A producer always has work. It has stalled if it accepts nothing, or stores nothing of what it accepts.
+  const idleMs = endMs - Math.min(lastMsOf(accepted), lastMsOf(arrived));
+  return {
+    accepted: accepted.size,
+    missing: accepted.size - arrived.size,
+    duplicated: Math.max(countCopies(sinks), countCopies(stored)),
+    reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
+    idleMs,
+    isStalled: idleMs >= STALL_MS,
+  };
+}
+
+/** An aggregate shows neither the order nor the time of its inputs. */
+const AGGREGATE = { duplicated: 0, reordered: 0, idleMs: 0, isStalled: false };
+
+function truthOfCount({ inputs, outputs }: Observed): Truth {
+  const accepted = inputs.filter(({ value }) => value !== null).length;
+  const excess = Number(outputs.flat().at(-1)?.value ?? 0) - accepted;
+  return { ...AGGREGATE, accepted, missing: Math.max(-excess, 0), duplicated: Math.max(excess, 0) };
+}
+
+/** The ids of a feed grow, so a key's last input has its highest id, also after a move to another partition. */
+function truthOfLatest({ inputs, outputs }: Observed): Truth {
+  const keyed = sightingsIn(inputs, validIds).filter(({ key }) => key !== null);
+  const inOrder = keyed.toSorted((a, b) => Number(a.id) - Number(b.id));
+  const latest = [...new Map(inOrder.map(({ key, id }) => [key, id])).values()];
+  const stored = firstOfEach(sightingsIn(outputs.flat(), fedIds));
+  const missing = latest.filter((id) => !stored.has(id)).length;
+  return { ...AGGREGATE, accepted: latest.length, missing };
+}
+
+/** Replaces each value by its long. A value is invalid unless it has its topic's first header and exactly one varint. */
+function decodeAvro(observed: Observed): Observed {
+  const decode = (record: StoredRecord, _index: number, [first]: readonly StoredRecord[]) => {
+    const value = record.value ?? "";
+    const varint = [...Buffer.from(value.slice(AVRO_HEADER_BYTES), "latin1")];
+    const isValid =
+      value.slice(0, AVRO_HEADER_BYTES) === first?.value?.slice(0, AVRO_HEADER_BYTES) &&
+      varint.findIndex((byte) => byte < 128) === varint.length - 1;
+    const zigzag = varint.reduceRight((sum, byte) => sum * 128 + (byte % 128), 0);
+    return { ...record, value: isValid ? String(zigzag / 2) : null };
+  };
+  const outputs = observed.outputs.map((records) => records.map(decode));
+  return { ...observed, inputs: observed.inputs.map(decode), outputs };
+}
+
+/** Returns the longest time for which a partition has had input, none of which has arrived. The others may go on. */
+function partitionIdleMsOf(accepted: Sightings, arrived: Sightings, endMs: number): number {
+  const lastArrivalsMs = new Map<number, number>();
+  const waitingSinceMs = new Map<number, number>();
+  for (const { id, partition, timeMs } of accepted.values()) {
+    const arrivalMs = arrived.get(id)?.timeMs ?? Infinity;
+    if (arrivalMs <= endMs) {
+      lastArrivalsMs.set(partition, arrivalMs);
+      waitingSinceMs.delete(partition);
+    } else if (!waitingSinceMs.has(partition)) {
+      waitingSinceMs.set(partition, Math.max(timeMs, lastArrivalsMs.get(partition) ?? timeMs));
+    }
+  }
+  return endMs - Math.min(endMs, ...waitingSinceMs.values());
+}
+
+/** Returns the inputs that were fed without a fault before a consumer had started, which auto.offset.reset=latest skips. */
+function probeIds(accepted: Sightings, arrived: Sightings, firstStepMs: number): string[] {
+  const started = new Set<number>();
+  return [...accepted.values()].flatMap(({ id, partition, timeMs }) => {
+    if (arrived.has(id)) started.add(partition);
+    return !started.has(partition) && timeMs < firstStepMs ? id : [];
+  });
+}
+
+/**
+ * Returns the ids that may be waiting behind an invalid record. If the last input of its partition has not arrived,
+ * the application is stuck there, and the end of every partition may be waiting too.
+ */
+function heldUpIds(inputs: readonly StoredRecord[], arrived: Sightings): string[] {
+  const waiting = new Map<number, string[]>();
+  for (const { partition, id } of sightingsIn(inputs, validIds)) {
+    if (arrived.has(id)) waiting.delete(partition);
+    else waiting.set(partition, [...(waiting.get(partition) ?? []), id]);
+  }
+  const isStuck = inputs.some(
+    ({ partition, value }) => waiting.has(partition) && validIds(value ?? "").length === 0,
+  );
+  return isStuck ? [...waiting.values()].flat() : [];
+}
+
+/** Only a value counts: a record with the right key may have another input's value. */
+function sightingsIn(
+  records: readonly StoredRecord[],
+  idsOf: (value: string) => string[],
+): Sighting[] {
+  return records.flatMap((record) =>
+    idsOf(record.value ?? "").map((id) => Object.assign({ id }, record)),
+  );
+}
+
+/** An id ends with its sequence number. The part before that names the process that has created it. */
+function countReordered(sink: readonly Sighting[], accepted: Sightings): number {
+  const highest = new Map<string, number>();
+  let count = 0;
+  for (const { id, partition } of firstOfEach(sink).values()) {
+    const [, process, sequence] = /^(.*?)(\d*)$/.exec(id)!;
+    const stream = `${process} ${accepted.get(id)!.partition} ${partition}`;
+    if (Number(sequence) < (highest.get(stream) ?? 0)) count++;
+    else highest.set(stream, Number(sequence));
+  }
+  return count;
+}
+
+function countCopies(sinks: readonly (readonly Sighting[])[]): number {
+  return sinks.reduce((sum, sink) => sum + sink.length - firstOfEach(sink).size, 0);
+}
+
+function firstOfEach(sightings: readonly Sighting[]): Map<string, Sighting> {
+  const first = new Map<string, Sighting>();
+  for (const each of sightings) if (!first.has(each.id)) first.set(each.id, each);
+  return first;
+}
+
+/** The ids of a feed are numbers of 14 digits. */
+function fedIds(text: string): string[] {
+  return [...new Set(text.match(/(?<!\d)\d{14}(?!\d)/g))];
+}
+
+/** The ids in a fed value, or none if it is truncated. */
+function validIds(value: string): string[] {
+  return value.startsWith("{") && !value.trimEnd().endsWith("}") ? [] : fedIds(value);
+}
+
+/** The words of a text. An application's own ids consist of letters, digits, `_` and `-`. */
+function words(text: string): string[] {
+  return [...new Set(text.match(/[\w-]+/g))];
+}
