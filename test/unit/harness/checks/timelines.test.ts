@@ -1,18 +1,28 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
+import { IS_FULL } from "../../../support/volume.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "./support/script.ts";
 
+/** A larger fixture takes about a second, so only the nightly tier checks it. */
+const MAX_SAMPLED_BYTES = 250_000;
+
 const names = new Set(readdirSync(FIXTURE_DIRECTORY).map((file) => file.replace(/\.\w+$/, "")));
 
-test.for([...names])("pure-verdict: the saved timeline %s gets its verdict", async (name) => {
+for (const name of names) {
   const path = join(FIXTURE_DIRECTORY, name);
-  const expected: unknown = JSON.parse(readFileSync(`${path}.json`, "utf8"));
-  expect(await outcomeOf(unpack(readFileSync(`${path}.br`)))).toEqual(expected);
-});
+  if (!IS_FULL && statSync(`${path}.br`).size > MAX_SAMPLED_BYTES) continue;
+  const { knownWrong, ...expected } = JSON.parse(readFileSync(`${path}.json`, "utf8")) as {
+    knownWrong?: string;
+  };
+  const claim = knownWrong === undefined ? "gets its verdict" : "keeps its known wrong outcome";
+  test(`pure-verdict: the saved timeline ${name} ${claim}`, async () => {
+    expect(await outcomeOf(unpack(readFileSync(`${path}.br`))), knownWrong).toEqual(expected);
+  });
+}
 
 test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async (name) => {
   const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `pitfall-${name}.br`)));
