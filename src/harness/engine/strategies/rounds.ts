@@ -173,9 +173,10 @@ export class Rounds implements Strategy {
       return true;
     if (this.#nowMs < endMs) {
       this.#beginRound();
-      if (await waitForPoint((nowMs) => nowMs < endMs)) return true;
+      await waitForPoint((nowMs) => nowMs < endMs);
     }
-    return this.#beginLast();
+    // A trial that ends before its duration is over does not owe the last scenarios.
+    return this.#nowMs < endMs || this.#beginLast();
   }
 
   /** A client that backs off further after each fault would otherwise get ever less done. */

@@ -355,6 +355,13 @@ describe("a dependency", () => {
   });
 });
 
+test("an endless run that is stopped between two rounds does not plan the last scenarios", async () => {
+  const { rounds, send } = setUp("default", { feed: "topic:orders" });
+  await rounds.waitForMore(() => Promise.resolve(false), Infinity);
+  send("Fetch");
+  expect(rounds.planned().map(({ id }) => id)).not.toContain("added-input-partition");
+});
+
 test("a later round ends with the duration", async () => {
   const { send, next, finishRound, endRound } = setUp("lost-ack,leader-move");
   send("Produce");
