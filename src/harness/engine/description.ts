@@ -63,12 +63,14 @@ export function descriptionOf(given: RunOptions, job: Job): Description {
   // The programs of a Compose project are checked when it has been read.
   if (application.compose === null) checkFeedIsReadable(schemaRegistry, application.processes);
   else checkComposeFeed(delivery);
+  const secrets = secretsOf(options);
   return {
     application,
     delivery,
     dependencies: withWebhooks(servers, delivery),
     schemaRegistry,
-    secrets: secretsOf(options),
+    // A report shows the command with its placeholders.
+    secrets: { ...secrets, values: [...secrets.values, ...secretsOf(given).values] },
     spec: clusterSpecOf(options),
   };
 }
