@@ -230,7 +230,6 @@ export class Traffic implements TrafficView {
         apis: new Set(),
         topics: new Set(),
         processes: new Set(),
-
         firstMs: timestampMs,
       };
       this.groups.set(name, group);

@@ -47,7 +47,7 @@ export interface ApplicationSpec {
 export interface ProcessSpec extends Program {
   readonly name: string;
   readonly isDriver: boolean;
-  /** They differ in the value of `{port}`. */
+  /** The programs of its instances, which differ in the value of `{port}`. */
   readonly instances: readonly (Program & { readonly ready: Readiness | null })[];
 }
 

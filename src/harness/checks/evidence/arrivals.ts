@@ -25,7 +25,7 @@ export class Arrivals implements IdSearch {
   readonly deliveries: Deliveries;
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
-  /** The owed inputs whose outputs were not found, ascending, without those that `excuse` has removed. */
+  /** The owed inputs whose outputs were not found, ascending, without those that compaction has removed. */
   readonly absent: readonly number[];
   /** The reasons why absent inputs may have arrived nevertheless. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
@@ -60,8 +60,7 @@ export class Arrivals implements IdSearch {
       else if (deliveries.isOwed(input)) absent.push(input);
       else ignoredCount += 1;
     }
-    this.absent = absent;
-    const compacted = this.#findCompacted(evidence);
+    const compacted = this.#findCompacted(evidence, absent);
     this.absent = absent.filter((input) => !compacted.has(input));
     this.acceptedCount = ids.length - ignoredCount;
     this.arrivedCount = this.acceptedCount - this.absent.length;
@@ -137,13 +136,13 @@ export class Arrivals implements IdSearch {
   }
 
   /** Rule `stored-is-not-missing`: returns the absent inputs whose outputs only compaction has removed. */
-  #findCompacted(evidence: Evidence): Set<number> {
+  #findCompacted(evidence: Evidence, absent: readonly number[]): Set<number> {
     const compacted = new Set<string | null>(
       evidence.logs.all.filter((log) => log.isCompacted).map(({ topic }) => topic),
     );
     const found = new Set<number>();
     if (!this.deliveries.sinks.some(({ topic }) => compacted.has(topic))) return found;
-    for (const [input, journey] of journeysOf(evidence, this, this.absent)) {
+    for (const [input, journey] of journeysOf(evidence, this, absent)) {
       const countIn = (sink: SinkOutputs): number =>
         compacted.has(sink.topic)
           ? countBeforeCompaction(evidence, sink, input, journey)

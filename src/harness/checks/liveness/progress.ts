@@ -130,7 +130,7 @@ export class Progress {
     return hasProgressed;
   }
 
-  /** Returns whether the last input is old, or the first new one of an old partition. Its time runs from now. */
+  /** Returns whether the last input moves the deadline: it is old, or the first new one of an old partition. */
   #readInput(sentMs: number): boolean {
     // The application may have processed it long before its acknowledgement, so its output shows no recovery.
     if (sentMs < this.beginMs) {

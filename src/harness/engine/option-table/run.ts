@@ -244,7 +244,7 @@ export const PLAN_OPTIONS = {
   },
 };
 
-/** They depend on the speed of the machine, so a replay takes them too. */
+/** The time limits of a run. They depend on the speed of the machine, so a replay takes them too. */
 export const TIME_LIMIT_OPTIONS = {
   scenarioTimeoutMs: {
     type: values.duration,

@@ -360,7 +360,6 @@ export class Supervisor implements Operations {
 
   /** A broker registers its addresses when it starts, so each one whose address changes is restarted. */
   async advertise({ addresses }: InputOf<"advertise">): Promise<AffectedNodes> {
-    this.#capabilities.check("advertise", "processes");
     const changes = Object.entries(addresses).map(([id, advertisedAddress]) => ({
       node: this.#brokerWithId(Number(id)),
       advertisedAddress,
@@ -434,7 +433,6 @@ export class Supervisor implements Operations {
   }
 
   async createTopic(input: InputOf<"createTopic">): Promise<OutputOf<"createTopic">> {
-    this.#capabilities.check("create-topic", "admin");
     await this.#administer(input, (admin) => admin.createTopic(input.topic, input));
     return {};
   }

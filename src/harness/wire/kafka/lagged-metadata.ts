@@ -7,8 +7,8 @@ import type {
 import { coordinatorPartition } from "../../../protocol/partition-for-key.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 
-// The responses of a broker whose metadata lags. The broker still serves each request, so that it checks
-// the client's permissions, and these functions put the leaders of a snapshot into its response.
+// The responses of a broker whose metadata lags. The broker still serves each request,
+// and these functions put the leaders of a snapshot into its response.
 
 /** The topic of each FindCoordinator key type. */
 const COORDINATOR_TOPICS = [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC] as const;
