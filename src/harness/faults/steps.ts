@@ -132,17 +132,13 @@ export function forServices({ isService }: Situation): boolean {
 }
 
 /** Limits a scenario to services that may exit at any moment, because their source can deliver its input again. */
-export function isKillable({ isService, survivesKill }: Situation): boolean {
-  return isService && survivesKill;
+export function isKillable({ survivesKill }: Situation): boolean {
+  return survivesKill;
 }
 
 /** Whether the run can compare the application's commits with its output. */
 export function isPipeline({ hasTopicFeed, sink }: Situation): boolean {
   return hasTopicFeed && sink !== null;
-}
-
-export function isKillablePipeline(situation: Situation): boolean {
-  return isKillable(situation) && isPipeline(situation);
 }
 
 /** Returns whether the request's partition can get another leader, and logs it if not. */

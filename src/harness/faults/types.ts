@@ -58,7 +58,7 @@ export interface Situation {
   readonly instanceCount: number;
   /**
    * Whether a correct application loses no input to SIGKILL, because its source can redeliver (a topic or a
-   * file) or has got a response (HTTP).
+   * file) or has got a response (HTTP). Only a service has such a source.
    */
   readonly survivesKill: boolean;
   readonly brokerCount: number;

@@ -153,7 +153,7 @@ const APPLICATION_CRASH: Row = {
 export const APPLICATION_CRASHES = only(
   {
     label: "a service whose input survives a kill",
-    holds: (_request, { isService, survivesKill }) => isService && survivesKill,
+    holds: (_request, { survivesKill }) => survivesKill,
   },
   APPLICATION_CRASH,
   {

@@ -19,7 +19,6 @@ import {
   forServices,
   HEARTBEATS,
   isKillable,
-  isKillablePipeline,
   isPipeline,
   partitionOf,
   WITHHOLD,
@@ -150,7 +149,7 @@ export const APPLICATION_SCALE: Scenario = {
 };
 
 function hasUnheldOutput(situation: Situation): boolean {
-  return isKillablePipeline(situation) && situation.sink === "other";
+  return isPipeline(situation) && situation.sink === "other";
 }
 
 /** Kills the instance once a commit has passed its held output, or has had the time to. */

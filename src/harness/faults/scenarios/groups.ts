@@ -13,7 +13,6 @@ import {
   crashCoordinator,
   describeCommit,
   HEARTBEATS,
-  isKillablePipeline,
   isPipeline,
   partitionOf,
   rebalance,
@@ -51,7 +50,7 @@ export const REBALANCE_STORM: Scenario = {
   apis: HEARTBEATS,
   needs: ["admin"],
   // A pipeline gets revocation instead.
-  isDefault: (situation) => !isKillablePipeline(situation),
+  isDefault: (situation) => !isPipeline(situation),
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {
@@ -66,8 +65,8 @@ export const REVOCATION: Scenario = {
   estimatedMs: 12_000,
   apis: HEARTBEATS,
   needs: ["admin", "application"],
-  isDefault: isKillablePipeline,
-  isExplored: isKillablePipeline,
+  isDefault: isPipeline,
+  isExplored: isPipeline,
   appliesTo: isPipeline,
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();

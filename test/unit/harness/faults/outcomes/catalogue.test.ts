@@ -111,7 +111,7 @@ describe("the catalogue", () => {
       );
     expect(onProcess({})).toHaveLength(3);
     expect(onProcess({ survivesKill: false })).toEqual(["application-shutdown"]);
-    expect(onProcess({ isService: false })).toEqual([]);
+    expect(onProcess(COMMAND)).toEqual([]);
   });
 
   test.for(["Produce", "OffsetCommit"] as const)(
