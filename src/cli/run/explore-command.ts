@@ -24,7 +24,7 @@ export function mergeCommand(): Command {
   const merger = new Command("merge")
     .summary("Combine the shards of a run or an exploration into one report")
     .description(
-      "Combine the results of holdfast run --shard or holdfast explore --shard into one report. The verdict is the worst of theirs, and no pass if a shard is missing.",
+      "Combine the results of holdfast run --shard or holdfast explore --shard into one report. It fails if any shard has failed, and cannot pass if one is missing.",
     )
     .argument("<directories...>", "The --report directory of each shard");
   return addFlags(merger, {

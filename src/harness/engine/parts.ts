@@ -39,7 +39,8 @@ export async function playParts(
   const play = async (job: number, scenarios: readonly string[]): Promise<void> => {
     const strategy = new Rounds(names, seed, config, scenarios);
     const path = directory && join(directory, partPathOf(job));
-    reports.set(job, (await scheduler.play(job, { strategy, path, scenarios })).report);
+    const reporter = { onEnd: (report: RunReport) => void reports.set(job, report) };
+    await scheduler.play(job, { strategy, path, scenarios, reporter });
   };
   const error = await scheduler
     .run((job) => {
@@ -58,7 +59,10 @@ export async function playParts(
   const whole = reportOfParts([...reports.values()], {
     run: { ...emptyReportOf(config).run, faults, isInterrupted },
     parts,
-    doubts: unplayed.length === 0 ? [] : [doubtUnplayed(unplayed, problem, isInterrupted)],
+    doubts:
+      error === undefined && unplayed.length === 0
+        ? []
+        : [doubtBrokenJob(unplayed, problem, isInterrupted)],
   });
   return { ...whole, ...withRunWarnings(whole, shares.length > 1 ? [JOBS_WARNING] : []) };
 }
@@ -79,10 +83,11 @@ export function reportOfParts(
   const runs = reports.map((each) => each.run);
   const { exitCode, exitStatus } = runs.find((each) => each.exitCode !== 0) ?? runs[0] ?? run;
   // An application may call a dependency only under the faults of one part.
-  const areAllCalled = sum.dependencies?.unused.length === 0;
-  const open = [...doubts, ...sum.doubts].filter(
-    ({ code }) => code !== "dependency-unused" || !areAllCalled,
+  const { broken = [], spared = [] } = sum.dependencies ?? {};
+  const settled = [...broken, ...spared].map(
+    (name) => describeDoubt({ code: "dependency-unused", name, origin: "variable" }).reason,
   );
+  const open = [...doubts, ...sum.doubts].filter(({ reason }) => !settled.includes(reason));
   const isUntested = run.faults.length > 0 && parts.every(({ hit }) => hit.length === 0);
   if (isUntested && run.shard === undefined && open.length === 0)
     open.push(describeDoubt({ code: "no-fault-hit" }));
@@ -116,14 +121,18 @@ function asPart(report: AuditReport): AuditReport {
   });
 }
 
-function doubtUnplayed(
-  scenarios: readonly string[],
+function doubtBrokenJob(
+  unplayed: readonly string[],
   problem: string,
   isInterrupted: boolean,
 ): Doubt {
+  const ending =
+    unplayed.length === 0
+      ? "broke after its audit"
+      : `ended without a result for ${formatList(unplayed)}`;
   return {
     code: isInterrupted ? undefined : "run-broke",
-    reason: `A job ended without a result for ${formatList(scenarios)}: ${problem}`,
+    reason: `A job ${ending}: ${problem}`,
     remedy: "Run it again.",
   };
 }

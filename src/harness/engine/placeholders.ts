@@ -1,6 +1,7 @@
 // `{job}` and `{port}`, with which a description gives each job's copy of the application what it cannot share.
 import { randomInt } from "node:crypto";
 import { ClusterError } from "../../client/errors.ts";
+import { FILE } from "../application/delivery/common/endpoint.ts";
 import { longFormOf, withPlaceholder } from "../application/dependency-option.ts";
 import { processesOf } from "../application/processes/spec.ts";
 import { isInUse, LOOPBACK } from "../targets/nodes/ports.ts";
@@ -35,9 +36,11 @@ export interface Job {
 /** Ports are handed out in turn, because that of another job looks free while its application is down. */
 let nextPort = randomInt(FIRST_PORT, END_PORT);
 
-/** Throws INVALID_ARGUMENT if there are several jobs, and an option fixes a port that no placeholder can vary. */
+/** Throws INVALID_ARGUMENT if there are several jobs, and Holdfast itself would use one port or path for all. */
 export function jobCountOf(options: RunOptions): number {
   const { jobs: count = 1, dependencies = [] } = options;
+  if (count === 1) return count;
+  checkPathsDiffer(options);
   const fixed = Object.entries({
     "the ports and bind mounts of --compose": options.compose,
     "the ports of --base-port": options.basePort,
@@ -46,7 +49,7 @@ export function jobCountOf(options: RunOptions): number {
     "the port of --schema-registry-port": options.schemaRegistryPort,
     "the port of a dependency's relay": dependencies.find((each) => longFormOf(each).listen),
   }).find(([, value]) => value !== undefined);
-  if (count === 1 || fixed === undefined) return count;
+  if (fixed === undefined) return count;
   throw new ClusterError(
     "INVALID_ARGUMENT",
     `Cannot run ${count} jobs, because they would share ${fixed[0]}. Leave out --jobs, or use --shard on several machines.`,
@@ -99,5 +102,20 @@ export function checkPortPlaceholder(options: RunOptions): void {
   throw new ClusterError(
     "INVALID_ARGUMENT",
     `Each instance of the process "${name}" gets its own {port}, so no other process can use {port}. Derive the other port from {job}, as in 808{job}.`,
+  );
+}
+
+/** Each trial writes its own cluster to the data directory, and empties the file of the feed or of the accepted ids. */
+function checkPathsDiffer(options: RunOptions): void {
+  const [first = [], second = []] = [1, 2].map((number) => {
+    const { dataDir, feed, accepted } = filled(options, sampleJob(number));
+    const sources = [feed, accepted].filter((each) => typeof each === "string");
+    return sources.filter((each) => FILE.prefix.test(each)).concat(dataDir ?? []);
+  });
+  const shared = first.find((path) => second.includes(path));
+  if (shared === undefined) return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `Cannot run ${options.jobs} jobs, because they would share ${shared}. Put {job} in that path, or leave out --jobs.`,
   );
 }

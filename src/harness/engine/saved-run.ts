@@ -45,7 +45,9 @@ const FORMAT = "holdfast-run";
 const VERSION = 1;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
-const PARTS = "parts";
+export const PARTS = "parts";
+/** The file that makes a directory that of an exploration. A directory holds a run or an exploration, never both. */
+export const STATE_FILE = "exploration.json";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
 /** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
@@ -139,6 +141,14 @@ export function partPathOf(number: number): string {
   return `${PARTS}/${number}`;
 }
 
+/** Resolves with the directories of the parts that a run has begun. */
+export async function partsIn(directory: string): Promise<string[]> {
+  const found = await readdir(join(directory, PARTS), { withFileTypes: true }).catch(() => []);
+  return found
+    .filter((each) => each.isDirectory() && /^\d+$/.test(each.name))
+    .map(({ name }) => join(directory, PARTS, name));
+}
+
 /**
  * Creates a directory, and removes an earlier run from it, so that a run that breaks leaves no stale report. Rejects
  * with INVALID_ARGUMENT if it is not writable, or if a file of the user's is in the way.
@@ -150,8 +160,7 @@ export async function clearDirectory(directory: string, plan?: RunOptions["plan"
     await checkOwnership(directory);
     await checkReportsAreOwn(directory);
     await removeRun(directory, plan);
-    for (const name of await readdir(parts).catch(() => [])) {
-      const part = join(parts, name);
+    for (const part of await partsIn(directory)) {
       if (!(await isRunDirectory(part))) continue;
       await removeRun(part, plan);
       // Each stays if it has other files.
@@ -289,6 +298,7 @@ async function isRunDirectory(directory: string): Promise<boolean> {
 /** Throws if the names that a run uses are taken by files that no run has written, as with `--report .`. */
 async function checkOwnership(directory: string): Promise<void> {
   const { run, plan, evidence } = filesOf(directory);
+  if (existsSync(join(directory, STATE_FILE))) throw new Error("it holds an exploration");
   if (await isRunDirectory(directory)) return;
   for (const path of [run, plan, evidence]) {
     if ((await stat(path).catch(() => null)) === null) continue;

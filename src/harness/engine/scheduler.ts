@@ -12,6 +12,8 @@ export interface SchedulerDependencies {
 export interface TrialRequest extends TrialContext {
   readonly path: string | undefined;
   readonly scenarios?: readonly string[];
+  /** It gets the report even if the trial rejects after its audit. */
+  readonly reporter?: Reporter;
 }
 
 /** Begins the next piece of work in a job, which is counted from 1. Returns null if there is none for it now. */
@@ -32,7 +34,7 @@ export class Scheduler {
   }
 
   /**
-   * Offers work to the idle jobs whenever some has ended, because its result may call for more. It settles only when
+   * Offers work to the idle jobs each time a job finishes, because a result may create more work. It settles only when
    * all jobs are idle, so no process is left, and rejects with the first error of any work.
    */
   async run(take: TakeWork): Promise<void> {
@@ -54,9 +56,12 @@ export class Scheduler {
   }
 
   /** Plays one trial with the job's values of `{job}` and `{port}`. */
-  async play(job: number, { path, scenarios, ...context }: TrialRequest): Promise<TrialResult> {
+  async play(
+    job: number,
+    { path, scenarios, reporter = {}, ...context }: TrialRequest,
+  ): Promise<TrialResult> {
     const config = await configOfJob(this.#config, job);
-    const reporters: Reporter[] = [];
+    const reporters = [reporter];
     this.#dependencies.reporters.emit((each) =>
       reporters.push(each.onRun?.({ job, scenarios }) ?? {}),
     );

@@ -53,7 +53,8 @@ type Ending = ApplicationExit & { readonly isInterrupted: boolean };
 export async function trial(config: RunConfig, context: TrialContext): Promise<TrialResult> {
   const { strategy, readers = [] } = context;
   const reporters = reportersOf(config);
-  const result = await withTrialCluster(config, reporters, async (cluster) => {
+  let report: RunReport | undefined;
+  return await withTrialCluster(config, reporters, async (cluster) => {
     const { owned, directory, clientEnvironment, stack } = cluster;
     const variables = { ...process.env, ...clientEnvironment };
     const saved = new Saved(config.application.setup);
@@ -73,7 +74,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       const parts = partsOf(cluster, outputs, strategy);
       const exit = await exercise(cluster, parts, context);
       const audit = redactReport(await check(cluster, parts, context), hideSaved);
-      const report = {
+      report = {
         ...audit,
         run: detailsOf(cluster, parts, { audit, exit, replay: context.replay }),
       };
@@ -85,9 +86,10 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       outputLog?.close();
       writer.close();
     }
+  }).finally(async () => {
+    // An error in the cleanup must not hide what the audit has found.
+    if (report !== undefined) await reporters.end(report);
   });
-  await reporters.end(result.report);
-  return result;
 }
 
 export function reportersOf({

@@ -106,6 +106,7 @@ function stepReporter(log: ProgressLog, prefix: string): Reporter {
 /** Logs the steps of each part of a run. An exploration has too many, so only its failures are logged. */
 function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean): Reporter {
   const statuses = new Map<number, string>();
+  let hasAnyBroken = false;
   return {
     onRun({ job, scenarios }) {
       const ownTail = new OutputTail();
@@ -114,7 +115,9 @@ function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean):
         onOutput: (text) => (isVerbose ? log.makeWayFor(text) : ownTail.push(text)),
         onEnd(report) {
           statuses.delete(job);
-          if (!report.ok) tail.text = ownTail.text;
+          // The output of a copy that broke explains more than that of one which merely did not pass.
+          hasAnyBroken ||= hasBroken(report);
+          if (!report.ok && (hasBroken(report) || !hasAnyBroken)) tail.text = ownTail.text;
         },
       };
       if (scenarios === undefined) return quiet;
@@ -222,7 +225,11 @@ export class OutputTail {
 function hasNotWorked(report: RunReport): boolean {
   const { verdict, timeline, run } = report;
   const isUntried = verdict === "inconclusive" && timeline.faults.length === 0;
-  return !run.isInterrupted && (isUntried || run.exitCode !== 0 || breakdownsIn(report).length > 0);
+  return !run.isInterrupted && (isUntried || hasBroken(report));
+}
+
+function hasBroken(report: RunReport): boolean {
+  return report.run.exitCode !== 0 || breakdownsIn(report).length > 0;
 }
 
 function pointersOf({ run }: RunReport, htmlPath: string): Pointer[] {

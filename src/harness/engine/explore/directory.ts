@@ -12,11 +12,10 @@ import {
   writeReports,
 } from "../../report/files.ts";
 import { readJsonFile } from "../config.ts";
-import { copyRun } from "../saved-run.ts";
+import { copyRun, PARTS, STATE_FILE } from "../saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 
-const STATE_FILE = "exploration.json";
 const PID_FILE = "runs/pid";
 const FORMAT = "holdfast-exploration";
 /** Raise it when `State` or the ids of points change. */
@@ -70,7 +69,7 @@ export class ExplorationDirectory {
       const text = await readFile(join(this.path, STATE_FILE), "utf8").catch(() => "");
       for (const name of text.includes(`"${FORMAT}"`)
         ? []
-        : [STATE_FILE, "run.json", ...SUBDIRECTORIES]) {
+        : [STATE_FILE, "run.json", PARTS, ...SUBDIRECTORIES]) {
         if (await exists(join(this.path, name)))
           throw new Error(`it has ${name}, which no exploration has written`);
       }

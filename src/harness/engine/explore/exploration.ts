@@ -268,7 +268,8 @@ export class Exploration {
     return async (plan) => {
       if (this.#isOver) return null;
       const { report } = await this.#trial(job, { strategy: this.#fixedPlan(plan.steps) });
-      return report.run.isInterrupted ? null : { report, runPath };
+      if (report.run.isInterrupted && report.verdict !== "failed") return null;
+      return { report, runPath, elapsedMs: this.#earlierMs + this.#elapsedMs };
     };
   }
 

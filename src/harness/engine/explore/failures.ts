@@ -1,5 +1,6 @@
 import type { Finding } from "../../report/types.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
+import { FINDING_KINDS } from "../../checks/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { describeRemark } from "../../report/exploration/doubts.ts";
 import { errorsIn } from "../../report/verdict.ts";
@@ -8,6 +9,7 @@ import type { Scenarios } from "../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { confirmationFlagsOf } from "../replay.ts";
 import type { Reporters } from "../reporters.ts";
+import { signatureOf } from "./attribution.ts";
 import type { ExplorationDirectory } from "./directory.ts";
 import { distinctFailureOf, planOf } from "./report.ts";
 import { shrink } from "./shrink.ts";
@@ -25,9 +27,14 @@ export interface FailuresDependencies {
 /**
  * Runs a plan, and resolves with its report and the directory of the saved run, or with null if the exploration is over.
  */
-export type Play = (
-  plan: Plan,
-) => Promise<{ readonly report: RunReport; readonly runPath: string } | null>;
+export type Play = (plan: Plan) => Promise<PlayedRun | null>;
+
+interface PlayedRun {
+  readonly report: RunReport;
+  readonly runPath: string;
+  /** The time that the exploration had taken when the run ended. */
+  readonly elapsedMs: number;
+}
 
 /** The work of one job on one failure. */
 export interface Task {
@@ -107,6 +114,7 @@ export class Failures {
   async #replay(failure: Failure, play: Play): Promise<void> {
     const result = await play(planOf(failure.played));
     if (result === null) return;
+    await this.#addOtherHarm(failure.played, result);
     const hasFailed = sameFindingsIn(result.report, failure).length > 0;
     failure.replays = {
       count: failure.replays.count + 1,
@@ -122,7 +130,10 @@ export class Failures {
       last.isCutShort = result === null;
       if (result === null) return null;
       const findings = sameFindingsIn(result.report, failure);
-      if (findings.length === 0) return false;
+      if (findings.length === 0) {
+        await this.#addOtherHarm(played, result);
+        return false;
+      }
       await this.#dependencies.directory.keepAsFailure(result.runPath, failure.number);
       const events = result.report.run.scenarios.flatMap(({ steps }) => steps);
       const confirmationFlags = this.#confirmationFlagsOf({ played, findings });
@@ -132,6 +143,19 @@ export class Failures {
     });
     if (!last.isCutShort) failure.shrinking = isMinimal ? "minimal" : "exhausted";
     if (suspect !== undefined) this.#correctBlame(failure, suspect);
+  }
+
+  /** A run that was to repeat a failure may show a kind of harm that no failure has. That is a failure of its own. */
+  async #addOtherHarm(
+    played: readonly Point[],
+    { report, runPath, elapsedMs }: PlayedRun,
+  ): Promise<void> {
+    const known = this.#state.failures.flatMap(({ findings }) => findings.map(({ kind }) => kind));
+    const findings = errorsIn(report).filter(({ kind }) => !known.includes(kind));
+    if (findings.length === 0) return;
+    const signature = signatureOf(findings, { traits: null });
+    const events = report.run.scenarios.flatMap(({ steps }) => steps);
+    await this.add({ signature, findings, played, events, foundAfterMs: elapsedMs, runPath });
   }
 
   /** Shrinking may show that the harm came from an earlier point, or needs one. */
@@ -165,10 +189,12 @@ export class Failures {
   }
 }
 
-/** Returns the errors of a run if it has failed in the same way, which is with a finding of the same kind. */
+/**
+ * Returns the errors of a run if it has failed in the same way, which is with the failure's most serious kind of
+ * finding. Otherwise shrinking could replace a loss with the duplicates that came with it.
+ */
 function sameFindingsIn(report: RunReport, failure: Failure): Finding[] {
   const errors = errorsIn(report);
-  return errors.some(({ kind }) => failure.findings.some((each) => each.kind === kind))
-    ? errors
-    : [];
+  const worst = FINDING_KINDS.find((kind) => failure.findings.some((each) => each.kind === kind));
+  return errors.some(({ kind }) => kind === worst) ? errors : [];
 }

@@ -23,8 +23,10 @@ const PRECEDENCE: readonly PointState[] = [
 export async function mergeExplorations(
   shards: readonly { readonly path: string; readonly state: State }[],
   destination: string,
+  doubts: State["doubts"],
 ): Promise<RunReport> {
   const merged = mergeStates(shards.map(({ state }) => state));
+  merged.doubts = [...merged.doubts, ...doubts];
   const directory = new ExplorationDirectory(destination);
   await directory.checkUnused();
   await directory.reset(initialState(merged.fingerprint, merged.settings, merged.total));

@@ -12,6 +12,9 @@ const jobsOf = (options: RunOptions) => configOf({ ...PIPELINE, ...options }).jo
 describe("the number of jobs", () => {
   test.for<[RunOptions, string]>([
     [{ basePort: 9092 }, "the ports of --base-port"],
+    [{ dataDir: "data" }, "data"],
+    [{ feed: "file:in" }, "file:in"],
+    [{ feed: undefined, accepted: "file:ids" }, "file:ids"],
     [
       { dependencies: [{ name: "db", address: "db:5432", listen: 15_432 }] },
       "the port of a dependency's relay",
@@ -19,6 +22,10 @@ describe("the number of jobs", () => {
   ])("is one with %o, and more are rejected", ([options, name]) => {
     expect(jobsOf(options)).toBe(1);
     expect(() => jobsOf({ ...options, jobs: 2 })).toThrow(`they would share ${name}.`);
+  });
+
+  test("may be more if each job has its own paths", () => {
+    expect(jobsOf({ feed: "file:in-{job}", dataDir: "data/{job}", jobs: 2 })).toBe(2);
   });
 });
 

@@ -1,8 +1,9 @@
 // A run in several jobs or shards, with a model of a trial in place of the cluster and the application.
-import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { configOf } from "../../../../src/harness/engine/config.ts";
+import { ExplorationDirectory } from "../../../../src/harness/engine/explore/directory.ts";
 import { merge } from "../../../../src/harness/engine/explore/shards.ts";
 import type { RunOptions } from "../../../../src/harness/engine/options.ts";
 import { playParts, split } from "../../../../src/harness/engine/parts.ts";
@@ -14,12 +15,15 @@ import {
   RunDirectory,
 } from "../../../../src/harness/engine/saved-run.ts";
 import type { SchedulerDependencies } from "../../../../src/harness/engine/scheduler.ts";
+import { reportersOf } from "../../../../src/harness/engine/trial.ts";
 import { stepNameOf } from "../../../../src/harness/faults/target-limits.ts";
 import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
 import { writeReports } from "../../../../src/harness/report/files.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { temporaryFolder } from "../../../e2e/run/support.ts";
-import { auditReport, LOST, RUN } from "../../../support/audit-reports.ts";
+import { auditReport, LOST, poison, RUN } from "../../../support/audit-reports.ts";
+import { exploreModel } from "./explore/support.ts";
 
 const FAULTS = ["lost-ack", "leader-move", "throttling"];
 const NO_COVERAGE = { hit: [], missed: [], untested: [], skipped: [] };
@@ -39,12 +43,16 @@ async function play(results: readonly (Partial<AuditReport> | Error)[], options:
       run: { ...RUN, replay: "replay a", replayOnKafka: "replay a --target kafka" },
     };
     await (await RunDirectory.prepare(config.reportPath!, config)).save({ version: 1, steps: [] });
-    await writeReports(config.reportPath!, report);
+    await reportersOf(config).end(report);
     return { report, capabilities: [] };
   };
   const config = configOf({ command: ["app"], jobs: results.length, report: path, ...options });
   const schedule = { kind: "rounds", names: options.faults ?? FAULTS, seed: 1 } as const;
-  const report = await playParts({ trial, reporters: new Reporters([]) }, config, schedule);
+  const report = await playParts(
+    { trial, reporters: new Reporters(config.reporters) },
+    config,
+    schedule,
+  );
   await writeReports(path, report);
   return { path, report };
 }
@@ -87,6 +95,42 @@ test("a job that breaks prevents a pass, and hides no harm", async () => {
   await expect(play([error, error])).rejects.toBe(error);
 });
 
+test("an error after the audit prevents a pass, and hides no harm", async () => {
+  const reporters = [{ onRun: () => ({ onEnd: () => Promise.reject(new Error("Disk full")) }) }];
+  expect((await play([{}, HARMED], { reporters })).report.verdict).toBe("failed");
+  expect((await play([{}, {}], { reporters })).report.doubts).toMatchObject([
+    { code: "run-broke", reason: "A job broke after its audit: Disk full" },
+  ]);
+});
+
+test("a dependency is doubted only if no part has called it", async () => {
+  const none = { broken: [], spared: [], undescribed: [] };
+  const calling = { dependencies: { ...none, spared: ["db"], unused: ["webhook"] } };
+  const idle = {
+    dependencies: { ...none, unused: ["db", "webhook"] },
+    doubts: [describeDoubt({ code: "dependency-unused", name: "db", origin: "variable" })],
+  };
+  expect((await play([calling, idle])).report.verdict).toBe("passed");
+  expect((await play([idle, idle])).report.doubts).toEqual(idle.doubts);
+});
+
+test("the HTML page links each part, and escapes its text", async () => {
+  const { report } = await play([{}, HARMED]);
+  expect(renderHtml(report)).toMatch(
+    /Part 1: passed.*Part 2: failed.*href="parts\/2\/report.html"/s,
+  );
+  expect(renderHtml(poison(report))).not.toContain("<img");
+});
+
+test("a run and an exploration reject each other's directory", async () => {
+  const { state } = await exploreModel({}, { faults: ["Heartbeat"] });
+  const ofRun = new ExplorationDirectory(await playShard(1));
+  await expect(ofRun.reset(state)).rejects.toThrow("it has parts");
+  const path = temporaryFolder();
+  writeFileSync(join(path, "exploration.json"), "{}");
+  await expect(clearDirectory(path)).rejects.toThrow("it holds an exploration");
+});
+
 test("a process is spared only if no part has stopped it", async () => {
   const { report } = await play([
     { coverage: { ...NO_COVERAGE, stoppedProcesses: ["a"], sparedProcesses: ["b", "c"] } },
@@ -109,19 +153,37 @@ describe("a merge", () => {
   });
 
   test("does not pass without all shards", async () => {
-    expect(await merge([await playShard(1), await playShard(1)], temporaryFolder())).toMatchObject({
+    expect(await merge([await playShard(1)], temporaryFolder())).toMatchObject({
       verdict: "inconclusive",
       doubts: [{ reason: "These shards are missing: 2/2." }],
     });
   });
 
-  test.for<RunOptions>([
-    { faults: FAULTS.toReversed() },
-    { shard: { index: 2, count: 3 } },
-    { command: ["other"] },
-  ])("rejects a shard with %o", async (options) => {
+  test.for([
+    ["neither shard", "inconclusive", {}, {}],
+    ["the other shard", "failed", {}, HARMED],
+    ["a finished part of it", "failed", HARMED, {}],
+  ] as const)("with a killed shard and harm in %s is %s", async ([, verdict, first, second]) => {
+    const killed = await playShard(1, first);
+    rmSync(join(killed, "report.json"));
+    expect(await merge([killed, await playShard(2, second)], temporaryFolder())).toMatchObject({
+      verdict,
+      doubts: [
+        { reason: "These shards are missing: 1/2." },
+        { reason: `${killed} has no report.` },
+      ],
+    });
+  });
+
+  test.for<[RunOptions, string]>([
+    [{ faults: FAULTS.toReversed() }, "differ in faults"],
+    [{ shard: { index: 2, count: 3 } }, "differ in the number of shards"],
+    [{ command: ["other"] }, "differ in command"],
+    [{ env: { ACKS: "1" } }, "differ in the options that are not saved"],
+    [{ shard: { index: 1, count: 2 } }, "both hold shard 1/2"],
+  ])("rejects a shard with %o", async ([options, message]) => {
     const shards = [await playShard(1), await playShard(2, {}, options)];
-    await expect(merge(shards, temporaryFolder())).rejects.toThrow("different options");
+    await expect(merge(shards, temporaryFolder())).rejects.toThrow(message);
   });
 
   test("rejects an exploration of an earlier format", async () => {
@@ -142,4 +204,11 @@ test("the next run removes the parts, but not the user's own files", async () =>
     "3",
     "3/run.json",
   ]);
+});
+
+test("the next run keeps a part that the user has renamed", async () => {
+  const { path } = await play([{}, HARMED]);
+  renameSync(join(path, "parts/2"), join(path, "parts/bug-17"));
+  await clearDirectory(path);
+  expect(readSavedRun(join(path, "parts/bug-17")).errorKinds).toEqual(["lost"]);
 });

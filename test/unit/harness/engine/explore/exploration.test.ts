@@ -169,6 +169,29 @@ describe("failures", () => {
     });
   });
 
+  test.for([
+    ["shrinking", 2],
+    ["a replay", 3],
+  ] as const)("another kind of harm in %s is a failure of its own", async ([, lossAt]) => {
+    let count = 0;
+    const harm: Model["harm"] = (history) =>
+      at("Produce drop-response")(history)
+        ? { kind: ++count === lossAt ? "missing" : "duplicated" }
+        : null;
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"], bail: true });
+    expect(report.findings.map(({ kind }) => kind)).toEqual(["duplicated", "missing"]);
+  });
+
+  test("shrinking does not replace a loss with the duplicates that came with it", async () => {
+    let count = 0;
+    const harm: Model["harm"] = (history) => {
+      if (!at("Produce drop-response")(history)) return null;
+      return ++count === 1 ? [{ kind: "missing" }, { kind: "duplicated" }] : { kind: "duplicated" };
+    };
+    const { report } = await exploreModel({ harm }, { faults: ["Produce"], bail: true });
+    expect(report.findings.map(({ kind }) => kind)).toContain("missing");
+  });
+
   test("the trial that ends the shrinking is not one of the three replays", async () => {
     let count = 0;
     const harm: Model["harm"] = (history) =>

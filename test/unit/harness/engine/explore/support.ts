@@ -37,7 +37,10 @@ export interface Model {
   /** The calls to dependencies at the start of each run. */
   readonly calls?: readonly RunFact[];
   /** Returns the harm that the last of these steps does, each of which is named as by `nameOf`, while so many copies run. */
-  readonly harm?: (history: readonly string[], runningCount: number) => Partial<Finding> | null;
+  readonly harm?: (
+    history: readonly string[],
+    runningCount: number,
+  ) => Partial<Finding> | Partial<Finding>[] | null;
   /** Returns the servers that a run with these steps has and has not broken. */
   readonly dependencies?: (history: readonly string[]) => RunReport["dependencies"];
   /** Whether a step finds no request. */
@@ -170,21 +173,20 @@ class World {
   }
 
   #harmOf(history: readonly string[]): Finding[] {
-    const harm = this.#model.harm?.(history, this.#runningCount) ?? null;
+    const harm = this.#model.harm?.(history, this.#runningCount) ?? [];
     const times = { startMs: this.timeMs, endMs: this.timeMs };
-    return harm === null
-      ? []
-      : [
-          {
-            kind: "missing",
-            severity: "error",
-            count: 1,
-            fault: null,
-            causeCode: "unsent-during-fault",
-            ...times,
-            ...harm,
-          } as Finding,
-        ];
+    return [harm].flat().map(
+      (each) =>
+        ({
+          kind: "missing",
+          severity: "error",
+          count: 1,
+          fault: null,
+          causeCode: "unsent-during-fault",
+          ...times,
+          ...each,
+        }) as Finding,
+    );
   }
 
   #send(apis: readonly string[], append: (fact: RunFact) => void): void {

@@ -140,7 +140,7 @@ test.for([renderHtml, renderJunit])("format %# escapes all text", (render) => {
   expect(text).not.toContain("\u001B");
 });
 
-test("concurrent writes leave three complete files", async () => {
+test("concurrent writes leave four complete files", async () => {
   const parent = await mkdtemp(join(tmpdir(), "holdfast-exploration-"));
   onTestFinished(() => rm(parent, { recursive: true }));
   const directory = join(parent, "new");

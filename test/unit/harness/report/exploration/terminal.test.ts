@@ -82,6 +82,8 @@ test.for([
     const trial = reporter.onRun!({ job: 1 })!;
     trial.onOutput!("No module named kafka\n", "stderr");
     await trial.onEnd!(report);
+    // A later trial that merely fails does not replace that output.
+    await reporter.onRun!({ job: 2 })!.onEnd!(FAILED_EXPLORATION);
     await reporter.onEnd!(report);
     expect(screen.lines).toEqual(lines);
   },
