@@ -44,7 +44,9 @@ const study = new Study(resolve(values.out));
 if (!values.resume) for (const variant of variants) rmSync(resultFileOf(variant), { force: true });
 await Promise.all(Array.from({ length: workerCount }, work));
 
-let scores = { ...recorded, latest: {} };
+// Another shard may have recorded its results in the meantime.
+const current = readScores();
+let scores = { ...current, latest: {} };
 for (const variant of variants) {
   const result = resultOf(variant);
   if (result === undefined) continue;
@@ -58,7 +60,7 @@ const page = join(study.directory, "score.md");
 writeFileSync(page, scorePage(variants, scores));
 console.info(`\n${summaryOf(variants, scores.latest)}\n\nSee ${page}.`);
 if (values.record) {
-  writeScores({ ...scores, latest: { ...recorded.latest, ...scores.latest } });
+  writeScores({ ...scores, latest: { ...current.latest, ...scores.latest } });
   writeFileSync(SCORE_PAGE, scorePage(variantsOf("all"), readScores()));
 }
 if (values.timelines)
@@ -77,9 +79,16 @@ async function play(variant: Variant): Promise<void> {
   await once(fork(script, [variant.name, folder, commit], { signal: study.signal }), "exit");
   const result = resultOf(variant);
   if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);
+  if (variant.blind) keepFirst(variant, result);
   study.log(
     [`${variant.name}: ${result.outcome} in ${result.seconds} s`, ...result.errors].join("; "),
   );
+}
+
+/** This does not wait for --record, because a later run would then pass for the blind one. */
+function keepFirst(variant: Variant, result: Result): void {
+  const before = readScores();
+  writeScores({ ...before, first: withResult(before, variant, result).first });
 }
 
 async function saveTimeline(variant: Variant): Promise<void> {

@@ -83,10 +83,12 @@ export function flawOf(variant: Variant, { outcome, hasRightCause }: Grade): str
   return hasRightCause === false ? `wrong cause: ${right}` : undefined;
 }
 
-/** Returns how a grade is worse than the recorded one, or null. Without a record, only a right outcome will do. */
+/** Returns how a grade is worse than the recorded one, or null. Without a record, the outcome and the counts must be right. */
 export function regressionOf(recorded: Grade | undefined, now: Grade): string | null {
-  if (recorded === undefined)
-    return isRight(now.outcome) ? null : `${now.outcome}, and no result is recorded`;
+  if (recorded === undefined) {
+    if (!isRight(now.outcome)) return `${now.outcome}, and no result is recorded`;
+    return now.hasTrueCounts === false ? "the counts do not equal the truth" : null;
+  }
   if (RANKS[now.outcome] < RANKS[recorded.outcome])
     return `${now.outcome}, was ${recorded.outcome}`;
   if (recorded.hasRightCause === true && now.hasRightCause === false)

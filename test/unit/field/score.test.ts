@@ -115,6 +115,7 @@ describe("a grade", () => {
     [FOUND, { ...FOUND, hasTrueCounts: false }, true],
     [MISSED, { ...MISSED, outcome: "false pass" }, true],
     [undefined, MISSED, true],
+    [undefined, { ...FOUND, hasTrueCounts: false }, true],
     [undefined, FOUND, false],
     [MISSED, MISSED, false],
     [MISSED, { ...FOUND, hasRightCause: false }, false],

@@ -19,3 +19,4 @@ variants:
     harm: [missing]
     cause: The error of COMMIT is ignored, so a transaction that never committed is not repeated.
     causeCodes: [call-abandoned]
+    note: No default fault aims to fail a COMMIT, so a run finds it only by chance.
