@@ -54,7 +54,9 @@ export async function playParts(
     return report === undefined ? [] : partOf(index + 1, scenarios, report);
   });
   const unplayed = shares.filter((_, index) => !reports.has(index + 1)).flat();
-  const isInterrupted = signal.aborted && config.durationMs !== Infinity;
+  const isInterrupted =
+    signal?.aborted === true &&
+    (unplayed.length > 0 || [...reports.values()].some(({ run }) => run.isInterrupted));
   const problem = redactorOf(config.secrets, process.env)(messageOf(error));
   const whole = reportOfParts([...reports.values()], {
     run: { ...emptyReportOf(config).run, faults, isInterrupted },

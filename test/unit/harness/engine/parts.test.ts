@@ -131,6 +131,13 @@ test("a run and an exploration reject each other's directory", async () => {
   await expect(clearDirectory(path)).rejects.toThrow("it holds an exploration");
 });
 
+test("a signal that has cut no part short is no interruption", async () => {
+  const controller = new AbortController();
+  const playing = play([{}, {}], { signal: controller.signal });
+  controller.abort();
+  expect((await playing).report).toMatchObject({ ok: true, run: { isInterrupted: false } });
+});
+
 test("a process is spared only if no part has stopped it", async () => {
   const { report } = await play([
     { coverage: { ...NO_COVERAGE, stoppedProcesses: ["a"], sparedProcesses: ["b", "c"] } },
