@@ -55,7 +55,7 @@ export async function playParts(
   });
   const unplayed = shares.filter((_, index) => !reports.has(index + 1)).flat();
   const isInterrupted =
-    signal?.aborted === true &&
+    signal.aborted &&
     (unplayed.length > 0 || [...reports.values()].some(({ run }) => run.isInterrupted));
   const problem = redactorOf(config.secrets, process.env)(messageOf(error));
   const whole = reportOfParts([...reports.values()], {
