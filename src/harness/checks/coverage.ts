@@ -25,8 +25,6 @@ export class Coverage implements EventReader {
   #named: readonly string[] = [];
   #fromSets: readonly string[] = [];
   #skipped: readonly string[] = [];
-  /** Whether an earlier build has shared the plan among jobs, so that this timeline owes no step. */
-  #isShared = false;
   /** The names of the planned steps, by id. */
   readonly #planned = new Map<string, string>();
   /** The steps that have ended with each outcome: their names, by id. A later round plays an id again. */
@@ -42,8 +40,6 @@ export class Coverage implements EventReader {
       this.#named = event.named;
       this.#fromSets = event.fromSets;
       this.#skipped = event.skipped;
-    } else if (event.kind === "plan-shared") {
-      this.#isShared = true;
     } else if (event.kind === "step-planned") {
       this.#planned.set(event.id, event.name);
     } else if (event.kind === "step-withdrawn") {
@@ -60,7 +56,6 @@ export class Coverage implements EventReader {
   /** A planned step must hit unless it had nothing to test. A name that the user has given must hit in any case. */
   get result(): FaultCoverage {
     const hit = new Set(this.#ended.hit.values());
-    if (this.#isShared) return { hit: [...hit], missed: [], untested: [], skipped: this.#skipped };
     const missed = new Set([...this.#named.filter((name) => !hit.has(name)), ...this.#owed()]);
     const { running, stopped } = this.#programs;
     const spared = [...running].filter((name) => stopped.size > 0 && !stopped.has(name));

@@ -41,8 +41,8 @@ import { credentialRedactorOf } from "./secrets.ts";
 import { trialsOf } from "../report/verdict.ts";
 
 const FORMAT = "holdfast-run";
-/** The version of run.json. Raise it when an earlier build would misread it. */
-const VERSION = 1;
+/** The version of a saved run. Raise it when one build would misread the runs of another. */
+const VERSION = 2;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
 export const PARTS = "parts";
@@ -237,6 +237,8 @@ function errorKindsIn(directory: string): FindingKind[] {
  */
 export function openSavedEvidence(directory: string): SavedTimeline<AuditOptions> {
   rejectSeveralRuns(directory);
+  // This checks the version. A run that was killed has evidence, but no run.json.
+  if (existsSync(filesOf(directory).run)) readRunFile(directory);
   return openTimeline(filesOf(directory).evidence);
 }
 
@@ -311,10 +313,11 @@ function readRunFile(directory: string) {
   const value = readJsonFile(path, REMEDY);
   const header = z.object({ format: z.literal(FORMAT), version: z.int().min(1) });
   const { version } = withRemedy(() => parse(path, header, value));
-  if (version > VERSION) {
+  if (version !== VERSION) {
+    const remedy = version > VERSION ? "Upgrade Holdfast." : "Run it again.";
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      `${path} has format version ${version}, but this Holdfast reads only version ${VERSION}. Upgrade Holdfast.`,
+      `${path} has format version ${version}, but this Holdfast reads only version ${VERSION}. ${remedy}`,
     );
   }
   const body = z.object({

@@ -27,10 +27,6 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: "No further fault followed the first likely finding (--bail).",
     remedy: "Leave out --bail to play the whole plan.",
   }),
-  confirmed: () => ({
-    reason: "The run ended at this failure, so later scenarios were not played.",
-    remedy: "Run it again to play the whole plan.",
-  }),
   "steps-left-out": ({ count, total, error }) => ({
     reason: `The replay left out ${count} of the plan's ${total} steps: ${error}`,
     remedy: "To play the whole plan, use --target holdfast.",

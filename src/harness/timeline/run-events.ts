@@ -25,7 +25,6 @@ export type RunFact =
   | ApplicationExitEvent
   | OutputEvent
   | FaultsChosenEvent
-  | PlanSharedEvent
   | StepPlannedEvent
   | StepWithdrawnEvent
   | StepBeginEvent
@@ -148,8 +147,6 @@ export interface EngineErrorEvent {
 export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
   | { readonly code: "bailed" }
-  // Only in timelines of earlier builds, which played a failure again in one job.
-  | { readonly code: "confirmed" }
   | {
       readonly code: "steps-left-out";
       readonly count: number;
@@ -240,11 +237,6 @@ export interface FaultsChosenEvent {
   readonly fromSets: readonly string[];
   /** Those that the option `skip` leaves out. */
   readonly skipped: readonly string[];
-}
-
-/** Only in timelines of earlier builds: other jobs may have played the steps that this one plans. */
-export interface PlanSharedEvent {
-  readonly kind: "plan-shared";
 }
 
 /** Identifies a step. Each round plays the same ids. */

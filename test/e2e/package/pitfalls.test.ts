@@ -50,7 +50,7 @@ describe("the sources", () => {
   });
 });
 
-// The cases mostly wait for failovers and client timeouts, so they run concurrently, each in one job.
+// The cases mostly wait for failovers and client timeouts, so they run concurrently.
 describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
   let project: PackedProject;
   let example: string;
@@ -78,7 +78,7 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     const programs = ["venv/bin", "node_modules/.bin"].map((path) => join(project.directory, path));
     const { exitCode, stdout, stderr } = await project.run(
       "sh",
-      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed} --jobs 1`)],
+      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}`)],
       { folder, env: { PATH: [...programs, process.env["PATH"]].join(delimiter) } },
     );
     expect(exitCode, stderr + stdout).toBe(expectedExitCode);

@@ -108,7 +108,7 @@ describe.skipIf(skipReason !== null)("without /proc", () => {
     const options =
       "--topic orders:2 --topic invoices:1 --config group.initial.rebalance.delay.ms=0 " +
       "--feed topic:orders --expect topic:invoices --instances 2 --recovery-timeout 10s " +
-      "--jobs 1 --faults application-restart,application-crash,application-freeze";
+      "--faults application-restart,application-crash,application-freeze";
     const report = join(folder, "report");
     const args = [
       "bin/holdfast",

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import type { RunOptions, Scenario } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
-import { kindsOf, PIPELINE_WORDS, run, test } from "./support.ts";
+import { kindsOf, PIPELINE_WORDS, PRODUCER, reportIn, run, test } from "./support.ts";
 import { holdfast } from "../../support/cli.ts";
 
 const PIPELINE = {
@@ -65,4 +65,17 @@ describe.concurrent("a run in two jobs", () => {
     expect(kindsOf(report)).toContain("missing");
     expect(readFileSync(pids, "utf8").trim().split("\n").map(Number).filter(isAlive)).toEqual([]);
   });
+});
+
+test("the shards of a run pass only together", async ({ folder }) => {
+  const options = "--nodes 1 --topic orders --service --faults lost-ack,retriable-errors --seed 1";
+  await Promise.all(
+    [1, 2].map((index) =>
+      holdfast(`run ${options} --shard ${index}/2 --report ${index} -- ${PRODUCER}`, { folder }),
+    ),
+  );
+  expect(await holdfast("merge 1", { folder })).toMatchObject({ code: 4 });
+  expect(await holdfast("merge 1 2", { folder })).toMatchObject({ code: 0 });
+  const { coverage } = reportIn(join(folder, "holdfast-merged"));
+  expect(coverage?.hit.toSorted()).toEqual(["lost-ack", "retriable-errors"]);
 });

@@ -34,7 +34,7 @@ function everythingOf(folder: string, result: object): string {
 describe.concurrent("setup", () => {
   test("supplies the feed and a sink with values that no file shows", async ({ folder }) => {
     writeRunFile(folder, "{key}");
-    const result = await holdfast("run --jobs 1", { folder });
+    const result = await holdfast("run", { folder });
     expect(reportIn(join(folder, "holdfast-report"))).toMatchObject({ verdict: "passed" });
     expect(everythingOf(folder, result)).toContain("Issued [hidden]");
     expect(everythingOf(folder, result)).not.toMatch(SECRETS);
@@ -65,7 +65,7 @@ describe.concurrent("setup", () => {
 
   test("breaks the run with the status and the output of a failed step", async ({ folder }) => {
     writeRunFile(folder, "old {key}");
-    const result = await holdfast("run --jobs 1", { folder });
+    const result = await holdfast("run", { folder });
     expect(reportIn(join(folder, "holdfast-report")).doubts.map(({ reason }) => reason)).toEqual([
       expect.stringMatching(/^Setup step 2 .* failed: HTTP 401: old \[hidden\] is no session\.$/),
     ]);

@@ -32,7 +32,7 @@ function remembered(report: RunReport): RunReport {
   return report;
 }
 
-/** The library's `run` with a fixed seed and one job. If the test fails, its log has the report. */
+/** The library's `run` with a fixed seed. If the test fails, its log has the report. */
 export async function run(options: RunOptions): Promise<RunReport> {
   const defaults = options.plan === undefined ? { seed: 1 } : {};
   return remembered(await plainRun({ ...defaults, ...options }));

@@ -31,6 +31,14 @@ test("the timeline can be audited before the run has saved its options", async (
   expect(openSavedEvidence(path).source.isCutShort).toBe(true);
 });
 
+test("a run of an earlier format can be neither replayed nor audited", async () => {
+  const { path } = await save();
+  const file = join(path, "run.json");
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"version": 2', '"version": 1'));
+  for (const read of [readSavedRun, openSavedEvidence])
+    expect(() => read(path)).toThrow(/format version 1.*Run it again/);
+});
+
 describe("the saved options", () => {
   test("are rejected if they name an unknown target", async () => {
     const { path } = await save({ target: "kafka" });
@@ -165,7 +173,7 @@ describe("the saved options", () => {
     [
       "run.json",
       "newer",
-      (text) => text.replace('"version": 1', '"version": 2'),
+      (text) => text.replace('"version": 2', '"version": 3'),
       /Upgrade Holdfast/,
     ],
     [
