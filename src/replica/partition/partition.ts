@@ -723,14 +723,17 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   /**
    * Resumes serving in the same leader epoch after the log has recovered or moved. Records that
    * were assigned offsets but never written are gone. Their acks failed with the log, so their
-   * offsets can be reused.
+   * offsets can be reused, unless a follower may have them.
    */
   #resume(): void {
     if (!this.#isLeader) return;
     this.#notifyChange();
     const { logEndOffset } = this.log;
+    // A leader sends only what it has written, but followers got the records of earlier epochs from
+    // an earlier leader. Their progress would count for new records at the same offsets.
+    const replicatedEndOffset = Math.max(this.#writtenBeforeFailure, this.#leaderEpochStartOffset);
     this.#hasLostRecords ||=
-      this.#leadership.replicas.length > 1 && logEndOffset < this.#writtenBeforeFailure;
+      this.#leadership.replicas.length > 1 && logEndOffset < replicatedEndOffset;
     if (this.#hasLostRecords) return;
     assert(
       this.#highWatermark <= logEndOffset,

@@ -359,12 +359,12 @@ export class ReplicaChecks {
 
   #onLeaderHighWatermark(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
     const { result } = this.#world;
-    const { tracker } = seen;
+    const { tracker, highWatermark: previous } = seen;
     const { highWatermark, leaderEpoch, isr, isrSizes } = partition;
     const text = (): string =>
       `${tracker.name}: leader ${node.id} (epoch ${leaderEpoch}, ISR ${isr.join()}) moved its ` +
-      `high watermark from ${seen.highWatermark} to ${highWatermark}`;
-    result.check("high-watermark-monotonic", highWatermark > seen.highWatermark, text);
+      `high watermark from ${previous} to ${highWatermark}`;
+    result.check("high-watermark-monotonic", highWatermark > previous, text);
     const needed = Math.min(isrSizes.minInsyncReplicas, partition.replicas.length);
     result.check("high-watermark-needs-min-isr", isr.length >= needed, text);
     seen.highWatermark = highWatermark;

@@ -381,7 +381,7 @@ describe("Partition after a full disk", () => {
     expect(reader.events).toEqual([next.length]);
   });
 
-  test("resumes from the written records if it became leader while the disk was full", () => {
+  test("keeps the written records, and waits for a new epoch, if it became leader while the disk was full", () => {
     const log = new FakeLog();
     for (let i = 0; i < 2; i += 1) log.append(batch(2), { leaderEpoch: 0, origin: "client" });
     log.writeLimit = 2;
@@ -392,7 +392,8 @@ describe("Partition after a full disk", () => {
     const { partition } = lead({ log, ...underMin, highWatermark: 4 });
     log.recover();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2 });
-    expect(partition.rejection(-1)).toBeNull();
+    // The other replica has offsets 2 and 3, which this one has lost.
+    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
   test("stays resigned if it resigned while the disk was full", () => {
