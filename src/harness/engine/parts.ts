@@ -69,7 +69,7 @@ export async function playParts(
   return { ...whole, ...withRunWarnings(whole, shares.length > 1 ? [JOBS_WARNING] : []) };
 }
 
-/** What a split run knows besides the reports of its parts. */
+/** The details of a split run that are not in the reports of its parts. */
 interface Whole {
   readonly run: RunDetails;
   readonly parts: readonly Part[];

@@ -19,7 +19,7 @@ export interface RunReport extends AuditReport {
   readonly exploration?: ExplorationDetails | undefined;
 }
 
-/** What every format presents: the report of a run, or the audit of a cluster, which has no run. */
+/** The input of every report format: the report of a run, or the audit of a cluster, which has no run. */
 export type Report = Omit<RunReport, "run"> & { readonly run?: RunDetails | undefined };
 
 /** A trial that has played a share of a run's scenarios. */

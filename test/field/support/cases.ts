@@ -26,7 +26,7 @@ const variant = z.discriminatedUnion("verdict", [
     verdict: z.literal("failed"),
     /** The mistake is found if an error claims one of these, and the truth shows it. */
     harm: z.array(z.enum(HARMS)).min(1),
-    /** What really happens, in words. */
+    /** The true cause, in words. */
     cause: z.string(),
     /** The cause codes that say so. Empty if Holdfast has none that does. */
     causeCodes: z.array(z.string()),

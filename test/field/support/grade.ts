@@ -38,7 +38,7 @@ export interface Grade {
 
 export interface Result extends Grade {
   readonly seconds: number;
-  /** Of Holdfast, its brokers and the application, without the database. */
+  /** The CPU time of Holdfast, its brokers and the application, without the database. */
   readonly cpuSeconds: number;
   /** The commit of the build that was scored. */
   readonly commit: string;

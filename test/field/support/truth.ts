@@ -8,7 +8,7 @@ const AVRO_HEADER_BYTES = 5;
 
 const store = z.string().regex(/^(topic|file|exec|stdout):/);
 
-/** Where the truth is read: `topic:NAME`, `file:PATH`, `exec:COMMAND` or `stdout:REGEX`. */
+/** A source of the truth: `topic:NAME`, `file:PATH`, `exec:COMMAND` or `stdout:REGEX`. */
 export const truthSources = z.strictObject({
   /** Has the ids that must arrive. Those on stdout are the application's own, and all others the feed's. */
   inputs: store,
