@@ -53,7 +53,7 @@ const MAX_REQUESTED_LEADER_EPOCH = 2 ** 30;
  * - Requesting the current ISR minus the leader is a resignation: another ISR member, or else an
  *   ELR member, is elected. The old leader leaves the ISR (rule `resign-on-disk-failure`), unless
  *   the request omits the broker epochs (rule `repair-from-replica`).
- * - A resignation in state RECOVERING reports that the leader lost records of this epoch that
+ * - A resignation in state RECOVERING reports that the leader lost records that
  *   followers may have. A new leader epoch always begins, if necessary through a best-log election
  *   (rule `best-log-election`).
  * - Requesting a higher leader epoch without any ISR raises the partition's leader epoch to it. A

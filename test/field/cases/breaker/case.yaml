@@ -15,3 +15,4 @@ variants:
     harm: [missing]
     cause: The order is marked as sent before the call, so the next attempt takes it for a duplicate.
     causeCodes: [dropped-after-restart]
+    note: The kill loses an order only if it falls between the mark and the call, which depends on timing.
