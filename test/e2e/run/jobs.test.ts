@@ -68,7 +68,7 @@ describe.concurrent("a run in two jobs", () => {
 });
 
 test("the shards of a run pass only together", async ({ folder }) => {
-  const options = "--nodes 1 --topic orders --service --faults lost-ack,retriable-errors --seed 1";
+  const options = "--topic orders --service --faults lost-ack,retriable-errors --seed 1";
   await Promise.all(
     [1, 2].map((index) =>
       holdfast(`run ${options} --shard ${index}/2 --report ${index} -- ${PRODUCER}`, { folder }),

@@ -24,7 +24,7 @@ export interface Scores {
 
 const INTRODUCTION = `# The score
 
-How often does \`holdfast run\` reach the right verdict? Each application of the [corpus](../../test/field/README.md) gets one run with
+How often does \`holdfast run\` reach the right verdict? Each application of the corpus (\`test/field\` in the repository) gets one run with
 its description and default options, which is compared with a truth that does not come from Holdfast's audit. The corpus's page defines the
 outcomes. \`npm run score\` generates this page.
 
