@@ -214,6 +214,11 @@ export class IsrState {
     return minOffset;
   }
 
+  /** Returns the max safe offset of any follower in this leader epoch, or -1 if none has reported. */
+  maxFollowerSafeOffset(): number {
+    return Math.max(-1, ...Array.from(this.#followers.values(), ({ safeOffset }) => safeOffset));
+  }
+
   /**
    * Returns the ISR to propose if it differs from the committed one, or if an earlier proposal had
    * an unknown outcome. Its members become pending, and the caller must report the outcome to

@@ -730,8 +730,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#notifyChange();
     const { logEndOffset } = this.log;
     // A leader sends only what it has written, but followers got the records of earlier epochs from
-    // an earlier leader. Their progress would count for new records at the same offsets.
-    const replicatedEndOffset = Math.max(this.#writtenBeforeFailure, this.#leaderEpochStartOffset);
+    // an earlier leader. Their reported progress would count for new records at the same offsets.
+    const replicatedEndOffset = Math.max(
+      this.#writtenBeforeFailure,
+      this.#isr.maxFollowerSafeOffset(),
+    );
     this.#hasLostRecords ||=
       this.#leadership.replicas.length > 1 && logEndOffset < replicatedEndOffset;
     if (this.#hasLostRecords) return;

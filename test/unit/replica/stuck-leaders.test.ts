@@ -213,25 +213,6 @@ describe("StuckLeaders", () => {
     expect(alterIsr.mock.lastCall?.[0]).toMatchObject([{ hasLostRecords: true }]);
   });
 
-  test.for(["before", "after"])(
-    "needs a new leader epoch if a disk that fills up %s its election loses records of the previous leader",
-    async (moment) => {
-      const { node, partition, log, alterIsr, run } = await startLeader();
-      // The previous leader has sent this batch to all followers, and this one has not written it yet.
-      partition.resign();
-      log.writeLimit = 0;
-      log.appendReplicated(batch());
-      if (moment === "before") log.fail("ENOSPC");
-      const leaderEpoch = partition.leaderEpoch + 2;
-      const elected = await node.lead({ replicas: [1, 2, 3], isr: [1, 2, 3], leaderEpoch });
-      if (moment === "after") log.fail("ENOSPC");
-      log.recover();
-      expect(elected.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
-      await run(2_000);
-      expect(alterIsr.mock.lastCall?.[0]).toMatchObject([{ hasLostRecords: true }]);
-    },
-  );
-
   test("does not resign as the only replica, or after an I/O error", async () => {
     const alone = await startLeader("NEW_LEADER_ELECTED", [1]);
     alone.log.fail("ENOSPC");

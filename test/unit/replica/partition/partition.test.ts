@@ -381,7 +381,7 @@ describe("Partition after a full disk", () => {
     expect(reader.events).toEqual([next.length]);
   });
 
-  test("keeps the written records, and waits for a new epoch, if it became leader while the disk was full", () => {
+  test("resumes from the written records if it became leader while the disk was full", () => {
     const log = new FakeLog();
     for (let i = 0; i < 2; i += 1) log.append(batch(2), { leaderEpoch: 0, origin: "client" });
     log.writeLimit = 2;
@@ -392,8 +392,28 @@ describe("Partition after a full disk", () => {
     const { partition } = lead({ log, ...underMin, highWatermark: 4 });
     log.recover();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2 });
-    // The other replica has offsets 2 and 3, which this one has lost.
-    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.rejection(-1)).toBeNull();
+  });
+
+  test("does not reuse the offsets of an earlier leader's records that a follower has reported", () => {
+    // It is elected with two records that it has received, but not written yet.
+    const log = new FakeLog();
+    log.append(batch(2), { leaderEpoch: 0, origin: "client" });
+    log.writeLimit = 0;
+    const { partition } = lead({ log, isr: [1, 2], replicas: [1, 2] });
+    const session = partition.follow(
+      { brokerId: 2, brokerEpoch: 20 },
+      { fetchOffset: 2, lastFetchedEpoch: 0, logStartOffset: 0, leaderEpoch: 3 },
+      { onUpdate: vi.fn(), onEnd: vi.fn() },
+    );
+    if ("kind" in session) throw new Error(`Expected a session, got ${session.kind}`);
+    session.reportProgress(2, 2);
+    log.fail();
+    log.recover();
+    expect(partition.hasLostRecords).toBe(true);
+    expect(() => partition.append(batch(), CLIENT_ALL)).toThrow(
+      expect.objectContaining({ errorName: "NOT_LEADER_OR_FOLLOWER" }),
+    );
   });
 
   test("stays resigned if it resigned while the disk was full", () => {
