@@ -14,7 +14,7 @@ export interface CommittedReplicas {
 /** The leader's offsets that followers are compared against. */
 export interface LeaderOffsets {
   readonly highWatermark: number;
-  /** End of the records written to the leader's log. Followers cannot have records beyond it. */
+  /** End of the records written to the leader's log. The leader sends no records beyond it. */
   readonly writtenEndOffset: number;
   /** The log end offset at the start of the current leader epoch. */
   readonly leaderEpochStartOffset: number;

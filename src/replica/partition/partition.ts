@@ -137,6 +137,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#config = start;
     this.#isrSizes = isrSizesOf(leadership, start);
     this.#leaderEpochStartOffset = log.logEndOffset;
+    if (log.failure !== null) this.#writtenBeforeFailure = log.writtenEndOffset;
     // The log may be shorter than the checkpoint after a power loss, or after recovering from a
     // full disk.
     this.#highWatermark = Math.min(
@@ -723,7 +724,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   /**
    * Resumes serving in the same leader epoch after the log has recovered or moved. Records that
    * were assigned offsets but never written are gone. Their acks failed with the log, so their
-   * offsets can be reused, unless a follower may have them.
+   * offsets can be reused, unless a follower has reported them. A follower that has them from an
+   * earlier leader and has not reported them truncates them when it connects.
    */
   #resume(): void {
     if (!this.#isLeader) return;

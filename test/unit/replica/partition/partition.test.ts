@@ -400,7 +400,7 @@ describe("Partition after a full disk", () => {
     const log = new FakeLog();
     log.append(batch(2), { leaderEpoch: 0, origin: "client" });
     log.writeLimit = 0;
-    const { partition } = lead({ log, isr: [1, 2], replicas: [1, 2] });
+    const { partition } = lead({ log, isr: [1, 2, 3], replicas: [1, 2, 3] });
     const session = partition.follow(
       { brokerId: 2, brokerEpoch: 20 },
       { fetchOffset: 2, lastFetchedEpoch: 0, logStartOffset: 0, leaderEpoch: 3 },
@@ -414,6 +414,15 @@ describe("Partition after a full disk", () => {
     expect(() => partition.append(batch(), CLIENT_ALL)).toThrow(
       expect.objectContaining({ errorName: "NOT_LEADER_OR_FOLLOWER" }),
     );
+  });
+
+  test("notices the loss of written records if the log had failed before its election", () => {
+    const log = new FakeLog();
+    log.append(batch(2), { leaderEpoch: 0, origin: "client" });
+    log.fail();
+    const { partition } = lead({ log, isr: [1, 2], replicas: [1, 2], highWatermark: 2 });
+    log.recover();
+    expect(partition.hasLostRecords).toBe(true);
   });
 
   test("stays resigned if it resigned while the disk was full", () => {
