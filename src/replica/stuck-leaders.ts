@@ -81,7 +81,7 @@ const MAX_CHANGES = 1_000;
  * - Its disk is full or stalled, or its log cannot be opened.
  * - The metadata log has no disk space, or this broker has fallen far behind it. The lease cannot be
  *   renewed then (rule `leader-lease`), so all partitions resign.
- * - It has lost records already sent to followers. It keeps asking until a new leader epoch begins
+ * - It has lost records that followers may have. It keeps asking until a new leader epoch begins
  *   (see `Partition.hasLostRecords`).
  *
  * A leader that cannot open its log and has no successor in the ISR or ELR reports its records as
