@@ -10,6 +10,7 @@ import { delay, SystemClock } from "../../src/base/clock.ts";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
 import { deliverySpecOf } from "../../src/harness/application/delivery/spec.ts";
 import { DeliveryTracker } from "../../src/harness/application/delivery/tracker.ts";
+import { Deliveries } from "../../src/harness/checks/deliveries.ts";
 import { SUPERVISOR_FILE, TimelineFiles } from "../../src/harness/timeline/files.ts";
 import { TimelineWriter } from "../../src/harness/timeline/writer.ts";
 import { startCluster } from "../../src/index.ts";
@@ -29,9 +30,11 @@ try {
     value: '{"id":{id},"placed":{now}}',
     schema: format === "avro" ? "test/field/schemas/order.avsc" : undefined,
   });
+  const timeline = new TimelineWriter(directory);
   const tracker = new DeliveryTracker(spec, {
     clock,
-    timeline: new TimelineWriter(directory),
+    timeline,
+    deliveries: timeline.follow(new Deliveries()),
     connect: (clientId) => new ClusterClient({ bootstrapServers, clientId, timeoutMs: 10_000 }),
     schemaRegistryUrl: cluster.schemaRegistryUrl,
     hasDriver: false,

@@ -8,7 +8,8 @@ import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { FatalExits } from "./fatal-exits.ts";
-import { type FinalSinks, Liveness, type LivenessResult } from "./liveness/liveness.ts";
+import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
+import { RunViews } from "./views.ts";
 
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;
@@ -38,18 +39,19 @@ export interface CheckedRun {
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [check, coverage, fatalExits] = [new Liveness(), new Coverage(), new FatalExits()];
+  const [views, coverage, fatalExits] = [new RunViews(), new Coverage(), new FatalExits()];
   const dependencies = new DependencyUse();
   const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
   for (const event of evidence.source.runEvents()) {
-    check.read(event);
+    views.read(event);
     coverage.read(event);
     dependencies.read(event);
     fatalExits.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
   }
+  const check = views.liveness;
   const { deliveries, aggregate } = check;
   const arrivals =
     deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries, decoder);

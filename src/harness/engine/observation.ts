@@ -9,7 +9,8 @@ import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { parseLocation } from "../application/dependencies/location.ts";
 import type { Environment } from "../application/processes/spec.ts";
 import { DependencyUse } from "../checks/dependency-use.ts";
-import { Traffic } from "../checks/traffic.ts";
+import type { Traffic } from "../checks/traffic.ts";
+import { RunViews } from "../checks/views.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
 import type { RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
@@ -94,8 +95,10 @@ interface Feeding {
 
 async function observeOnce(options: RunOptions, feeding?: Feeding): Promise<Observation> {
   const config = await configOfJob(configOf({ ...options, faults: ["none"], jobs: 1 }), 1);
-  const observer = new Observer(feeding);
+  const views = new RunViews();
+  const observer = new Observer(views.traffic, feeding);
   await trial(config, {
+    views,
     strategy: new FixedPlan([], config.startTimeoutMs),
     readers: [observer],
     phases: (cluster, parts, signal) => observer.watch(cluster, parts, signal),
@@ -111,7 +114,7 @@ async function observeOnce(options: RunOptions, feeding?: Feeding): Promise<Obse
 /** Sums up the timeline of one trial, and decides when that has shown enough. */
 class Observer implements EventReader {
   readonly #feeding: Feeding | undefined;
-  readonly #traffic = new Traffic();
+  readonly #traffic: Traffic;
   readonly #dependencies = new DependencyUse();
   readonly #namedTopics = new Set<string>();
   readonly #ports = new Set<number>();
@@ -122,7 +125,8 @@ class Observer implements EventReader {
   #isTransactional = false;
   #exit: Observation["exit"];
 
-  constructor(feeding: Feeding | undefined) {
+  constructor(traffic: Traffic, feeding: Feeding | undefined) {
+    this.#traffic = traffic;
     this.#feeding = feeding;
   }
 
@@ -162,7 +166,6 @@ class Observer implements EventReader {
     if (event.kind === "input") this.#ids.push(event.id);
     if (event.kind === "output" && event.stream === "stdout" && /\d{14}/.test(event.text))
       this.#stdout.push(event.text);
-    this.#traffic.read(event);
     this.#dependencies.read(event);
     if (event.kind !== "request") return;
     for (const { topic } of event.request.topics) this.#namedTopics.add(topic);

@@ -1,6 +1,7 @@
 // A run that the option `jobs` or `shard` splits. Each part is an ordinary run of some of its scenarios.
 import { join } from "node:path";
 import { messageOf } from "../../client/errors.ts";
+import { RunViews } from "../checks/views.ts";
 import { combine, JOBS_WARNING, withVerdict } from "../report/combine.ts";
 import { describeDoubt } from "../report/doubts.ts";
 import type { Part, RunDetails, RunReport, Shard } from "../report/reporter.ts";
@@ -29,18 +30,19 @@ export function split<T>(list: readonly T[], jobCount: number, shard?: Shard): T
 export async function playParts(
   dependencies: SchedulerDependencies,
   config: RunConfig,
-  { names, seed }: Extract<Schedule, { kind: "rounds" }>,
+  schedule: Extract<Schedule, { kind: "rounds" }>,
 ): Promise<RunReport> {
   const { shard, signal, reportPath: directory } = config;
-  const faults = scenariosOf(names, config).map(({ name }) => name);
+  const faults = scenariosOf(schedule.names, config).map(({ name }) => name);
   const shares = split(faults, config.jobCount, shard);
   const reports = new Map<number, RunReport>();
   const scheduler = new Scheduler(dependencies, config, signal);
   const play = async (job: number, scenarios: readonly string[]): Promise<void> => {
-    const strategy = new Rounds(names, seed, config, scenarios);
+    const views = new RunViews();
+    const strategy = new Rounds(views.traffic, schedule, config, scenarios);
     const path = directory && join(directory, partPathOf(job));
     const reporter = { onEnd: (report: RunReport) => void reports.set(job, report) };
-    await scheduler.play(job, { strategy, path, scenarios, reporter });
+    await scheduler.play(job, { views, strategy, path, scenarios, reporter });
   };
   const error = await scheduler
     .run((job) => {

@@ -1,5 +1,6 @@
 import { checkSchemaFiles } from "../application/delivery/spec.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
+import { RunViews } from "../checks/views.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
 import { limitOf, splitBySupport } from "../faults/target-limits.ts";
 import type { RunReport } from "../report/reporter.ts";
@@ -40,9 +41,9 @@ export async function replayRun(
   // The steps of a plan depend on each other, so a plan is never split.
   if (schedule.kind === "rounds" && (jobCount > 1 || shard !== undefined))
     return await conclude(config, (reporters) => playParts({ trial, reporters }, config, schedule));
-  return (
-    await trial(await configOfJob(config, 1), { strategy: strategyOf(config), replay, obstacles })
-  ).report;
+  const views = new RunViews();
+  const strategy = strategyOf(config, views);
+  return (await trial(await configOfJob(config, 1), { views, strategy, replay, obstacles })).report;
 }
 
 /** Saves and delivers a report that is not that of a single trial. */
@@ -60,11 +61,11 @@ async function conclude(
 }
 
 /** Returns the strategy that plays the faults which the options name. */
-function strategyOf(config: RunConfig): Strategy {
+function strategyOf(config: RunConfig, { traffic }: RunViews): Strategy {
   const { schedule, startTimeoutMs } = config;
   return schedule.kind === "plan"
     ? new FixedPlan(schedule.plan.steps, startTimeoutMs)
-    : new Rounds(schedule.names, schedule.seed, config);
+    : new Rounds(traffic, schedule, config);
 }
 
 /** Returns why a run cannot be played on its target, or null if it can. Sets of scenarios adapt to the target. */

@@ -13,6 +13,7 @@ import { type Routes, sharedEnvironmentOf, targetsOf } from "../application/proc
 import { Setup } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import { LikelyFindings } from "../checks/likely-findings.ts";
+import type { RunViews } from "../checks/views.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
@@ -70,6 +71,7 @@ export class Announcer {
 /** The destinations of a trial's events. */
 export interface TrialOutputs {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  readonly views: RunViews;
   readonly announcer: Announcer;
   readonly redact: Redact;
   readonly outputLog: OutputLog | undefined;
@@ -99,7 +101,8 @@ export function partsOf(
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
-  const recovery = new Recovery(state, timeline, operatorOf(cluster, application, tracker, state));
+  const operator = operatorOf(cluster, application, tracker, state);
+  const recovery = new Recovery(state, outputs.views.liveness, operator);
   const { sink, survivesKill } = config.situation;
   timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
@@ -210,13 +213,14 @@ function monitorOf(
   cluster: TrialCluster,
   parts: Pick<
     TrialParts,
-    "timeline" | "application" | "dependencies" | "schemaRegistry" | "tracker" | "setup"
+    "timeline" | "views" | "application" | "dependencies" | "schemaRegistry" | "tracker" | "setup"
   >,
 ): Monitor {
   const { owned } = cluster;
   const { timeline, application, dependencies, schemaRegistry, tracker, setup } = parts;
   return new Monitor({
     timeline,
+    traffic: parts.views.traffic,
     requestLogPaths: owned.cluster.nodes.map(({ id }) =>
       requestLogPathOf(owned.cluster.dataDir, id),
     ),
@@ -279,7 +283,7 @@ function applicationOf(
 
 function trackerOf(
   cluster: TrialCluster,
-  { timeline, saved }: TrialOutputs,
+  { timeline, views, saved }: TrialOutputs,
   {
     application,
     dependencies,
@@ -292,6 +296,7 @@ function trackerOf(
   return new DeliveryTracker(delivery, {
     clock,
     timeline,
+    deliveries: views.deliveries,
     catchUp,
     env: routes.direct({ command: [], env: spec.env }).env,
     saved: saved.values,

@@ -2,6 +2,7 @@ import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
 import type { ApplicationExit } from "../application/processes/application.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
+import type { RunViews } from "../checks/views.ts";
 import type { Capability } from "../faults/faults.ts";
 import { PLAN_VERSION } from "../faults/plan.ts";
 import { writeReports } from "../report/files.ts";
@@ -26,6 +27,8 @@ const clock = new SystemClock();
 
 /** The points that a trial plays, and the exploration or the replay that it belongs to. */
 export interface TrialContext {
+  /** The views that the trial keeps up to date. The strategy and the readers may look at them. */
+  readonly views: RunViews;
   readonly strategy: Strategy;
   /** They read the timeline while it grows. */
   readonly readers?: readonly EventReader[];
@@ -51,7 +54,7 @@ type Ending = ApplicationExit & { readonly isInterrupted: boolean };
 
 /** Starts a cluster and the application, plays the points of a strategy, and checks the timeline. */
 export async function trial(config: RunConfig, context: TrialContext): Promise<TrialResult> {
-  const { strategy, readers = [] } = context;
+  const { views, strategy, readers = [] } = context;
   const reporters = reportersOf(config);
   let report: RunReport | undefined;
   return await withTrialCluster(config, reporters, async (cluster) => {
@@ -68,9 +71,9 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
     const outputLog = outputPath === undefined ? undefined : new OutputLog(outputPath, redact);
     try {
       const timeline = redacting(writer, redact);
-      for (const reader of [strategy, ...readers]) timeline.follow(reader);
+      for (const reader of [views, strategy, ...readers]) timeline.follow(reader);
       const announcer = new Announcer(timeline, reporters);
-      const outputs = { timeline, announcer, redact, outputLog, saved };
+      const outputs = { timeline, views, announcer, redact, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
       const exit = await exercise(cluster, parts, context);
       const audit = redactReport(await check(cluster, parts, context), hideSaved);

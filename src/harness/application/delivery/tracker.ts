@@ -2,7 +2,7 @@ import { randomInt } from "node:crypto";
 import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
-import { Deliveries } from "../../checks/deliveries.ts";
+import type { Deliveries } from "../../checks/deliveries.ts";
 import { type Content, IdMatcher, isSerial } from "../../checks/evidence/id-matcher.ts";
 import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
@@ -26,6 +26,8 @@ import { checkAssignedIds, type DeliverySpec, hasOwnIds } from "./spec.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  /** It must follow `timeline`. */
+  readonly deliveries: Deliveries;
   /** The cluster as the command of the option `check` gets it: in `{brokers}`, and in its variables. */
   readonly checkContext?: { readonly brokers: string; readonly env: EndpointContext["env"] };
   /** Whether a process that only supplies input is part of the application. */
@@ -84,8 +86,7 @@ export class DeliveryTracker {
   #finished: Promise<void> | null = null;
 
   constructor(spec: DeliverySpec, dependencies: DeliveryTrackerDependencies) {
-    const { timeline, clock } = dependencies;
-    const deliveries = timeline.follow(new Deliveries());
+    const { timeline, clock, deliveries } = dependencies;
     const decoder = new Decoder();
     const origin = hasOwnIds(spec) ? "reported" : "fed";
     const matcher = new IdMatcher(origin, decoder);

@@ -2,6 +2,7 @@ import { must } from "../../../base/assert.ts";
 import type { RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
 import type { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
+import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { CheckWait } from "./check-wait.ts";
 import { Completion } from "./completion.ts";
@@ -47,9 +48,9 @@ export interface FinalSinks {
 export class Liveness {
   /** The status with which the last wait has ended. */
   lastStatus: WaitStatus = { state: "recovered" };
-  readonly #work = new Work();
-  readonly #completion = new Completion(this.#work);
-  readonly #blocks = new Blocks(this.#work.deliveries.irregular);
+  readonly #work: Work;
+  readonly #completion: Completion;
+  readonly #blocks: Blocks;
   readonly #pauses: Pause[] = [];
   #current: Wait | null = null;
   /** Its wait reads the events after its end too, in case the application goes on by itself. */
@@ -60,6 +61,13 @@ export class Liveness {
   #atEnd: { readonly wait: Wait; readonly status: WaitStatus } | null = null;
   #lagStalls: readonly Stall[] = [];
   #clusterProblems: readonly string[] = [];
+
+  /** `traffic` and `deliveries` must get each event first. */
+  constructor(traffic: Traffic, deliveries: Deliveries) {
+    this.#work = new Work(traffic, deliveries);
+    this.#completion = new Completion(this.#work);
+    this.#blocks = new Blocks(deliveries.irregular);
+  }
 
   /** How long the application may make no progress. */
   get timeoutMs(): number {

@@ -1,8 +1,8 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
 import { Aggregate } from "../aggregate.ts";
-import { Deliveries } from "../deliveries.ts";
-import { Traffic } from "../traffic.ts";
+import type { Deliveries } from "../deliveries.ts";
+import type { Traffic } from "../traffic.ts";
 import { LeftBehind } from "./left-behind.ts";
 import { RequestTimeout } from "./request-timeout.ts";
 import { Starts } from "./starts.ts";
@@ -12,11 +12,11 @@ const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 }
 
 /** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
 export class Work {
-  readonly traffic = new Traffic();
-  readonly deliveries = new Deliveries();
+  readonly traffic: Traffic;
+  readonly deliveries: Deliveries;
   readonly aggregate = new Aggregate();
   readonly starts = new Starts();
-  readonly leftBehind = new LeftBehind(this.deliveries, this.starts);
+  readonly leftBehind: LeftBehind;
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
   readonly #requestTimeout = new RequestTimeout();
@@ -24,6 +24,12 @@ export class Work {
   #hasHadFault = false;
   /** The longest time that an input took to arrive before the first fault. */
   #maxLatencyMs = 0;
+
+  constructor(traffic: Traffic, deliveries: Deliveries) {
+    this.traffic = traffic;
+    this.deliveries = deliveries;
+    this.leftBehind = new LeftBehind(deliveries, this.starts);
+  }
 
   get run(): RunBeginEvent {
     return must(this.#run, "a run's timeline begins with its description");
@@ -75,8 +81,8 @@ export class Work {
   }
 
   read(event: RunEvent): void {
-    const { traffic, deliveries, aggregate, starts, leftBehind } = this;
-    for (const reader of [traffic, deliveries, aggregate, starts, leftBehind]) reader.read(event);
+    const { deliveries, aggregate, starts, leftBehind } = this;
+    for (const reader of [aggregate, starts, leftBehind]) reader.read(event);
     this.#requestTimeout.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;

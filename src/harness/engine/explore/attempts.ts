@@ -1,5 +1,5 @@
 import { FatalExits } from "../../checks/fatal-exits.ts";
-import { Liveness } from "../../checks/liveness/liveness.ts";
+import type { Liveness } from "../../checks/liveness/liveness.ts";
 import type { RunEvent, StepOutcome } from "../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
@@ -30,16 +30,16 @@ export class Attempts implements Strategy {
   readonly #take: (earlier: readonly Attempt[]) => SearchPoint | null;
   /** Null before the first point and after the last. */
   #current: Attempt | null = null;
-  readonly #liveness = new Liveness();
+  readonly #liveness: Liveness;
   readonly #fatalExits = new FatalExits();
   #isWaitingForRecovery = false;
 
-  constructor(take: (earlier: readonly Attempt[]) => SearchPoint | null) {
+  constructor(liveness: Liveness, take: (earlier: readonly Attempt[]) => SearchPoint | null) {
+    this.#liveness = liveness;
     this.#take = take;
   }
 
   read(event: RunEvent): void {
-    this.#liveness.read(event);
     this.#fatalExits.read(event);
     const attempt = this.#current;
     if (attempt === null) return;

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/clock.ts";
+import { RunViews } from "../../checks/views.ts";
 import type { ExplorationProgress, PointState } from "../../report/exploration/types.ts";
 import { describeDoubt } from "../../report/doubts.ts";
 import {
@@ -152,8 +153,13 @@ export class Exploration {
   /** Runs the application without faults. Unless it passes, the state gets no survey. */
   async #survey(): Promise<void> {
     const state = this.#state;
-    const reader = new SurveyReader();
-    const result = await this.#trial(1, { strategy: this.#fixedPlan([]), readers: [reader] });
+    const views = new RunViews();
+    const reader = new SurveyReader(views.traffic);
+    const result = await this.#trial(1, {
+      views,
+      strategy: this.#fixedPlan([]),
+      readers: [reader],
+    });
     const { verdict, doubts, run } = result.report;
     if (verdict === "passed") {
       // A file that a run changes, such as a database, is not a part of the program.
@@ -194,7 +200,8 @@ export class Exploration {
     const trialMs = this.#startedJobs.has(job) ? TRIAL_MS.later : TRIAL_MS.first;
     this.#startedJobs.add(job);
     const { clock } = this.#dependencies;
-    const strategy = new Attempts((attempts) => {
+    const views = new RunViews();
+    const strategy = new Attempts(views.liveness, (attempts) => {
       const isLongEnough = clock.wallMs() - (attempts[0]?.startMs ?? Infinity) > trialMs;
       const [first] = attempts;
       const shouldEnd = isLongEnough || !this.#takesPoints;
@@ -208,7 +215,7 @@ export class Exploration {
     });
     const attempts = strategy.all;
     try {
-      const { report } = await this.#trial(job, { strategy });
+      const { report } = await this.#trial(job, { views, strategy });
       if (isFalseStart({ attempts, report })) this.#onFalseStart(report);
       else await this.#record(job, { attempts, report });
     } finally {
@@ -267,7 +274,10 @@ export class Exploration {
     const runPath = this.#dependencies.directory.runPathOf(job);
     return async (plan) => {
       if (this.#isOver) return null;
-      const { report } = await this.#trial(job, { strategy: this.#fixedPlan(plan.steps) });
+      const { report } = await this.#trial(job, {
+        views: new RunViews(),
+        strategy: this.#fixedPlan(plan.steps),
+      });
       if (report.run.isInterrupted && report.verdict !== "failed") return null;
       return { report, runPath, elapsedMs: this.#earlierMs + this.#elapsedMs };
     };

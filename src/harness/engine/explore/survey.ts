@@ -2,7 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import { Occurrences } from "../../checks/occurrences.ts";
-import { Traffic } from "../../checks/traffic.ts";
+import type { Traffic } from "../../checks/traffic.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { EventReader } from "../../timeline/writer.ts";
 import type { Capability } from "../../faults/faults.ts";
@@ -161,7 +161,7 @@ export function isSteadyApi(api: TriggerApi): boolean {
 
 /** Sums up the timeline of a trial without faults. */
 export class SurveyReader implements EventReader {
-  readonly #traffic = new Traffic();
+  readonly #traffic: Traffic;
   /** The requests before and after the application was told to stop. */
   readonly #running = new RequestSample();
   readonly #stopping = new RequestSample();
@@ -169,8 +169,11 @@ export class SurveyReader implements EventReader {
   readonly #calls = new Map<string | undefined, Occurrences>();
   #stopMs = Infinity;
 
+  constructor(traffic: Traffic) {
+    this.#traffic = traffic;
+  }
+
   read(event: RunEvent): void {
-    this.#traffic.read(event);
     if (event.kind === "phase" && event.phase === "stopping") this.#stopMs = event.timeMs;
     if (event.kind === "dependency-call")
       getOrCreate(this.#calls, event.endpoint, () => new Occurrences()).add(event.startMs);

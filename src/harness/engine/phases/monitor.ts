@@ -9,7 +9,7 @@ import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervi
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { Setup } from "../../application/processes/setup.ts";
-import { Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
+import { type Traffic, UNKNOWN_PROCESS } from "../../checks/traffic.ts";
 import type { EventSink, TimelineWriter } from "../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;
@@ -28,7 +28,8 @@ const CONSUMER_APIS: ReadonlySet<string> = new Set([
 const clock = new SystemClock();
 
 export interface MonitorDependencies {
-  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
+  readonly traffic: Traffic;
   /** The path of each node's request log. */
   readonly requestLogPaths: readonly string[];
   readonly application: Pick<Application, "instanceAt" | "names" | "servers">;
@@ -53,7 +54,7 @@ export interface LiveState extends EventSink {
 
 /** Polls the brokers and the sinks, and appends what it finds to the timeline. Each source is polled on its own, so that a slow sink delays no other. */
 export class Monitor implements LiveState {
-  readonly traffic = new Traffic();
+  readonly traffic: Traffic;
   /** The names of the clients that have consumed, but get no faults. Their requests are not on the timeline. */
   readonly sparedConsumers = new Set<string>();
   deliveryPollMs = 0;
@@ -73,7 +74,7 @@ export class Monitor implements LiveState {
   constructor(dependencies: MonitorDependencies) {
     this.#dependencies = dependencies;
     this.#tails = dependencies.requestLogPaths.map((path) => new RequestLogTail(path));
-    dependencies.timeline.follow(this.traffic);
+    this.traffic = dependencies.traffic;
     this.#loops = Promise.all([
       this.#every(TRAFFIC_POLL_MS, () => this.#readTraffic()),
       this.#every(DELIVERY_POLL_MS, () => this.#readDelivery()),

@@ -1,10 +1,9 @@
 import { ignore } from "../../../base/ignore.ts";
 import type { Stragglers } from "../../checks/liveness/left-behind.ts";
-import { Liveness } from "../../checks/liveness/liveness.ts";
+import type { Liveness } from "../../checks/liveness/liveness.ts";
 import type { Block, WaitStatus } from "../../checks/liveness/types.ts";
 import { type HeldRequest, TRIGGER_APIS } from "../../faults/target.ts";
 import type { WaitGoal } from "../../timeline/run-events.ts";
-import type { TimelineWriter } from "../../timeline/writer.ts";
 import type { LiveState } from "./monitor.ts";
 
 interface WaitHooks {
@@ -19,15 +18,15 @@ export class Recovery {
   readonly #skip: (block: Block) => Promise<boolean>;
   #lastWait: Promise<unknown> = Promise.resolve();
 
-  /** Create it before the first event. `skip` tries to get a blocked application past its input. */
+  /** `skip` tries to get a blocked application past its input. */
   constructor(
     state: LiveState,
-    timeline: Pick<TimelineWriter, "follow">,
+    liveness: Liveness,
     skip: (block: Block) => Promise<boolean> = () => Promise.resolve(false),
   ) {
     this.#skip = skip;
     this.#state = state;
-    this.#liveness = timeline.follow(new Liveness());
+    this.#liveness = liveness;
   }
 
   /** How long the application may make no progress. */

@@ -1,6 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
-import { Traffic } from "../../checks/traffic.ts";
+import type { Traffic } from "../../checks/traffic.ts";
 import { type PlanStep, type ScenarioStep, withoutSteps } from "../../faults/plan.ts";
 import {
   type AnyScenario,
@@ -56,7 +56,7 @@ export class Rounds implements Strategy {
   readonly #config: RunConfig;
   #selected: Selected[];
   readonly #random: SeededRandom;
-  readonly #traffic = new Traffic();
+  readonly #traffic: Traffic;
   /** The scenarios of a set that change the cluster for good, until the rounds end. */
   readonly #last: Selected[];
   #order: readonly Selected[];
@@ -74,8 +74,8 @@ export class Rounds implements Strategy {
 
   /** `names` may be those of sets. A part of a run plays only the scenarios in its `share`. */
   constructor(
-    names: readonly string[],
-    seed: number,
+    traffic: Traffic,
+    { names, seed }: { readonly names: readonly string[]; readonly seed: number },
     config: RunConfig,
     share?: readonly string[],
   ) {
@@ -85,6 +85,7 @@ export class Rounds implements Strategy {
     this.fromSets = selected.flatMap(({ name, isNamed }) =>
       isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
     );
+    this.#traffic = traffic;
     this.#config = config;
     this.#last = selected.filter(
       ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).isLast === true,
@@ -105,7 +106,6 @@ export class Rounds implements Strategy {
 
   read(event: RunEvent): void {
     this.#nowMs = Math.max(this.#nowMs, event.timeMs);
-    this.#traffic.read(event);
     if (event.kind === "input") this.#inputCount += 1;
     else if (event.kind === "step-begin")
       this.#step = { startMs: event.timeMs, firstInput: this.#inputCount, reachedSinks: new Set() };

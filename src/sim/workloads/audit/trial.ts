@@ -1,5 +1,5 @@
 import type { Random } from "../../../base/random.ts";
-import { Liveness } from "../../../harness/checks/liveness/liveness.ts";
+import { RunViews } from "../../../harness/checks/views.ts";
 import { FEED_CLIENT_ID, type WaitGoal } from "../../../harness/timeline/run-events.ts";
 import { TimelineWriter } from "../../../harness/timeline/writer.ts";
 import { APIS } from "../../../protocol/apis.ts";
@@ -44,7 +44,7 @@ export class SimTrial {
   truth: TrialTruth | null = null;
   readonly #world: ClusterWorld;
   readonly #timeline: TimelineWriter;
-  readonly #liveness = new Liveness();
+  readonly #views = new RunViews();
   readonly #application: SinkApplication;
   readonly #faults: AuditFaults;
   readonly #partitions = partitionsOf([INPUT_TOPIC]);
@@ -64,7 +64,7 @@ export class SimTrial {
   ) {
     this.#world = world;
     this.#timeline = new TimelineWriter(supervisor.directory, () => supervisor.nowMs());
-    this.#timeline.follow(this.#liveness);
+    this.#timeline.follow(this.#views);
     this.#application = new SinkApplication(world.clientWorld(APPLICATION), plan.behavior);
     const consumers = [this.#application.consumer];
     this.#faults = new AuditFaults({ world, supervisor, random, consumers }, plan);
@@ -87,7 +87,7 @@ export class SimTrial {
     const feeding = this.#partitions.map((partition) => this.#feed(partition));
     await world.sleep(BASELINE_MS);
     timeline.append({ kind: "phase", phase: "faults" });
-    for (let step = 0; step < STEP_COUNT && this.#liveness.hasRecovered; step += 1)
+    for (let step = 0; step < STEP_COUNT && this.#views.liveness.hasRecovered; step += 1)
       await this.#playStep();
     timeline.append({ kind: "phase", phase: "recovery" });
     this.#hasInputEnded = true;
@@ -136,7 +136,7 @@ export class SimTrial {
     const timeline = this.#timeline;
     this.#poll();
     timeline.append({ kind: "wait-begin", ...goal });
-    while (this.#liveness.statusAt(timeline.nowMs()).state === "waiting")
+    while (this.#views.liveness.statusAt(timeline.nowMs()).state === "waiting")
       await this.#world.sleep(POLL_INTERVAL_MS);
     timeline.append({ kind: "wait-end" });
   }

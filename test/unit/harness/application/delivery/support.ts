@@ -8,6 +8,7 @@ import {
   DeliveryTracker,
   type DeliveryTrackerDependencies,
 } from "../../../../../src/harness/application/delivery/tracker.ts";
+import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
 import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 
 /** Returns a tracker whose timeline has only live readers. */
@@ -16,8 +17,10 @@ export function trackerOf(
   dependencies: Partial<DeliveryTrackerDependencies> = {},
 ): DeliveryTracker {
   const { clock = new SystemClock() } = dependencies;
-  const readers: EventReader[] = [];
+  const deliveries = new Deliveries();
+  const readers: EventReader[] = [deliveries];
   return new DeliveryTracker(deliverySpecOf(options), {
+    deliveries,
     timeline: {
       nowMs: () => clock.wallMs(),
       follow(reader) {

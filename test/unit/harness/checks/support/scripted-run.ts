@@ -1,8 +1,6 @@
-import {
-  Liveness,
-  type LivenessResult,
-} from "../../../../../src/harness/checks/liveness/liveness.ts";
+import type { LivenessResult } from "../../../../../src/harness/checks/liveness/liveness.ts";
 import type { WaitStatus } from "../../../../../src/harness/checks/liveness/types.ts";
+import { RunViews } from "../../../../../src/harness/checks/views.ts";
 import type { ActionName } from "../../../../../src/intercept/faults/actions.ts";
 import type {
   DescriptionEvent,
@@ -81,7 +79,8 @@ const MAX_TICK_COUNT = 5_000;
 /** The events of a run on a scripted clock. Each tick takes a second, runs `onTick`, and measures the groups' lags. */
 export class ScriptedRun {
   readonly events: RunEvent[] = [];
-  readonly liveness = new Liveness();
+  readonly views = new RunViews();
+  readonly liveness = this.views.liveness;
   readonly lags = new Map<string, { pending: number; committed: number }>();
   /** The partition of each input that has not arrived, by its number. */
   readonly pending = new Map<number, number>();
@@ -102,7 +101,7 @@ export class ScriptedRun {
   append(fact: RunFact): void {
     const event = { ...fact, timeMs: this.nowMs };
     this.events.push(event);
-    this.liveness.read(event);
+    this.views.read(event);
   }
 
   tick(count = 1): void {
@@ -184,15 +183,15 @@ export class ScriptedRun {
   /** Stops the application, and returns the result of a new check that has read the events back, as an audit does. */
   finish({ isReadable = true } = {}): LivenessResult {
     this.append({ kind: "phase", phase: "stopping" });
-    const check = new Liveness();
-    for (const event of structuredClone(this.events)) check.read(event);
+    const views = new RunViews();
+    for (const event of structuredClone(this.events)) views.read(event);
     const absentCount = this.pending.size;
     const sinks = {
       arrivedCount: this.#inputCount - absentCount,
       absentCount,
       isReadable,
     };
-    return check.result(this.#inputCount === 0 ? null : sinks);
+    return views.liveness.result(this.#inputCount === 0 ? null : sinks);
   }
 }
 

@@ -117,11 +117,12 @@ class World {
 
   async trial(
     { target }: RunConfig,
-    { strategy, readers = [] }: TrialContext,
+    { views, strategy, readers = [] }: TrialContext,
   ): Promise<TrialResult> {
     const [history, results, findings] = [[] as string[], [] as object[], [] as Finding[]];
     const append = (fact: RunFact): void => {
-      for (const reader of [strategy, ...readers]) reader.read({ ...fact, timeMs: this.timeMs });
+      for (const reader of [views, strategy, ...readers])
+        reader.read({ ...fact, timeMs: this.timeMs });
     };
     const send = (apis: readonly string[]): void => this.#send(apis, append);
     const next = () => strategy.next(30_000).flatMap(({ steps }) => steps);

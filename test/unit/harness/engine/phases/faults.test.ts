@@ -18,7 +18,7 @@ async function savedTopicsAfter(topics: readonly string[], isPlanned: boolean) {
     steps: [{ scenario: "lost-ack", topic }],
   }));
   const planned = isPlanned ? points.slice(0, 1) : [];
-  const strategy = Object.assign(new Rounds([], 1, config), {
+  const strategy = Object.assign(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
     planned: () => planned,
     next: () => points.splice(0, 1),
   });
@@ -54,7 +54,9 @@ test.for([
   const begun: string[] = [];
   const points: Point[] = [{ id: "invalid-input", steps: [{ scenario: "invalid-input" }] }];
   const dependencies = {
-    strategy: Object.assign(new Rounds([], 1, config), { next: () => points.splice(0) }),
+    strategy: Object.assign(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
+      next: () => points.splice(0),
+    }),
     target: new FakeTarget([]),
     application: null,
     timeline: { append: ignore },
@@ -86,7 +88,7 @@ test.for([
     }));
     const likely: { current: object | null } = { current: {} };
     const dependencies = {
-      strategy: Object.defineProperties(new Rounds([], 1, config), {
+      strategy: Object.defineProperties(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
         next: { value: () => points.splice(0, 1) },
         hasLatePoints: { get: () => points.length > 0 },
       }),

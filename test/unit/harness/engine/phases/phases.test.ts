@@ -5,7 +5,6 @@ import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/harness/engine/phases/phases.ts";
 import { Recovery } from "../../../../../src/harness/engine/phases/recovery.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
-import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
@@ -22,16 +21,7 @@ async function play(pauseMs: number) {
     if (!feed.isPaused && !feed.isStopped) run.accept(0);
     run.deliver(() => run.nowMs >= resumeMs);
   };
-  const follow = <Reader extends EventReader>(reader: Reader): Reader => {
-    for (const event of run.events) reader.read(event);
-    const append = run.append.bind(run);
-    run.append = (fact) => {
-      append(fact);
-      reader.read(run.events.at(-1)!);
-    };
-    return reader;
-  };
-  const recovery = new Recovery(state, { follow });
+  const recovery = new Recovery(state, run.liveness);
   const faults = {
     arm: ignore,
     waitForArmedSteps: ignore,

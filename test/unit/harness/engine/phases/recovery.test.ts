@@ -1,18 +1,13 @@
 import { expect, test } from "vitest";
 import { Recovery } from "../../../../../src/harness/engine/phases/recovery.ts";
 import type { HeldRequest } from "../../../../../src/harness/faults/target.ts";
-import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
 function recoveryOf(skip?: () => Promise<boolean>) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
-  const follow = <Reader extends EventReader>(reader: Reader): Reader => {
-    for (const event of run.events) reader.read(event);
-    state.append = (fact) => reader.read({ ...fact, timeMs: state.nowMs });
-    return reader;
-  };
-  return { state, recovery: new Recovery(state, { follow }, skip) };
+  state.append = (fact) => run.views.read({ ...fact, timeMs: state.nowMs });
+  return { state, recovery: new Recovery(state, run.liveness, skip) };
 }
 
 test("the waits that a scenario begins together take turns", async () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
 import { configOf } from "../../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
@@ -6,9 +7,16 @@ import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
 
 function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
-  const rounds = new Rounds(faults.split(","), seed, configOf({ command: ["app"], ...options }));
+  const traffic = new Traffic();
+  const rounds = new Rounds(
+    traffic,
+    { names: faults.split(","), seed },
+    configOf({ command: ["app"], ...options }),
+  );
   let timeMs = 1_000_000;
-  const append = (fact: RunFact): void => rounds.read({ ...fact, timeMs });
+  const append = (fact: RunFact): void => {
+    for (const reader of [traffic, rounds]) reader.read({ ...fact, timeMs });
+  };
   /** Sends `count` requests, one each second. */
   const send = (api: string, { topic = "orders", acks = -1, count = 1 } = {}): void => {
     for (let index = 0; index < count; index += 1) {
