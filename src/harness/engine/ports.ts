@@ -1,6 +1,8 @@
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import type { ClusterSpec } from "../control/api/types.ts";
+import type { Program } from "../application/processes/spec.ts";
+import type { ClusterSpec, NodeInfo } from "../control/api/types.ts";
 import { checkPortIsFree, LOOPBACK, PortReservations } from "../targets/nodes/ports.ts";
+import type { Description } from "./description.ts";
 
 const DEFAULT_NODE_COUNT = 3;
 
@@ -15,4 +17,21 @@ export async function checkPorts(spec: ClusterSpec): Promise<void> {
   } catch (cause) {
     throw new ClusterError("INVALID_ARGUMENT", messageOf(cause), { cause });
   }
+}
+
+/**
+ * Returns the id of the broker at the only address that a process has got, if there is such a process. The option
+ * `basePort` is for a fixed address, which is the first broker's. `{brokers}` has all addresses, and the relay for
+ * containers passes over a node that is down.
+ */
+export function soleBootstrapNodeOf(
+  { spec, application }: Pick<Description, "spec" | "application">,
+  nodes: readonly Pick<NodeInfo, "id" | "roles">[],
+): number | undefined {
+  const hasAll = ({ command, env }: Program): boolean =>
+    [...command, ...Object.values({ ...application.env, ...env })].some((text) =>
+      text?.includes("{brokers}"),
+    );
+  if (spec.basePort === undefined || application.processes.every(hasAll)) return undefined;
+  return nodes.find(({ roles }) => roles.includes("broker"))?.id;
 }

@@ -28,6 +28,7 @@ import { FaultPhase } from "./phases/faults.ts";
 import { Monitor } from "./phases/monitor.ts";
 import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
+import { soleBootstrapNodeOf } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
 import { type Redact, savedRedactorOf } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
@@ -98,11 +99,12 @@ export function partsOf(
 ): TrialParts {
   const { config, owned } = cluster;
   const { timeline, announcer } = outputs;
+  const { traffic, deliveries, liveness } = outputs.views;
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
   const operator = operatorOf(cluster, application, tracker, state);
-  const recovery = new Recovery(state, outputs.views.liveness, operator);
+  const recovery = new Recovery(state, liveness, operator);
   const { sink, survivesKill } = config.situation;
   timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
@@ -118,11 +120,9 @@ export function partsOf(
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,
         schemaRegistry,
-        output:
-          sink === null
-            ? undefined
-            : timeline.follow(new EarlyCommits(tracker.deliveries, state.traffic)),
+        output: sink === null ? undefined : timeline.follow(new EarlyCommits(deliveries, traffic)),
         survivesKill,
+        soleBootstrapNode: soleBootstrapNodeOf(config, owned.cluster.nodes),
         warn: (sentence) => announcer.notify(sentence),
       },
       onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),

@@ -18,6 +18,8 @@ export interface ApplicationControl {
   readonly output?: OutputView | undefined;
   /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
   readonly survivesKill?: boolean | undefined;
+  /** The broker at the application's only bootstrap address. Absent if the application has the addresses of all. */
+  readonly soleBootstrapNode?: number | undefined;
   /** Absent unless the application has dependencies. */
   readonly dependencies?: DependencyControl | undefined;
   readonly schemaRegistry?: SchemaRegistryControl | undefined;

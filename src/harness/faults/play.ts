@@ -172,11 +172,25 @@ async function waitForClientFailover(context: StepContext, request: HeldRequest)
   if (!(await waitForFailover(context, request))) return;
   // An application that needs an offline partition is not to blame for waiting.
   if ((await session.partitions()).some(({ leader }) => leader === null)) return;
+  // Nor is one that could only learn of the successor from the node that is down (rule `real-faults`).
+  if (application?.soleBootstrapNode === request.leader) {
+    log(`Node ${request.leader} came back early, because it has the address of --base-port.`);
+    application.warn?.(describeSoleAddress(request.leader));
+    return;
+  }
   if (application?.waitUntilServed === undefined)
     return session.failRequestsFor(UNWATCHED_DOWNTIME_MS, []);
   const isServed = await application.waitUntilServed(request, downMs);
   if (!isServed && (await session.isCancelled())) return;
   log(
     `${isServed ? "The application's" : "No"} ${request.api} request reached the successor while node ${request.leader} was down.`,
+  );
+}
+
+function describeSoleAddress(nodeId: number): string {
+  return (
+    `Node ${nodeId} was not kept down, because --base-port gives the application a single bootstrap address. ` +
+    "A client that connects while that broker is down cannot find the others. " +
+    "To test the failover, use {brokers} or KAFKA_BOOTSTRAP_SERVERS instead of --base-port."
   );
 }

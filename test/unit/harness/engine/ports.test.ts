@@ -1,7 +1,9 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { checkPorts } from "../../../../src/harness/engine/ports.ts";
+import { configOf } from "../../../../src/harness/engine/config.ts";
+import type { RunOptions } from "../../../../src/harness/engine/options.ts";
+import { checkPorts, soleBootstrapNodeOf } from "../../../../src/harness/engine/ports.ts";
 
 test("a busy base port or control port is a usage error", async () => {
   const server = createServer().listen(0, "127.0.0.1");
@@ -13,4 +15,19 @@ test("a busy base port or control port is a usage error", async () => {
     await expect(checking).rejects.toThrow(`Port ${port} is already in use`);
     await expect(checking).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
   }
+});
+
+test.for<[RunOptions, number | undefined]>([
+  [{ command: ["app"] }, undefined],
+  [{ command: ["app"], basePort: 9092 }, 2],
+  [{ command: ["app", "--to={brokers}"], basePort: 9092 }, undefined],
+  [{ command: ["app"], env: { SEEDS: "{brokers}" }, basePort: 9092 }, undefined],
+  [{ processes: { a: { command: ["a", "{brokers}"] }, b: { command: ["b"] } }, basePort: 9092 }, 2],
+])("with %j, the node at the only bootstrap address is %s", ([options, expected]) => {
+  const nodes = [
+    { id: 1, roles: ["controller"] },
+    { id: 2, roles: ["broker"] },
+    { id: 3, roles: ["broker"] },
+  ] as const;
+  expect(soleBootstrapNodeOf(configOf(options), nodes)).toBe(expected);
 });

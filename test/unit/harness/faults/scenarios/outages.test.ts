@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type ScenarioName, SCENARIOS } from "../../../../../src/harness/faults/scenarios/table.ts";
 import { playScenario } from "../../../../../src/harness/faults/play.ts";
 import type { ScenarioAim } from "../../../../../src/harness/faults/types.ts";
@@ -32,6 +32,38 @@ test("leader-stays-down expects nothing of the client while a partition is offli
   const offline = { topic: "unreplicated", partition: 0, leader: null, isr: [2] };
   expect(await callsOf("leader-stays-down", {}, [offline])).not.toContain("wait for the client");
 });
+
+test.for([
+  ["leader-stays-down", "Produce"],
+  ["leader-stays-down-under-consumer", "Fetch"],
+  ["coordinator-stays-down", "OffsetCommit"],
+] as const)(
+  "%s keeps down any node but the one at the only bootstrap address",
+  async ([name, api]) => {
+    const play = async (soleBootstrapNode: number) => {
+      const target = new FakeTarget([api]);
+      const session = await target.open({ scenario: name, apis: [api] });
+      const [waitUntilServed, warn] = [vi.fn(() => Promise.resolve(true)), vi.fn()];
+      const application = { ...target.application, soleBootstrapNode, waitUntilServed, warn };
+      const hasHit = await playScenario(
+        SCENARIOS[name],
+        {},
+        { session, application, log: () => undefined },
+      );
+      return {
+        hasHit,
+        waitCount: waitUntilServed.mock.calls.length,
+        warnings: warn.mock.calls.flat(),
+      };
+    };
+    expect(await play(1)).toEqual({ hasHit: true, waitCount: 1, warnings: [] });
+    expect(await play(2)).toEqual({
+      hasHit: true,
+      waitCount: 0,
+      warnings: [expect.stringContaining("single bootstrap address")],
+    });
+  },
+);
 
 test.for(["leader-stays-down", "leaders-move-together"] as const)(
   "%s hits a consumer that works on a batch for a long time between two fetches",
