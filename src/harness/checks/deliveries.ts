@@ -62,6 +62,8 @@ export class Deliveries {
   newestArrived = -1;
   /** Why the last input was not accepted, or the accepted ids could not be read. Null after a success. */
   inputError: string | null = null;
+  /** Whether that error rejects the credentials of the feed, as after a restart that ends a session. */
+  isLockedOut = false;
   /** Whether an input has come through, which means that it has been in every expected sink. */
   hasComeThrough = false;
   /** The topics that the application has fetched from during the baseline. */
@@ -117,6 +119,7 @@ export class Deliveries {
       this.repeated.add(event.input);
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
+      this.isLockedOut = [401, 403].some((status) => status === event.httpStatus);
     } else if (event.kind === "sink-read") {
       this.#readOutputs(event.sink, event.arrived, (sink) => sink.readPoll(event));
     } else if (event.kind === "sink-contents") {

@@ -439,6 +439,8 @@ export interface InputErrorEvent {
   readonly kind: "input-error";
   /** For example "connect ECONNREFUSED" or "HTTP 400". Null after the next success. */
   readonly error: string | null;
+  /** The status of the response, if the application has rejected an HTTP request. */
+  readonly httpStatus?: number | undefined;
 }
 
 /** The command of the option `check` has ended. */

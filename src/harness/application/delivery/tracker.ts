@@ -108,7 +108,7 @@ export class DeliveryTracker {
         rate: spec.rate,
         onAccepted: (id, receipt) =>
           this.#fedInputs.set(id, this.#accept(this.#idOf(id) ?? id, receipt)),
-        onResult: (error) => this.#noteInputError(error),
+        onResult: (error, httpStatus) => this.#noteInputError(error, httpStatus),
       });
     this.#accepted =
       spec.accepted?.open((id, partition) => {
@@ -342,10 +342,10 @@ export class DeliveryTracker {
     return input;
   }
 
-  #noteInputError(error: string | null): void {
+  #noteInputError(error: string | null, httpStatus?: number): void {
     if (error === this.#inputError) return;
     this.#inputError = error;
-    this.#dependencies.timeline.append({ kind: "input-error", error });
+    this.#dependencies.timeline.append({ kind: "input-error", error, httpStatus });
   }
 
   #adaptFeed(): void {

@@ -19,15 +19,14 @@ import { type Environment, type Routes, withBrokers } from "./spec.ts";
 
 const RETRY_MS = 250;
 /** The failures that a server causes while it is starting. */
-const STILL_STARTING = [
-  /\bECONNREFUSED\b|connection refused/i,
-  // Docker's port proxy accepts a connection and drops it.
-  /\b(ECONNRESET|EPIPE)\b|^socket hang up/,
+const STILL_STARTING = {
   // Kafka Connect, for one, listens before it has installed its routes.
-  /^HTTP (404|503)\b/,
+  httpStatuses: [404, 503],
   // curl could not connect, or lost its connection. With -s it prints nothing.
-  /^it exited with code (7|52|56)\b/,
-];
+  exitCodes: [7, 52, 56],
+  // The words of Node or of a command. Docker's port proxy accepts a connection and drops it.
+  words: /\b(ECONNREFUSED|ECONNRESET|EPIPE)\b|connection refused|^socket hang up/i,
+};
 
 const clock = new SystemClock();
 
@@ -93,9 +92,7 @@ export class Setup {
         return null;
       } catch (error) {
         const reason = reasonOf(error);
-        // The body of a response may tell of the server's own connections.
-        const symptom = error instanceof HttpError ? `HTTP ${error.status}` : reason;
-        const cause = STILL_STARTING.map((pattern) => pattern.exec(symptom)?.[0]).find(Boolean);
+        const cause = signOfStartIn(error);
         if (clock.nowMs() >= deadlineMs) return { error: reason, timeoutMs };
         if (cause === undefined && !run.isUnderFaults) return { error: reason };
         if (cause !== undefined) run.onWait(`${name} (${cause})`);
@@ -118,9 +115,14 @@ export class Setup {
     this.#spans.push(span);
     const command = commandWithSaved(this.#routed(step.command, "direct"), saved.values);
     const isStdoutSecret = step.save !== undefined;
-    const { stdout, failure } = await runShell(command, { env, isStdoutSecret, timeoutMs, signal });
+    const { stdout, failure, code } = await runShell(command, {
+      env,
+      isStdoutSecret,
+      timeoutMs,
+      signal,
+    });
     span.endMs = timeline.nowMs();
-    if (failure !== null) throw new Error(`it ${failure}`);
+    if (failure !== null) throw new CommandError(failure, code);
     return savedFrom(stdout, step.save);
   }
 
@@ -129,4 +131,25 @@ export class Setup {
     const { routes, brokers } = this.#context;
     return routes[route]({ command: [withBrokers(text, brokers)], env: {} }).command.join("");
   }
+}
+
+/** A command that has failed. Its code is null unless it has exited by itself. */
+class CommandError extends Error {
+  readonly exitCode: number | null;
+
+  constructor(failure: string, exitCode: number | null) {
+    super(`it ${failure}`);
+    this.exitCode = exitCode;
+  }
+}
+
+/** Describes the sign that a step has failed because its server is still starting, if there is one. */
+function signOfStartIn(error: unknown): string | undefined {
+  const { httpStatuses, exitCodes, words } = STILL_STARTING;
+  // Only the status counts, because the body of a response may tell of the server's own connections.
+  if (error instanceof HttpError)
+    return httpStatuses.includes(error.status) ? `HTTP ${error.status}` : undefined;
+  if (error instanceof CommandError && exitCodes.some((code) => code === error.exitCode))
+    return `it exited with code ${error.exitCode}`;
+  return words.exec(reasonOf(error))?.[0];
 }

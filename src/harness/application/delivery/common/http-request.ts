@@ -15,6 +15,12 @@ export class HttpError extends Error {
   }
 }
 
+/** Returns the status of the response that has caused an error, if there was one. */
+export function httpStatusOf(error: unknown): number | undefined {
+  if (error instanceof HttpError) return error.status;
+  return error instanceof Error ? httpStatusOf(error.cause) : undefined;
+}
+
 /** Sends a request, and resolves with the body of a 2xx response. `timeoutMs` limits the whole exchange. */
 export async function httpRequest(
   url: string,

@@ -3,6 +3,7 @@ import { within } from "../../../../client/wait.ts";
 import { type Content, IdMatcher } from "../../../checks/evidence/id-matcher.ts";
 import type { InputVariant } from "../../../timeline/run-events.ts";
 import { isIrregular } from "../../../timeline/variants.ts";
+import { httpStatusOf } from "../common/http-request.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";
 
@@ -14,7 +15,7 @@ export interface FeederOptions {
   readonly rate: number | null;
   readonly onAccepted: (id: string, receipt: Receipt) => void;
   /** Called for each input, with the reason why it was not accepted or with null. */
-  readonly onResult: (error: string | null) => void;
+  readonly onResult: (error: string | null, httpStatus?: number) => void;
 }
 
 const DEFAULT_RATE = 20;
@@ -241,7 +242,7 @@ export class Feeder {
       onAccepted(id, { variant, latencyMs: Math.ceil(clock.nowMs() - sentMs), ...receipt });
       onResult(null);
     } catch (error) {
-      if (this.#state !== "stopped") onResult(reasonOf(error));
+      if (this.#state !== "stopped") onResult(reasonOf(error), httpStatusOf(error));
     }
   }
 }

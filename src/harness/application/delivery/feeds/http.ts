@@ -2,9 +2,8 @@ import { setMaxListeners } from "node:events";
 import type { InputVariant } from "../../../timeline/run-events.ts";
 import { isInvalid } from "../../../timeline/variants.ts";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
-import { httpRequest } from "../common/http-request.ts";
+import { HttpError, httpRequest } from "../common/http-request.ts";
 import { contentTypeOf, urlWithSaved } from "../common/request-step.ts";
-import { reasonOf } from "../common/text.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
 import { valueOf, valueVariantsOf } from "./variants.ts";
@@ -87,7 +86,8 @@ class HttpFeed implements Feed {
       );
     } catch (error) {
       // Only a 4xx shows that an invalid input has gone no further. After any other failure, it may block a consumer.
-      if (!isInvalid(variant) || reasonOf(error).startsWith("HTTP 4")) throw error;
+      const isRejected = error instanceof HttpError && error.status >= 400 && error.status < 500;
+      if (!isInvalid(variant) || isRejected) throw error;
       return { partition: -1 };
     }
   }

@@ -15,8 +15,12 @@ import { describeDoubt } from "../../../../../src/harness/report/doubts.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";
 
-/** Starts a feed that makes a cart and checks it out. `checkout` gives the response for a cart, or null for a 503. */
-async function shop(checkout: (cart: number) => object | null, options: DeliveryOptions = {}) {
+/** Starts a feed that makes a cart and checks it out. `checkout` gives the response for a cart, or null for `errorStatus`. */
+async function shop(
+  checkout: (cart: number) => object | null,
+  options: DeliveryOptions = {},
+  errorStatus = 503,
+) {
   const requests: string[] = [];
   let cartCount = 0;
   const server = createServer((request, response) => {
@@ -24,7 +28,9 @@ async function shop(checkout: (cart: number) => object | null, options: Delivery
       const { method, url = "", headers } = request;
       requests.push(`${method} ${url} ${headers.authorization} ${body}`);
       const result = url === "/carts" ? { id: ++cartCount } : checkout(Number(url.slice(7)));
-      response.writeHead(result === null ? 503 : 200).end(JSON.stringify(result ?? undefined));
+      response
+        .writeHead(result === null ? errorStatus : 200)
+        .end(JSON.stringify(result ?? undefined));
     });
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -91,6 +97,16 @@ test.for<[object | null, string]>([
   const { tracker, send } = await shop((cart) => (cart === 1 ? { orderId: 1 } : response));
   expect(await send(2)).toEqual([0, null]);
   expect((await finish(tracker)).inputError).toBe(`request 2: ${error}`);
+});
+
+test.for([
+  [401, true],
+  [403, true],
+  [503, false],
+] as const)("whether HTTP %i locks the feed out is %s", async ([status, expected]) => {
+  const { tracker, send } = await shop(() => null, {}, status);
+  await send(1);
+  expect((await finish(tracker)).isLockedOut).toBe(expected);
 });
 
 test("an id that is assigned again is a gap, because its output may be that of the later input", async () => {
