@@ -67,9 +67,9 @@ export class SinkOutputs implements SinkDescription {
     return this.#seenCounts[input] ?? 0;
   }
 
-  /** Returns the number of different outputs that remain. Before the final read, these are all that were seen. */
+  /** Returns the number of different outputs that remain. Unless the final read has succeeded, these are all that were seen. */
   finalCount(input: number): number {
-    return this.contents === null ? this.seenCount(input) : (this.#finalCounts[input] ?? 0);
+    return this.contents?.error === null ? (this.#finalCounts[input] ?? 0) : this.seenCount(input);
   }
 
   readPoll({ timeMs, arrived, arrivalCount, error }: SinkReadEvent & { timeMs: number }): void {

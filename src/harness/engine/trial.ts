@@ -75,7 +75,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       const announcer = new Announcer(timeline, reporters);
       const outputs = { timeline, views, announcer, redact, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
-      const exit = await exercise(cluster, parts, context);
+      const exit = await observe(cluster, parts, context);
       const audit = redactReport(await check(cluster, parts, context), hideSaved);
       report = {
         ...audit,
@@ -105,6 +105,35 @@ export function reportersOf({
     },
   };
   return new Reporters([saving, ...reporters]);
+}
+
+/** Exercises the application, saves the plan that was played, and reads the output for the last time. */
+async function observe(
+  cluster: TrialCluster,
+  parts: TrialParts,
+  context: TrialContext,
+): Promise<Ending> {
+  const {
+    config: { catchUp },
+    directory,
+    stack,
+  } = cluster;
+  const { faults, tracker, recovery, announcer, dependencies, schemaRegistry } = parts;
+  try {
+    const ending = await exercise(cluster, parts, context);
+    await directory?.save(
+      { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps: faults.played },
+      stack?.variables,
+    );
+    announcer.enter("auditing");
+    // An application may write its last output only when it is stopped.
+    if (recovery.isCheckPending) await tracker.check?.run(new AbortController().signal);
+    await tracker.finish();
+    return ending;
+  } finally {
+    // The last reads may pass through the relays.
+    await Promise.all([dependencies.close(), schemaRegistry.close()]);
+  }
 }
 
 /** Takes the application through all phases. Resolves when the cluster is healthy and the application has ended. */
@@ -138,7 +167,8 @@ async function exercise(
     announcer.enter("stopping");
     await tracker.stopFeed();
     await application.stop();
-    await Promise.all([parts.dependencies.close(), parts.schemaRegistry.close()]);
+    parts.dependencies.endCalls();
+    parts.schemaRegistry.endCalls();
     await parts.monitor.stop();
     interrupted.removeEventListener("abort", onInterruption);
     faults.recordPlan();
@@ -167,21 +197,12 @@ async function prepare(
   for (const sentence of stack?.warnings ?? []) announcer.notify(sentence);
 }
 
-/** Saves the plan that was played, reads the sinks for the last time, and runs the checks. */
+/** Runs the checks. */
 async function check(
-  { config, owned, directory, stack }: TrialCluster,
-  { faults, tracker, monitor, recovery, timeline, announcer, redact }: TrialParts,
+  { config, owned, stack }: TrialCluster,
+  { monitor, timeline, announcer, redact }: TrialParts,
   { obstacles = [], replay }: TrialContext,
 ): Promise<AuditReport> {
-  const { catchUp } = config;
-  await directory?.save(
-    { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps: faults.played },
-    stack?.variables,
-  );
-  announcer.enter("auditing");
-  // An application may write its last output only when it is stopped.
-  if (recovery.isCheckPending) await tracker.check?.run(new AbortController().signal);
-  await tracker.finish();
   for (const obstacle of [...obstacles, ...(stack?.obstacles(monitor.sparedConsumers) ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });
   const audit = await owned.auditAndSave(config.audit);

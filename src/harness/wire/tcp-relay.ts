@@ -90,10 +90,15 @@ export class TcpRelay {
     for (const connection of this.#connections) connection.advance();
   }
 
+  /** Closes all connections, and goes on listening. */
+  disconnect(): void {
+    for (const connection of this.#connections) connection.destroy();
+  }
+
   /** Closes all listeners and their connections. */
   async close(): Promise<void> {
     const closed = this.#servers.splice(0).map((server) => once(server.close(), "close"));
-    for (const connection of this.#connections) connection.destroy();
+    this.disconnect();
     await Promise.all(closed);
   }
 }

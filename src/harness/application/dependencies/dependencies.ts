@@ -14,6 +14,7 @@ import {
   type RelayOptions,
 } from "../../wire/dependency/relays.ts";
 import type { DeliveryTracker } from "../delivery/tracker.ts";
+import { isOwnClient } from "../execution/own-clients.ts";
 import type { Program, Routes } from "../processes/spec.ts";
 import { parseLocation } from "./location.ts";
 import { withPlaceholder } from "../dependency-option.ts";
@@ -88,6 +89,7 @@ export class Dependencies implements Routes {
         protocol: protocol ?? undefined,
         requiresTls,
         listen,
+        isBystander: bystandersAt(listen),
       });
       this.#addresses.set(name, { real, relay: { ...listen, port } });
     }
@@ -101,7 +103,11 @@ export class Dependencies implements Routes {
     return this.#specs.reduce((result, spec) => this.#routed(result, spec, "relay"), program);
   }
 
-  /** Call it after the application and the feed have stopped. */
+  /** Call it after the application and the feed have stopped. The last read of a sink can still pass through a relay. */
+  endCalls(): void {
+    this.#relays.endCalls();
+  }
+
   async close(): Promise<void> {
     await this.#relays.close();
     for (const webhook of this.#webhooks.values()) webhook.close();
@@ -152,6 +158,11 @@ export class Dependencies implements Routes {
     if (this.#undecidedCalls.delete(call))
       timeline.append({ ...call, inputs: inputs().acceptedOf(call.inputs) });
   }
+}
+
+/** Only the application is told a port that the system has chosen, which saves the search for each client's process. */
+export function bystandersAt({ port }: Address): Dependency["isBystander"] {
+  return port === 0 ? undefined : isOwnClient;
 }
 
 /** Resolves with the relay's port. `subject` and `option`, which fixes that port, are for the message of an error. */

@@ -9,7 +9,7 @@ import type { EventSink } from "../../timeline/writer.ts";
 import { DependencyRelays, type RelayOptions } from "../../wire/dependency/relays.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import type { Environment, Program, Routes } from "../processes/spec.ts";
-import { checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
+import { bystandersAt, checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
 import { type Location, parseLocation } from "./location.ts";
 import type { DependencySpec } from "./spec.ts";
 
@@ -137,7 +137,13 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
     const [{ address: upstream }, address] = [this.#location, this.#spec.listen];
     await checkIsReachable(SCHEMA_REGISTRY, upstream);
     if (address === null) return;
-    const relay = { name: SCHEMA_REGISTRY, upstream, protocol: "http", listen: address } as const;
+    const relay = {
+      name: SCHEMA_REGISTRY,
+      upstream,
+      protocol: "http",
+      listen: address,
+      isBystander: bystandersAt(address),
+    } as const;
     const port = await openRelay(this.#relays, relay, SCHEMA_REGISTRY, "--schema-registry-port");
     this.#address = { ...address, port };
   }
@@ -158,6 +164,10 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
   async callers(): Promise<InstanceControl[]> {
     const instances = (await Promise.all(this.#callers.values())).filter((each) => each !== null);
     return [...new Map(instances.map((each) => [each.name.replace(/#\d+$/, ""), each])).values()];
+  }
+
+  endCalls(): void {
+    this.#relays.endCalls();
   }
 
   close(): Promise<void> {

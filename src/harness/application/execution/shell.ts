@@ -1,6 +1,7 @@
 import { sleep } from "../../../client/wait.ts";
 import { printable } from "../../report/text.ts";
 import { exitOf } from "./exit.ts";
+import { addOwnClient } from "./own-clients.ts";
 import { ProcessExecution, type ProcessExecutionOptions } from "./process-execution.ts";
 import { SHELL } from "./process-tree.ts";
 
@@ -48,7 +49,7 @@ export async function runShell(
   });
   if (stdin !== undefined) execution.endInput(stdin.map((line) => `${line}\n`).join(""));
   const timeout = sleep(timeoutMs, AbortSignal.any([signal, ended.signal]));
-  const outcome = await Promise.race([execution.exited, timeout]);
+  const outcome = await Promise.race([execution.exited, timeout]).finally(addOwnClient(execution));
   ended.abort();
   execution.requestStop("SIGKILL");
   await execution.close(0);

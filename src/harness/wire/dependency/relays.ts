@@ -43,6 +43,8 @@ export interface Dependency {
   readonly requiresTls?: boolean | undefined;
   /** Default: a free port of 127.0.0.1. */
   readonly listen?: Address | undefined;
+  /** Whether a client is not the application, so that its calls get no faults and are not recorded. It must not reject. */
+  readonly isBystander?: ((clientPort: number) => Promise<boolean>) | undefined;
 }
 
 /** The relays in front of the application's dependencies. They record its calls, and give them their faults. */
@@ -56,6 +58,7 @@ export class DependencyRelays implements DependencyControl {
   readonly #sessions = new Map<Session, string>();
   #rules: readonly Rule[] = [];
   #callCount = 0;
+  #hasEnded = false;
   #recent = { second: 0, counts: new Map<string, number>() };
 
   constructor(options: RelayOptions) {
@@ -66,18 +69,23 @@ export class DependencyRelays implements DependencyControl {
 
   /** Starts a relay, and resolves with its port. A dependency with several ports has a relay for each. */
   listen(dependency: Dependency): Promise<number> {
-    const { name, upstream, listen = { host: "127.0.0.1", port: 0 } } = dependency;
+    const { name, upstream, isBystander, listen = { host: "127.0.0.1", port: 0 } } = dependency;
     const endpoint = this.#endpointOf(dependency);
     this.#learn(
       name,
       candidatesOf(dependency).find((each) => each.name === dependency.protocol) ?? TCP,
     );
-    return this.#relay.listen(listen, (client, connection) => {
-      const session = new Session(endpoint, connection, {
+    return this.#relay.listen(listen, async (client, connection) => {
+      const addresses = {
         clientPort: this.#options.clientPortOf?.(client) ?? client.remotePort ?? 0,
         relayPort: client.localPort ?? 0,
         upstream: typeof upstream === "function" ? upstream() : upstream,
-      });
+      };
+      // A session must see the first bytes. The connection reads on once it has its route.
+      client.pause();
+      if (this.#hasEnded || (await isBystander?.(addresses.clientPort)) === true)
+        return { upstreams: [addresses.upstream] };
+      const session = new Session(endpoint, connection, addresses);
       this.#sessions.set(session, name);
       void connection.closed.then(() => {
         session.onClosed();
@@ -85,7 +93,7 @@ export class DependencyRelays implements DependencyControl {
       });
       const rule = this.#rules.find((each) => each.isDown(name));
       if (rule !== undefined) session.reject(rule, this.#protocols.get(name) ?? TCP);
-      return Promise.resolve(session.route);
+      return session.route;
     });
   }
 
@@ -102,9 +110,16 @@ export class DependencyRelays implements DependencyControl {
     return rule;
   }
 
-  /** Ends all rules, and closes all relays and their connections. Stalled calls never take effect. */
-  async close(): Promise<void> {
+  /** Ends all rules and connections. Stalled calls never take effect. Later connections are only forwarded. */
+  endCalls(): void {
+    this.#hasEnded = true;
     for (const rule of this.#rules) rule.end("discard");
+    this.#relay.disconnect();
+  }
+
+  /** Ends all calls, and closes all relays. */
+  async close(): Promise<void> {
+    this.endCalls();
     await this.#relay.close();
   }
 

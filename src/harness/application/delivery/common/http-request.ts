@@ -1,6 +1,7 @@
 import { type IncomingMessage, request as requestHttp, type RequestOptions } from "node:http";
 import { request as requestHttps } from "node:https";
 import { SystemClock } from "../../../../base/clock.ts";
+import { addOwnClient } from "../../execution/own-clients.ts";
 import { excerptOf, textOf } from "./text.ts";
 
 const clock = new SystemClock();
@@ -39,6 +40,9 @@ export async function httpRequest(
     timeout.abort();
     request.destroy();
   });
+  const removeClient = addOwnClient({
+    localPorts: () => Promise.resolve([request.socket?.localPort]),
+  });
   try {
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.on("response", resolve).on("error", reject).end(body);
@@ -54,5 +58,6 @@ export async function httpRequest(
     throw new Error(`no complete response within ${timeoutMs} ms`, { cause });
   } finally {
     timer.cancel();
+    removeClient();
   }
 }

@@ -4,10 +4,13 @@ import { type AddressInfo, createServer } from "node:net";
 import { gzipSync } from "node:zlib";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { Dependencies } from "../../../../../src/harness/application/dependencies/dependencies.ts";
+import { httpRequest } from "../../../../../src/harness/application/delivery/common/http-request.ts";
+import { runShell } from "../../../../../src/harness/application/execution/shell.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { listening, RawClient } from "../../../../support/dependency-relay.ts";
+import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "../delivery/support.ts";
 import { configOf } from "../../../../../src/harness/engine/config.ts";
@@ -104,6 +107,27 @@ describe("the addresses", () => {
       /relay of the dependency db .*EADDRINUSE/,
     );
   });
+});
+
+test("a relay with a fixed port gives the run's own clients no faults, and serves them after the application's end", async () => {
+  const { port } = await listening(createHttpServer((_, response) => response.end("rows")));
+  const [listen] = await freePorts(1);
+  const url = `http://127.0.0.1:${listen}`;
+  const { dependencies, facts } = await setUp({
+    dependencies: [{ name: "store", address: `http://127.0.0.1:${port}`, listen }],
+  });
+  const options = { env: {}, timeoutMs: 60_000, signal: new AbortController().signal };
+  const query = `${process.execPath} -e 'http.get("${url}", (r) => r.pipe(process.stdout))'`;
+  const read = async () => [
+    (await runShell(query, options)).stdout,
+    await httpRequest(url, { agent: false, timeoutMs: 60_000 }),
+  ];
+  dependencies.control!.add({ fault: { action: "error", error: "503" } });
+  const [rows, ofApplication] = await Promise.all([read(), fetch(url)]);
+  expect([rows, ofApplication.status]).toEqual([["rows", "rows"], 503]);
+  dependencies.endCalls();
+  expect(await read()).toEqual(["rows", "rows"]);
+  expect(facts).toMatchObject([{ kind: "dependency-call", status: "503" }]);
 });
 
 describe("a webhook", () => {
