@@ -16,6 +16,9 @@ import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
 import { verdictOf } from "./verdict.ts";
 
+const CUT_SHORT =
+  "The run was killed or broke before its audit. Its timeline has no final logs, so no record could be checked for loss.";
+
 /** The limits that bound the memory of an audit and the size of its report. Tests change them. */
 export interface AuditLimits {
   /** Trades memory for passes over the ledger; see README.md. */
@@ -51,7 +54,7 @@ export async function runChecks(
   // The end of a timeline explains whatever it lacks.
   const doubts: CodedDoubt[] =
     source.isCutShort === true
-      ? [{ code: "timeline-cut-short" }]
+      ? [{ code: "incomplete-evidence", problem: CUT_SHORT }]
       : withoutEffectsOfSetup([...runDoubts, ...findDoubts(evidence, options, run, results)]);
   const verdict = verdictOf({ findings, doubts });
   return {

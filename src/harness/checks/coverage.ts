@@ -1,4 +1,4 @@
-// Rule `recorded-hit`: a fault has hit if the timeline shows that it met the application, and every planned one must hit.
+// Rule `stated-scope`: the steps of a set that cannot apply are listed. All other steps, and at least one, must hit.
 import type { RunEvent, StepOutcome } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
@@ -56,7 +56,9 @@ export class Coverage implements EventReader {
   /** A planned step must hit unless it had nothing to test. A name that the user has given must hit in any case. */
   get result(): FaultCoverage {
     const hit = new Set(this.#ended.hit.values());
-    const missed = new Set([...this.#named.filter((name) => !hit.has(name)), ...this.#owed()]);
+    const missed = new Set(this.#named.filter((name) => !hit.has(name)));
+    for (const [id, name] of this.#planned)
+      if (!this.hasHit(id) && !this.#ended["nothing-to-test"].has(id)) missed.add(name);
     const { running, stopped } = this.#programs;
     const spared = [...running].filter((name) => stopped.size > 0 && !stopped.has(name));
     return {
@@ -75,25 +77,11 @@ export class Coverage implements EventReader {
    */
   doubts({ hasEndedEarly = false } = {}): CodedDoubt[] {
     const { hit, missed, untested } = this.result;
-    if (hasEndedEarly) {
-      const played = new Set(this.#ended.missed.values());
-      const names = missed.filter((name) => played.has(name));
-      return names.length > 0 ? [{ code: "fault-missed", names }] : [];
-    }
-    const idle = new Set(this.#ended["nothing-to-test"].values());
-    for (const name of this.#owed()) idle.delete(name);
-    const doubts = [
-      { code: "fault-missed", names: missed.filter((name) => !idle.has(name)) },
-      { code: "nothing-to-test", names: missed.filter((name) => idle.has(name)) },
-    ] as const;
-    if (missed.length > 0) return doubts.filter(({ names }) => names.length > 0);
-    return hit.length === 0 && untested.length > 0 ? [{ code: "no-fault-hit" }] : [];
-  }
-
-  /** Returns the names of the planned steps that have neither hit nor found nothing to test. */
-  #owed(): string[] {
-    return [...this.#planned].flatMap(([id, name]) =>
-      this.hasHit(id) || this.#ended["nothing-to-test"].has(id) ? [] : name,
-    );
+    const played = new Set(this.#ended.missed.values());
+    const names = missed.filter((name) => !hasEndedEarly || played.has(name));
+    if (names.length > 0) return [{ code: "fault-missed", names }];
+    return !hasEndedEarly && hit.length === 0 && untested.length > 0
+      ? [{ code: "no-fault-hit" }]
+      : [];
   }
 }

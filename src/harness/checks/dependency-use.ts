@@ -1,8 +1,9 @@
 // Rule `stated-scope`, for the servers that the application calls besides Kafka.
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
+import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
 import type { DependencyDescription, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import type { CodedDoubt } from "./doubt.ts";
+import type { CodedDoubt, MissedDependency } from "./doubt.ts";
 
 /** The servers besides Kafka that a run has and has not broken. */
 export interface DependencyScope {
@@ -14,6 +15,27 @@ export interface DependencyScope {
   readonly unused: readonly string[];
   /** The `HOST:PORT` of the other servers to which the application was seen to connect. */
   readonly undescribed: readonly string[];
+  /** The dependencies that keep the run from passing. Absent if there are none. */
+  readonly missed?: readonly MissedDependency[] | undefined;
+}
+
+/** Adds those of the required dependencies to a scope that it does not cover. The scope may be that of several trials. */
+export function withMissed(
+  scope: DependencyScope,
+  required: readonly Omit<MissedDependency, "wasCalled">[],
+): DependencyScope {
+  const missed = new Map<string, MissedDependency>();
+  for (const { name, origin } of required) {
+    const needsFault = required.some((each) => each.name === name && each.needsFault);
+    const wasCalled = !scope.unused.includes(name);
+    if (needsFault ? !scope.broken.includes(name) : !wasCalled)
+      missed.set(name, { name, origin, needsFault, wasCalled });
+  }
+  return missed.size === 0 ? scope : { ...scope, missed: [...missed.values()] };
+}
+
+export function doubtDependencies(scope: DependencyScope | undefined): CodedDoubt[] {
+  return scope?.missed?.map((dependency) => ({ code: "no-fault-hit", dependency })) ?? [];
 }
 
 /** Tells which servers the application has called, and which of them have got faults. */
@@ -24,10 +46,19 @@ export class DependencyUse implements EventReader {
   readonly #undescribed: string[] = [];
   /** Whether the latest steps let a call hang. Others stall a call only to aim a kill, which breaks no dependency. */
   #isHangPlaying = false;
+  /**
+   * Whether a set, such as `default`, has brought a scenario that works with any protocol, and so must reach every
+   * dependency. A plan or a named scenario asks only for itself, and `skip` can take those scenarios out of a set.
+   */
+  #mustBreakAll = false;
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") this.#described = event.dependencies ?? [];
     else if (event.kind === "other-server") this.#undescribed.push(event.address);
+    else if (event.kind === "faults-chosen")
+      this.#mustBreakAll = event.fromSets.some(
+        (name) => DEPENDENCY_SCENARIOS.get(name)?.outcomes.tcp,
+      );
     else if (event.kind === "step-begin")
       this.#isHangPlaying = event.names.some((name) => name.startsWith("dependency-hang"));
     else if (event.kind === "dependency-call") {
@@ -43,24 +74,23 @@ export class DependencyUse implements EventReader {
     const names = [...new Set(this.#described.map(({ name }) => name))];
     if (this.#called.has(SCHEMA_REGISTRY)) names.push(SCHEMA_REGISTRY);
     if (names.length + this.#undescribed.length === 0) return undefined;
-    return {
+    const scope = {
       broken: names.filter((name) => this.#broken.has(name)),
       spared: names.filter((name) => this.#called.has(name) && !this.#broken.has(name)),
       unused: names.filter((name) => !this.#called.has(name)),
       undescribed: this.#undescribed,
     };
+    // A webhook is a sink, perhaps only for dead letters. A Compose file may have servers that are not the application's.
+    const required = this.#described.flatMap(({ name, origin }) =>
+      origin === "webhook" || (origin === "compose" && !this.#called.has(name))
+        ? []
+        : { name, origin, needsFault: this.#mustBreakAll },
+    );
+    return withMissed(scope, required);
   }
 
-  /**
-   * A dependency that the user has named must be called, unless the early end of the run explains why it was not. The
-   * checks of the sinks decide about a webhook.
-   */
+  /** The early end of a run explains why a dependency was missed. */
   doubts({ hasEndedEarly = false } = {}): CodedDoubt[] {
-    if (hasEndedEarly) return [];
-    return this.#described.flatMap(({ name, origin }) =>
-      this.#called.has(name) || origin === "compose" || origin === "webhook"
-        ? []
-        : { code: "dependency-unused", name, origin },
-    );
+    return hasEndedEarly ? [] : doubtDependencies(this.scope);
   }
 }

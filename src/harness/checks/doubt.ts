@@ -1,7 +1,6 @@
-import type { TargetLimit } from "../faults/target-limits.ts";
-import type { TargetInfo } from "../timeline/source.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
 import type { AggregateDoubt } from "./aggregate.ts";
+import type { Coded } from "./cause.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
 
@@ -11,33 +10,29 @@ export type CodedDoubt =
   | DeliveryDoubt
   | AggregateDoubt
   | Obstacle
-  | {
-      readonly code: "unsupported-faults";
-      readonly target: TargetInfo;
-      readonly limit: TargetLimit;
-      /** The source that has named the faults. `whole-plan` is a plan or a replay that has no other step. */
-      readonly origin: "option" | "plan" | "replay" | "whole-plan";
-    }
-  | { readonly code: "fault-missed"; readonly names: readonly string[] }
-  | { readonly code: "nothing-to-test"; readonly names: readonly string[] }
-  | { readonly code: "no-fault-hit" }
-  | {
-      readonly code: "dependency-unused";
-      readonly name: string;
-      readonly origin: "variable" | "placeholder";
-    }
-  | { readonly code: "incomplete-evidence"; readonly problem: string }
-  | {
-      readonly code: "abandoned-writes" | "unresolved-writes";
-      readonly count: number;
-    }
-  | {
-      readonly code: "equal-records";
-      readonly kinds: readonly string[];
-      readonly topics: readonly string[];
-    }
-  | { readonly code: "order-hidden"; readonly topics: readonly string[] }
-  | { readonly code: "commit-maybe-lost"; readonly group: string }
-  | { readonly code: "timeline-cut-short" }
-  | { readonly code: "no-traffic" }
-  | { readonly code: "nothing-received" };
+  | Coded<{
+      "fault-missed": { names: readonly string[] };
+      /** No fault has hit this dependency or, without one, any part of the application. */
+      "no-fault-hit": { dependency?: MissedDependency };
+      /** `hasFetched` is whether the consumers of a run have waited for records. */
+      "no-traffic": { hasFetched: boolean };
+      "incomplete-evidence": { problem: string };
+      /** `mayRetry` is whether their producers were still running at the audit. */
+      "failed-writes": { count: number; mayRetry: boolean };
+      /** The brokers alone cannot tell retries from new records, which the checks for these kinds of finding need. */
+      "ambiguous-retries": {
+        kinds: readonly string[];
+        topics: readonly string[];
+        areRecordsEqual: boolean;
+      };
+    }>;
+
+/** A dependency that had to get a fault, or at least a call, and has not. */
+export interface MissedDependency {
+  readonly name: string;
+  /** How the run has learned of it: from `--dependency VARIABLE`, `--dependency NAME=ADDRESS` or a Compose file. */
+  readonly origin: "variable" | "placeholder" | "compose";
+  /** Whether the run was to break every dependency. Otherwise a call through its relay would have been enough. */
+  readonly needsFault: boolean;
+  readonly wasCalled: boolean;
+}

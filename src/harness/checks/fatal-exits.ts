@@ -6,9 +6,9 @@ import type { Incident, Tally } from "./findings/findings.ts";
 
 /** The exit code has reported the abandoned writes. If nothing has arrived, the check for missing ids still runs. */
 const CODES_OF_EXIT: ReadonlySet<CodedDoubt["code"]> = new Set([
-  "abandoned-writes",
+  "failed-writes",
   "unused-group",
-  "nothing-received",
+  "no-traffic",
   "nothing-arrived",
   "no-ordered-pair",
 ]);

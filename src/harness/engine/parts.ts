@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { messageOf } from "../../client/errors.ts";
 import { RunViews } from "../checks/views.ts";
+import { doubtDependencies } from "../checks/dependency-use.ts";
 import { combine, JOBS_WARNING, withVerdict } from "../report/combine.ts";
 import { describeDoubt } from "../report/doubts.ts";
 import type { Part, RunDetails, RunReport, Shard } from "../report/reporter.ts";
@@ -86,12 +87,10 @@ export function reportOfParts(
   const sum = combine(reports.map(asPart));
   const runs = reports.map((each) => each.run);
   const { exitCode, exitStatus } = runs.find((each) => each.exitCode !== 0) ?? runs[0] ?? run;
-  // An application may call a dependency only under the faults of one part.
-  const { broken = [], spared = [] } = sum.dependencies ?? {};
-  const settled = [...broken, ...spared].map(
-    (name) => describeDoubt({ code: "dependency-unused", name, origin: "variable" }).reason,
-  );
-  const open = [...doubts, ...sum.doubts].filter(({ reason }) => !settled.includes(reason));
+  const open = [...doubts, ...sum.doubts];
+  // A part that has ended early has not reached its dependencies either, and has no such doubt.
+  if (reports.some((each) => each.doubts.some(isAboutWholeRun)))
+    open.push(...doubtDependencies(sum.dependencies).map(describeDoubt));
   const isUntested = run.faults.length > 0 && parts.every(({ hit }) => hit.length === 0);
   if (isUntested && run.shard === undefined && open.length === 0)
     open.push(describeDoubt({ code: "no-fault-hit" }));
@@ -117,12 +116,13 @@ export function partOf(number: number, scenarios: readonly string[], report: Run
   };
 }
 
-/** A part may have got no scenario that applies. Only the whole run must have one that hits. */
 function asPart(report: AuditReport): AuditReport {
-  return withVerdict({
-    ...report,
-    doubts: report.doubts.filter(({ code }) => code !== "no-fault-hit"),
-  });
+  return withVerdict({ ...report, doubts: report.doubts.filter((each) => !isAboutWholeRun(each)) });
+}
+
+/** A part may have got no scenario that applies. Only the whole run must hit the application and each dependency. */
+function isAboutWholeRun({ code }: Doubt): boolean {
+  return code === "no-fault-hit";
 }
 
 function doubtBrokenJob(

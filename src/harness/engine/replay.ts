@@ -112,10 +112,9 @@ export function withoutUnsupportedSteps(config: RunConfig): {
   const limit = limitOf(target.kind, leftOut, scenarios);
   if (kept.length === 0 || limit === null) return { config, obstacles: [] };
   const obstacle = {
-    code: "steps-left-out",
-    count: leftOut.length,
-    total: steps.length,
-    error: describeLimit(target, limit),
+    code: "unsupported-faults",
+    origin: "whole-plan",
+    error: `The replay left out ${leftOut.length} of the plan's ${steps.length} steps: ${describeLimit(target, limit)}`,
   } as const;
   const plan = { ...schedule.plan, steps: kept };
   return { config: { ...config, schedule: { kind: "plan", plan } }, obstacles: [obstacle] };

@@ -13,6 +13,7 @@ import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { reportersOf, trial } from "./trial.ts";
 import { describeDoubt } from "../report/doubts.ts";
+import { describeLimit } from "../report/target.ts";
 import { emptyReportOf } from "./empty-report.ts";
 import { playParts } from "./parts.ts";
 import type { Reporters } from "./reporters.ts";
@@ -74,7 +75,7 @@ function unsupportedDoubtOf(config: RunConfig, isReplay: boolean): CodedDoubt | 
   const steps = requestedStepsOf(config);
   const limit = limitOf(target.kind, steps, scenarios);
   if (limit === null) return null;
-  const doubt = { code: "unsupported-faults", target, limit } as const;
+  const doubt = { code: "unsupported-faults", error: describeLimit(target, limit) } as const;
   if (schedule.kind === "rounds") return { ...doubt, origin: "option" };
   if (splitBySupport(target.kind, steps, scenarios).kept.length === 0)
     return { ...doubt, origin: "whole-plan" };

@@ -2,7 +2,7 @@
 import { must } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
-import type { DependencyScope } from "../checks/dependency-use.ts";
+import { type DependencyScope, withMissed } from "../checks/dependency-use.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
 import type { AuditTotals } from "../checks/types.ts";
 import { type Results, verdictOf } from "../checks/verdict.ts";
@@ -88,7 +88,10 @@ function combineDependencies(all: readonly DependencyScope[]): DependencyScope |
   const broken = namesIn(all, "broken");
   const spared = namesIn(all, "spared", broken);
   const unused = namesIn(all, "unused", [...broken, ...spared]);
-  return { broken, spared, unused, undescribed: namesIn(all, "undescribed") };
+  return withMissed(
+    { broken, spared, unused, undescribed: namesIn(all, "undescribed") },
+    all.flatMap(({ missed = [] }) => missed),
+  );
 }
 
 /** The trials run the same application, so most of their warnings are the same. */

@@ -1,14 +1,14 @@
-// Rule `stated-scope`: a pass says in one line what the faults hit and what they did not.
+// Rule `stated-scope`: a pass says what the faults hit and what they did not, and names its longest outage.
 import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
-import { isOnApplication } from "../checks/evidence/cluster-history.ts";
-import type { FaultEvent } from "../checks/types.ts";
+import { isOnApplication, NODE_EXITS } from "../checks/evidence/cluster-history.ts";
+import type { FaultEvent, Timeline } from "../checks/types.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
 import { passLimitsOf } from "./target.ts";
-import { countOf, formatList, list } from "./text.ts";
+import { countOf, formatList, formatSeconds, list } from "./text.ts";
 import type { Report } from "./reporter.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
@@ -24,6 +24,7 @@ export function describeScope(report: Report): string[] {
   return [
     describeBroken(report) +
       (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
+    ...describeOutages(report.timeline),
     untested.length > 0 &&
       `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
@@ -33,19 +34,37 @@ export function describeScope(report: Report): string[] {
   ].filter((line) => line !== false);
 }
 
-function describeBroken(report: Report): string {
-  const { coverage, run } = report;
-  return coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined
-    ? "No fault was asked for."
-    : describeBreakage(report);
+/** Such as "Longest outage: 3.0 s of Kafka, 9.2 s of one broker and 5.0 s of a dependency." */
+function describeOutages({ faults, nodeIds, endMs }: Timeline): string[] {
+  const exits = faults.filter(({ kind }) => NODE_EXITS.has(kind));
+  const overlapMs = (...all: FaultEvent[]): number =>
+    Math.min(...all.map((each) => each.endMs ?? endMs)) -
+    Math.max(...all.map((each) => each.startMs));
+  // Each node has a fault of its own. Only neighbors are compared, because the list may span trials that ran side by side.
+  const ofAllNodes = exits
+    .map((_, index) => exits.slice(index, index + nodeIds.length))
+    .filter((group) => nodeIds.every((id) => group.some((each) => each.nodeIds.includes(id))));
+  const outages = Object.entries({
+    Kafka: ofAllNodes.map((group) => overlapMs(...group)),
+    "one broker": nodeIds.length > 1 ? exits.map((each) => overlapMs(each)) : [],
+    "a dependency": faults.flatMap((each) =>
+      each.kind === "dependency-down" ? overlapMs(each) : [],
+    ),
+  }).flatMap(([subject, durationsMs]) => {
+    const maxMs = Math.max(0, ...durationsMs);
+    return maxMs > 0 ? `${formatSeconds(maxMs)} of ${subject}` : [];
+  });
+  return outages.length === 0 ? [] : [`Longest outage: ${list(outages)}.`];
 }
 
-function describeBreakage(report: Report): string {
-  const {
-    timeline: { faults },
-    coverage,
-    dependencies = NO_DEPENDENCIES,
-  } = report;
+function describeBroken({
+  timeline: { faults },
+  coverage,
+  dependencies = NO_DEPENDENCIES,
+  run,
+}: Report): string {
+  if (coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined)
+    return "No fault was asked for.";
   const hasHitInput = [...Object.entries(SCENARIOS), ...IRREGULAR_INPUT_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );

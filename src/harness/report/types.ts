@@ -104,7 +104,7 @@ export interface Advice extends Fix {
 export interface Doubt {
   /**
    * The code of a check's doubt. `run-broke` means that the run could not be carried out: without an error, it then
-   * exits with 1. A doubt about an exploration as a whole has no code.
+   * exits with 1. A doubt about the points of an exploration, or about a shard, may have no code.
    */
   readonly code?: CodedDoubt["code"] | undefined;
   /** A sentence. */

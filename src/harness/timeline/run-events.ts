@@ -148,9 +148,9 @@ export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
   | { readonly code: "bailed" }
   | {
-      readonly code: "steps-left-out";
-      readonly count: number;
-      readonly total: number;
+      readonly code: "unsupported-faults";
+      /** The source that has named the faults. `whole-plan` is a plan or a replay that has no other step to play. */
+      readonly origin: "option" | "plan" | "replay" | "whole-plan";
       readonly error: string;
     }
   | {

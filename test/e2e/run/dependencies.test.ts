@@ -25,12 +25,13 @@ test("a run tells a webhook, an unused dependency and an undescribed server apar
 
   const directory = join(folder, "holdfast-report");
   const report = reportIn(directory);
-  expect(report.doubts.map((doubt) => doubt.code)).toEqual(["dependency-unused"]);
+  expect(report.doubts.map((doubt) => doubt.code)).toEqual(["no-fault-hit"]);
   expect(report.totals.arrived).toBeGreaterThan(0);
   expect(report.dependencies).toEqual({
     broken: [],
     spared: ["PAYMENT_URL"],
     unused: ["db"],
+    missed: [{ name: "db", origin: "placeholder", needsFault: false, wasCalled: false }],
     undescribed: [`127.0.0.1:${port}`],
   });
   expect(await auditSaved(folder)).toEqual({ code: 4, ...verdictIn(report) });

@@ -73,10 +73,12 @@ function doubtTraffic(
   if (consumers.deliveredCount > 0) return [];
   // A run has watched its application connect, which may then stop at a fault before its first write.
   if (run !== undefined) {
-    return run.liveness.hasFetched && arrivals === null ? [{ code: "nothing-received" }] : [];
+    return run.liveness.hasFetched && arrivals === null
+      ? [{ code: "no-traffic", hasFetched: true }]
+      : [];
   }
   return producers.sentCount === 0 && source.incomplete.length === 0
-    ? [{ code: "no-traffic" }]
+    ? [{ code: "no-traffic", hasFetched: false }]
     : [];
 }
 
@@ -118,11 +120,11 @@ function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {
     .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
     .filter(({ cause }) => cause.code !== "dropped-too-large")
     .reduce((sum, finding) => sum + finding.count, 0);
-  return count === 0 ? [] : [{ code: "abandoned-writes", count }];
+  return count === 0 ? [] : [{ code: "failed-writes", count, mayRetry: false }];
 }
 
 function doubtUnresolved(count: number): CodedDoubt[] {
-  return count === 0 ? [] : [{ code: "unresolved-writes", count }];
+  return count === 0 ? [] : [{ code: "failed-writes", count, mayRetry: true }];
 }
 
 function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>): CodedDoubt[] {
@@ -130,10 +132,13 @@ function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>):
     ["duplicated", "reordered", "abandoned"].includes(kind),
   );
   if (kinds.length === 0 || topics.size === 0) return [];
-  return [{ code: "equal-records", kinds, topics: [...topics].sort() }];
+  return [{ code: "ambiguous-retries", areRecordsEqual: true, kinds, topics: [...topics].sort() }];
 }
 
 function doubtCommits(options: AuditOptions, groups: ReadonlySet<string>): CodedDoubt[] {
   if (!failingKindsOf(options).includes("skipped")) return [];
-  return [...groups].sort().map((group) => ({ code: "commit-maybe-lost", group }));
+  return [...groups].sort().map((group) => ({
+    code: "incomplete-evidence",
+    problem: `Group ${JSON.stringify(group)} could not be checked for skipped records: a fault may have destroyed its last offset commit, and it has not committed since.`,
+  }));
 }

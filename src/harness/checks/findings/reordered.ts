@@ -79,7 +79,15 @@ export function doubtOrder({ producers, cluster, logs }: Evidence): CodedDoubt[]
           [...partitions].some((partition) => logs.of({ topicId, partition })?.isWhole() !== true)),
     )
     .map(({ topic }) => topic);
-  return topics.length === 0 ? [] : [{ code: "order-hidden", topics: [...new Set(topics)].sort() }];
+  if (topics.length === 0) return [];
+  return [
+    {
+      code: "ambiguous-retries",
+      areRecordsEqual: false,
+      kinds: ["reordered"],
+      topics: [...new Set(topics)].sort(),
+    },
+  ];
 }
 
 function landingOf(history: RecordHistory): Landing[] {

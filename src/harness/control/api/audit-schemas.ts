@@ -90,6 +90,13 @@ const partitionChange = z.object({
   isUnclean: z.boolean(),
 });
 
+const missedDependency = z.object({
+  name: z.string(),
+  origin: z.enum(["variable", "placeholder", "compose"]),
+  needsFault: z.boolean(),
+  wasCalled: z.boolean(),
+});
+
 /** The schema of an AuditReport. */
 export const auditReport: z.ZodType<AuditReport> = z.object({
   verdict: z.enum(VERDICTS),
@@ -106,7 +113,13 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     .describe("Why the audit cannot pass even without an error"),
   coverage: z.object({ hit: texts, missed: texts, untested: texts, skipped: texts }).optional(),
   dependencies: z
-    .object({ broken: texts, spared: texts, unused: texts, undescribed: texts })
+    .object({
+      broken: texts,
+      spared: texts,
+      unused: texts,
+      undescribed: texts,
+      missed: z.array(missedDependency).optional(),
+    })
     .optional(),
   findings: z.array(finding),
   warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),

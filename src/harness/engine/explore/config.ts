@@ -4,6 +4,7 @@ import { accessSync, constants, readFileSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import * as z from "zod";
 import type { CodedDoubt } from "../../checks/doubt.ts";
+import { describeLimit } from "../../report/target.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { Reporter } from "../../report/reporter.ts";
@@ -115,7 +116,11 @@ function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): Coded
   if (limits.length === 0) return null;
   const names = limits.map(({ name }) => name);
   const missing = [...new Set(limits.flatMap((each) => each.missing))];
-  return { code: "unsupported-faults", target, limit: { names, missing }, origin: "option" };
+  return {
+    code: "unsupported-faults",
+    error: describeLimit(target, { names, missing }),
+    origin: "option",
+  };
 }
 
 function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Fingerprint {

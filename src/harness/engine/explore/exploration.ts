@@ -2,11 +2,7 @@ import type { Clock } from "../../../base/clock.ts";
 import { RunViews } from "../../checks/views.ts";
 import type { ExplorationProgress, PointState } from "../../report/exploration/types.ts";
 import { describeDoubt } from "../../report/doubts.ts";
-import {
-  describeExplorationDoubt,
-  describeRemark,
-  type Remark,
-} from "../../report/exploration/doubts.ts";
+import { doubtLaterStarts, describeRemark, type Remark } from "../../report/exploration/doubts.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { breakdownsIn, errorsIn } from "../../report/verdict.ts";
 import type { TrialContext, TrialResult } from "../trial.ts";
@@ -225,7 +221,7 @@ export class Exploration {
 
   #onFalseStart({ run, doubts: [doubt] }: RunReport): void {
     if (!run.isInterrupted && ++this.#falseStartCount >= MAX_FALSE_STARTS)
-      this.#state.doubts = [describeExplorationDoubt({ code: "later-starts-failed", doubt })];
+      this.#state.doubts = [doubtLaterStarts(doubt)];
   }
 
   /** Gives the points of a trial their results. */

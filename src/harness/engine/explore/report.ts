@@ -7,10 +7,9 @@ import type {
   ExplorationDetails,
   FaultPoint,
 } from "../../report/exploration/types.ts";
-import {
-  describeExplorationDoubt,
-  type ExplorationDoubt,
-} from "../../report/exploration/doubts.ts";
+import { atPoints, doubtUntried } from "../../report/exploration/doubts.ts";
+import { describeDoubt } from "../../report/doubts.ts";
+import type { Doubt } from "../../report/types.ts";
 import { titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
@@ -35,7 +34,7 @@ export function reportOf(
   const doubts =
     state.doubts.length > 0 || end === "failed-without-faults"
       ? state.doubts
-      : doubtsOf(points, state).map(describeExplorationDoubt);
+      : doubtsOf(points, state);
   return withVerdict({
     ...withRunWarnings(total, warnings),
     findings: [...failures.flatMap(({ findings }) => findings), ...total.findings],
@@ -144,31 +143,35 @@ export function failurePathOf(number: number): string {
 }
 
 /** Returns the reasons why the results of the points do not support a pass. */
-function doubtsOf(points: readonly SearchPoint[], state: State): ExplorationDoubt[] {
+function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
   const { results, survey, end, settings } = state;
-  if (survey === null) return [{ code: "survey-unfinished" }];
+  if (survey === null) return [doubtUntried({ count: 0, total: null, end, areAllPairs: false })];
   const byState = groupBy(points, (point) => stateOf(point, state));
   if (settings.shard === null && [...byState.keys()].every((each) => each === "not-reached"))
-    return [{ code: "no-point-hit" }];
-  const doubts: ExplorationDoubt[] = [];
+    return [describeDoubt({ code: "no-fault-hit" })];
+  const doubts: Doubt[] = [];
   const untried = byState.get("untried");
   if (untried !== undefined) {
     const [count, total] = [untried.length, points.length];
     const areAllPairs = untried.every(({ faultCount }) => faultCount === 2);
-    doubts.push({ code: "points-untried", count, total, end, areAllPairs });
+    doubts.push(doubtUntried({ count, total, end, areAllPairs }));
   }
   const inconclusive = byState.get("inconclusive") ?? [];
   for (const group of groupBy(inconclusive, ({ id }) => results[id]?.doubt?.code).values()) {
     const doubt = must(results[group[0].id]?.doubt, "an inconclusive point has a doubt");
-    doubts.push({ code: "points-inconclusive", ids: group.map(({ id }) => id), doubt });
+    doubts.push(
+      atPoints(
+        doubt,
+        group.map(({ id }) => id),
+      ),
+    );
   }
   // A note says why a scenario had nothing to test.
   const missed = (byState.get("not-reached") ?? []).flatMap(({ id, isRequired }) =>
-    isRequired && results[id]?.note === null ? id : [],
+    isRequired && results[id]?.note === null ? `"${id}"` : [],
   );
-  if (missed.length > 0) doubts.push({ code: "points-missed", ids: missed });
-  const names = untried === undefined ? unmatchedNamesOf(points, state) : [];
-  if (names.length > 0) doubts.push({ code: "names-unmatched", names });
+  const names = [...missed, ...(untried === undefined ? unmatchedNamesOf(points, state) : [])];
+  if (names.length > 0) doubts.push(describeDoubt({ code: "fault-missed", names }));
   return doubts;
 }
 

@@ -45,7 +45,7 @@ class CheckedRun extends ScriptedRun {
     if (afterStop !== undefined) this.answer(afterStop);
     const report = await new Script().audit({ runEvents: this.events });
     // The scripted ledger is empty.
-    const doubts = report.doubts.filter(({ code }) => code !== "nothing-received");
+    const doubts = report.doubts.filter(({ code }) => code !== "no-traffic");
     const codes = [...report.findings.map(({ kind }) => kind), ...doubts.map(({ code }) => code)];
     return { report, doubts, codes };
   }

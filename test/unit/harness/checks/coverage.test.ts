@@ -47,7 +47,7 @@ test("stated-scope: a process is spared if faults have ended only others", () =>
   expect(check({}, facts, end).sparedProcesses).toBeUndefined();
 });
 
-describe("recorded-hit", () => {
+describe("stated-scope", () => {
   test("a run without faults has no doubt", () => {
     expect(check({})).toEqual({ hit: [], missed: [], untested: [], skipped: [], doubts: [] });
   });
@@ -55,7 +55,7 @@ describe("recorded-hit", () => {
   test("a named scenario that had nothing to test is no hit", () => {
     expect(
       check({ named: ["below-min-isr"] }, played("below-min-isr", "nothing-to-test")),
-    ).toMatchObject({ hit: [], doubts: [{ code: "nothing-to-test", names: ["below-min-isr"] }] });
+    ).toMatchObject({ hit: [], doubts: [{ code: "fault-missed", names: ["below-min-isr"] }] });
   });
 
   test("it is enough that a named scenario has something to test for one writer", () => {

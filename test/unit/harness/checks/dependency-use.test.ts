@@ -48,8 +48,23 @@ test("a named dependency without a call is a doubt, unless the run has ended ear
     { DB: "variable", search: "placeholder", cache: "compose", DLQ: "webhook" },
     call("search"),
   );
-  expect(use.doubts()).toEqual([{ code: "dependency-unused", name: "DB", origin: "variable" }]);
+  expect(use.doubts()).toMatchObject([{ code: "no-fault-hit", dependency: { name: "DB" } }]);
   expect(use.doubts({ hasEndedEarly: true })).toEqual([]);
+});
+
+test.for([
+  ["the default faults", { fromSets: ["lost-ack", "dependency-down"] }, ["DB", "cache"]],
+  ["no faults", {}, []],
+  ["a named scenario or a plan", { named: ["dependency-down"] }, []],
+  ["their scenarios skipped", { fromSets: ["lost-ack"], skipped: ["dependency-down"] }, []],
+] as const)("the called dependencies that must get a fault, with %s", ([, choice, names]) => {
+  const use = useOf(
+    { DB: "variable", search: "placeholder", cache: "compose", ui: "compose", DLQ: "webhook" },
+    { kind: "faults-chosen", named: [], fromSets: [], skipped: [], ...choice },
+    ...["DB", "cache", "DLQ"].map((name) => call(name)),
+    call("search", "down"),
+  );
+  expect(use.doubts()).toMatchObject(names.map((name) => ({ dependency: { name } })));
 });
 
 test("the scope tells the broken servers from the others", () => {

@@ -17,6 +17,7 @@ import {
 import type { SchedulerDependencies } from "../../../../src/harness/engine/scheduler.ts";
 import { reportersOf } from "../../../../src/harness/engine/trial.ts";
 import { stepNameOf } from "../../../../src/harness/faults/target-limits.ts";
+import { doubtDependencies, withMissed } from "../../../../src/harness/checks/dependency-use.ts";
 import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
 import { writeReports } from "../../../../src/harness/report/files.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
@@ -103,16 +104,27 @@ test("an error after the audit prevents a pass, and hides no harm", async () => 
   ]);
 });
 
-test("a dependency is doubted only if no part has called it", async () => {
-  const none = { broken: [], spared: [], undescribed: [] };
-  const calling = { dependencies: { ...none, spared: ["db"], unused: ["webhook"] } };
-  const idle = {
-    dependencies: { ...none, unused: ["db", "webhook"] },
-    doubts: [describeDoubt({ code: "dependency-unused", name: "db", origin: "variable" })],
-  };
-  expect((await play([calling, idle])).report.verdict).toBe("passed");
-  expect((await play([idle, idle])).report.doubts).toEqual(idle.doubts);
-});
+test.for([
+  ["unused", false, "spared", "passed"],
+  ["unused", false, "unused", "inconclusive"],
+  ["spared", true, "broken", "passed"],
+  ["unused", true, "spared", "inconclusive"],
+] as const)(
+  "a dependency that is %s in one part (needs a fault: %s) and %s in another: %s",
+  async ([first, needsFault, second, verdict]) => {
+    const partWith = (use: string, mustBreak: boolean) => {
+      const dependencies = withMissed(
+        { broken: [], spared: [], unused: [], undescribed: [], [use]: ["db"] },
+        [{ name: "db", origin: "variable", needsFault: mustBreak }],
+      );
+      return { dependencies, doubts: doubtDependencies(dependencies).map(describeDoubt) };
+    };
+    const parts = [partWith(first, needsFault), partWith(second, false)];
+    const shards = [await playShard(1, parts[0]), await playShard(2, parts[1])];
+    expect((await play(parts)).report.verdict).toBe(verdict);
+    expect((await merge(shards, temporaryFolder())).verdict).toBe(verdict);
+  },
+);
 
 test("the HTML page links each part, and escapes its text", async () => {
   const { report } = await play([{}, HARMED]);

@@ -28,12 +28,12 @@ describe("stated-scope", () => {
     ["Faults hit: Kafka. No faults on: the process and other services", [KILL]],
     ["Faults hit: the process. No faults on: Kafka and other services", CRASH],
   ])("a pass says %s", (start, faults) => {
-    expect(scopeOf(faults)).toBe(`${start}, such as a database.`);
+    expect(scopeOf(faults)).toContain(`${start}, such as a database.`);
   });
 
   test("a pass names the scenarios that were skipped, and those that had nothing to test", () => {
     expect(scopeOf([KILL], { skipped: ["throttling"], untested: ["leader-move"] })).toMatch(
-      /\. Left out with --skip: throttling\. 1 scenario had nothing to test: leader-move\.$/,
+      /\. Left out with --skip: throttling\. .*1 scenario had nothing to test: leader-move\.$/,
     );
   });
 
@@ -56,7 +56,23 @@ describe("stated-scope", () => {
       dependencies: { broken: [], spared: [], unused: [], undescribed: [], ...scope },
       timeline: { ...auditReport().timeline, faults },
     });
-    expect(describeScope(report)).toEqual([line]);
+    expect(describeScope(report)[0]).toBe(line);
+  });
+
+  test("a pass names its longest outages, and Kafka is down only while all nodes are", () => {
+    const down = (nodeId: number, startMs: number, endMs: number) => ({
+      ...KILL,
+      nodeIds: [nodeId],
+      startMs,
+      endMs,
+    });
+    const inTurn = [down(1, 0, 9_000), down(2, 9_000, 10_000), down(3, 11_000, 12_000)];
+    const together = [down(1, 20_000, 24_000), down(2, 20_000, 25_000), down(3, 21_000, 26_000)];
+    const database = { ...down(1, 30_000, 35_000), kind: "dependency-down", nodeIds: [] } as const;
+    expect(scopeOf(inTurn)).toContain("Longest outage: 9.0 s of one broker.");
+    expect(scopeOf([...inTurn, ...together, database])).toContain(
+      "Longest outage: 3.0 s of Kafka, 9.0 s of one broker and 5.0 s of a dependency.",
+    );
   });
 
   test("a pass names the processes that no fault has ended", () => {

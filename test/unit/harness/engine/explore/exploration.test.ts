@@ -79,7 +79,9 @@ test("the scenarios with which a run begins follow the routine events", async ()
 
 test("a name in the option faults that hits nothing is inconclusive", async () => {
   const { report } = await exploreModel({}, { faults: ["Produce", "EndTxn", "lost-request"] });
-  expect(report.doubts).toMatchObject([{ reason: "No point for EndTxn hit the application." }]);
+  expect(report.doubts).toMatchObject([
+    { reason: "These faults never hit the application: EndTxn." },
+  ]);
 });
 
 test("a scenario that has nothing to test is not reached, and prevents no pass", async () => {

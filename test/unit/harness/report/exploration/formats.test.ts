@@ -59,6 +59,7 @@ describe("the summary", () => {
           This is shard 2 of 4. Combine all of them with holdfast merge.
           1 point was not reached, because the application did not send the request, or the scenario had nothing to test.
           Faults hit: Kafka. No faults on: the process and other services, such as a database.
+          Longest outage: 3.0 s of one broker.
           To check end to end, give holdfast explore the application's input with --feed or --accepted, and its output with
           --expect.
           Points: 2 survived, 1 not reached. 9 runs at depth 2 (single faults and pairs).
