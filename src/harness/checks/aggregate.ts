@@ -29,7 +29,7 @@ export function hasAnswered({ code }: CheckResult): boolean {
 }
 
 /**
- * Rule `checked-aggregate`: decides from the results of the user's command (the option `check`) whether an output
+ * Decides from the results of the user's command (the option `check`) whether an output
  * without ids is right. It must pass in the baseline, and again after the recovery.
  */
 export class Aggregate {

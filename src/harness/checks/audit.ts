@@ -107,9 +107,9 @@ function idTotalsOf(
   return {
     accepted: arrivals.acceptedCount,
     arrived: arrivals.arrivedCount,
-    outputsPerInput: arrivals.deliveries.sinks
-      .filter(({ owedCount }) => owedCount > 1)
-      .map(({ name, owedCount }) => ({ sink: name, count: owedCount })),
+    outputsPerInput: arrivals.deliveries.expectedSinks.flatMap(({ name, shape, outputsPerInput }) =>
+      shape === null || outputsPerInput !== undefined ? [] : { sink: name, count: shape },
+    ),
   };
 }
 
@@ -186,15 +186,14 @@ function auditRun(
  * inputs are not known, so an aborted read counts as their arrival (rule `no-aborted-output`).
  */
 function severityOf(
-  tally: Tally,
+  { incident }: Tally,
   options: AuditOptions,
   run: CheckedRun | undefined,
 ): Incident["severity"] {
-  const { incident } = tally;
   const { kind, severity } = incident;
   const isExempt = isOnTheWay(incident, run);
   if ((isExempt ? (options.failOn ?? []) : failingKindsOf(options)).includes(kind)) return "error";
-  return run?.fatalExits.explains(tally) === true ? "warning" : severity;
+  return severity;
 }
 
 function isOnTheWay({ kind, isEndToEnd, log }: Incident, run: CheckedRun | undefined): boolean {

@@ -75,6 +75,7 @@ export type Cause =
       "id-reused": object;
       "rejected-after-acceptance": Failure;
       "dropped-too-large": object;
+      "dual-write": object;
       "log-not-found": object;
       "transaction-not-repeated": object;
       "started-at-end": object;
@@ -193,6 +194,7 @@ export type GeneralChange =
   | "keep-rejected"
   | "keep-until-ack"
   | "durable-ids"
+  | "use-outbox"
   | "wait-for-transaction"
   | "flush-at-shutdown"
   | "flush-at-revocation"

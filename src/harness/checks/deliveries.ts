@@ -1,16 +1,20 @@
 import type {
   DescriptionEvent,
   InputEvent,
+  InputFailure,
   InputVariant,
   RequestEvent,
   RunEvent,
+  SinkDescription,
   SinkGap,
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
+import { FatalExits } from "./fatal-exits.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
+import { type InputFacts, statusOf } from "./status.ts";
 
 /** The doubts about a run's input and sinks. `source` and the sinks are named by their options. */
 export type DeliveryDoubt = Coded<{
@@ -35,26 +39,30 @@ export type DeliveryDoubt = Coded<{
 }>;
 
 /**
- * Which inputs the application owes, and which of them have arrived. An input is known by its number.
- *
- * Every accepted input but a probe and most variants is owed. It has arrived if each expected sink has as many different
- * outputs of it as the baseline has shown for every input (rule `learned-shape`), or if an alternative sink has one.
+ * The inputs of a run, and their outputs so far. An input is known by its number. It has arrived if each expected sink
+ * has the required number of different outputs of it, or if an alternative sink has one. `statusOf` says whether it must.
  */
-export class Deliveries {
+export class Deliveries implements InputFacts {
   /** Null if the application's input is not described. */
   source: DescriptionEvent["source"] | null = null;
   readonly sinks: SinkOutputs[] = [];
+  /** The sinks of the option `expect`. */
+  readonly expectedSinks: SinkOutputs[] = [];
   /** The fields of each `InputEvent`. Only a topic has offsets. */
   readonly ids: string[] = [];
   readonly acceptedMs: number[] = [];
   readonly partitions: number[] = [];
   readonly offsets: number[] = [];
   readonly variants = new Map<number, InputVariant>();
+  readonly unaccepted = new Map<number, InputFailure>();
+  /** The inputs of each `InputsTooLargeEvent`. */
+  readonly tooLarge = new Set<number>();
   /** The inputs that the feed has sent a second time. */
   readonly repeated = new Set<number>();
   /** The number of inputs by partition. */
   readonly inputCounts = new Map<number, number>();
   readonly irregular: IrregularInputs = new IrregularInputs(this);
+  readonly fatalExits = new FatalExits();
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
@@ -68,7 +76,7 @@ export class Deliveries {
   hasComeThrough = false;
   /** The topics that the application has fetched from during the baseline. */
   readonly fetchedTopics = new Set<string>();
-  /** Null unless a feed has run during a baseline. An id that the application reports itself is always owed. */
+  /** Null unless a feed has run during a baseline. An id that the application reports itself is never a probe. */
   #probes: Probes | null = null;
   #isInBaseline = false;
   /** The inputs by their id, if the application assigns the ids. */
@@ -88,7 +96,7 @@ export class Deliveries {
 
   /** The oldest pending input, or the number of inputs if there is none. */
   get firstPending(): number {
-    // Until the baseline has ended, an input can become owed, or be owed more outputs.
+    // Until the baseline has ended, an input can become required, or need more outputs.
     let input = this.#firstPending;
     while (input < this.ids.length && !this.isPending(input)) input += 1;
     if (!this.#isInBaseline) this.#firstPending = input;
@@ -101,22 +109,32 @@ export class Deliveries {
   }
 
   /** Whether there is input, and the probes have ended on each partition that has got some. */
-  get isOwedEverywhere(): boolean {
+  get haveProbesEnded(): boolean {
     const newest = new Map(this.ids.map((_, input) => [this.partitionOf(input), input]));
-    return newest.size > 0 && [...newest.values()].every((input) => this.isOwed(input));
+    return newest.size > 0 && [...newest.values()].every((input) => !this.isProbe(input));
   }
 
   read(event: RunEvent): void {
     this.justArrived = [];
+    this.#readOwn(event);
+    if (this.#isInBaseline && event.kind === "request") this.#readRequest(event);
+    if (this.#isInBaseline && event.kind === "step-begin") this.#probes?.trustPositions();
+    this.irregular.read(event);
+    this.fatalExits.read(event);
+  }
+
+  #readOwn(event: RunEvent): void {
     if (event.kind === "description") {
       this.source = event.source;
-      this.sinks.push(...event.sinks.map((sink) => new SinkOutputs(sink)));
+      for (const sink of event.sinks) this.#addSink(sink);
     } else if (event.kind === "phase") {
       this.#readPhase(event.phase === "baseline");
     } else if (event.kind === "input") {
       this.#readInput(event);
     } else if (event.kind === "input-repeat") {
       this.repeated.add(event.input);
+    } else if (event.kind === "inputs-too-large") {
+      for (const input of event.inputs) this.tooLarge.add(input);
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
       this.isLockedOut = [401, 403].some((status) => status === event.httpStatus);
@@ -125,11 +143,7 @@ export class Deliveries {
     } else if (event.kind === "sink-contents") {
       const inputCount = this.ids.length;
       this.#readOutputs(event.sink, event.inputs, (sink) => sink.readContents(event, inputCount));
-    } else if (this.#isInBaseline) {
-      if (event.kind === "request") this.#readRequest(event);
-      if (event.kind === "step-begin") this.#probes?.trustPositions();
     }
-    this.irregular.read(event);
   }
 
   /**
@@ -146,11 +160,14 @@ export class Deliveries {
     return this.#inputsById.get(this.ids[input] ?? "") ?? [input];
   }
 
-  /** Whether the input must arrive. After a block that has ended the run, one that may be waiting need not. */
-  isOwed(input: number): boolean {
-    if (this.irregular.isHeldUp(input) && !this.hasArrived(input)) return false;
-    const isValid = (this.variants.get(input) ?? "committed") === "committed";
-    return isValid && this.#probes?.has(input, this.partitionOf(input)) !== true;
+  isProbe(input: number): boolean {
+    return this.#probes?.has(input, this.partitionOf(input)) === true;
+  }
+
+  /** Whether the input is required in every expected sink or, without one, by the option `check`. */
+  isRequired(input: number): boolean {
+    const sinks = this.sinks.length === 0 ? ["check" as const] : this.expectedSinks;
+    return sinks.every((sink) => statusOf(this, input, sink).status === "required");
   }
 
   /** Whether the input has arrived at some time. It may have been lost since. */
@@ -158,16 +175,16 @@ export class Deliveries {
     return this.isComplete((sink) => sink.seenCount(input));
   }
 
-  /** Whether the input is owed, and has not arrived wherever it is owed. */
+  /** Whether the input is required, and has not arrived. */
   isPending(input: number): boolean {
-    return !this.hasArrived(input) && this.isOwed(input);
+    return !this.hasArrived(input) && this.isRequired(input);
   }
 
   /** Whether an input with this number of different outputs in each sink has arrived. */
   isComplete(countIn: (sink: SinkOutputs) => number): boolean {
     let isInAllExpected = this.sinks.length > 0;
     for (const sink of this.sinks) {
-      const isThere = countIn(sink) >= sink.owedCount;
+      const isThere = countIn(sink) >= sink.requiredCount;
       if (!sink.isAlternative) isInAllExpected &&= isThere;
       else if (isThere) return true;
     }
@@ -202,7 +219,15 @@ export class Deliveries {
     ];
   }
 
-  #readInput({ id, timeMs, partition, offset, variant }: InputEvent & { timeMs: number }): void {
+  #readInput({
+    id,
+    timeMs,
+    partition,
+    offset,
+    variant,
+    failure,
+  }: InputEvent & { timeMs: number }): void {
+    if (failure !== undefined) this.unaccepted.set(this.ids.length, failure);
     if (variant !== undefined) this.variants.set(this.ids.length, variant);
     if (this.source?.idPointer !== undefined)
       getOrCreate(this.#inputsById, id, () => []).push(this.ids.length);
@@ -210,7 +235,7 @@ export class Deliveries {
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);
     this.inputCounts.set(partition, (this.inputCounts.get(partition) ?? 0) + 1);
-    if (offset !== undefined) this.offsets.push(offset);
+    if (offset !== undefined) this.offsets[this.ids.length - 1] = offset;
     if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
   }
 
@@ -244,12 +269,15 @@ export class Deliveries {
     const awaited = new Set(inputs.filter((input) => !this.hasArrived(input)));
     read(this.#sinkOf(name));
     this.justArrived = [...awaited].filter((input) => this.hasArrived(input));
+    // An input that was not accepted becomes required with its first output.
+    for (const input of awaited)
+      if (this.unaccepted.has(input)) this.#firstPending = Math.min(this.#firstPending, input);
     this.arrivedCount += this.justArrived.length;
     for (const input of this.justArrived) this.newestArrived = Math.max(this.newestArrived, input);
-    // A probe that arrives only when the application is stopped has not made any input owed.
+    // A probe that arrives only when the application is stopped has not made any input required.
     if (!this.#isInBaseline && (this.hasComeThrough || this.#probes !== null)) return;
     for (const input of inputs) {
-      if (this.sinks.some((sink) => !sink.isAlternative && sink.seenCount(input) === 0)) continue;
+      if (this.expectedSinks.some((sink) => sink.seenCount(input) === 0)) continue;
       this.hasComeThrough = true;
       this.#probes?.onThrough(input, this.partitionOf(input));
     }
@@ -257,8 +285,13 @@ export class Deliveries {
 
   #sinkOf(name: string): SinkOutputs {
     const known = this.sinks.find((sink) => sink.name === name);
-    const sink = known ?? new SinkOutputs({ name, topic: null, isAlternative: false });
-    if (known === undefined) this.sinks.push(sink);
+    return known ?? this.#addSink({ name, topic: null, isAlternative: false });
+  }
+
+  #addSink(description: SinkDescription): SinkOutputs {
+    const sink = new SinkOutputs(description);
+    this.sinks.push(sink);
+    if (!sink.isAlternative) this.expectedSinks.push(sink);
     return sink;
   }
 }

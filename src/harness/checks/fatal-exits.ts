@@ -1,22 +1,17 @@
 import { beginsWaitForInput, type RunEvent } from "../timeline/run-events.ts";
 import { isIrregular } from "../timeline/variants.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import type { CodedDoubt } from "./doubt.ts";
-import type { Incident, Tally } from "./findings/findings.ts";
-
-/** The exit code has reported the abandoned writes. If nothing has arrived, the check for missing ids still runs. */
-const CODES_OF_EXIT: ReadonlySet<CodedDoubt["code"]> = new Set([
-  "failed-writes",
-  "unused-group",
-  "no-traffic",
-  "nothing-arrived",
-  "no-ordered-pair",
-]);
+import type { Destination } from "./status.ts";
 
 /** The time in which the ids were accepted that an exit at some steps can take with it, and what happened at those steps. */
 interface Period {
   readonly startMs: number;
   endMs: number;
+  /**
+   * The time of the first exit or, once the application has delivered again, of that. The input in between stays required
+   * until then, or an application that keeps exiting would have nothing to deliver.
+   */
+  lostUntilMs: number | null;
   /** When the last passing run of the option `check` before those steps began. */
   readonly checkedMs: number;
   hasFatalError: boolean;
@@ -25,9 +20,9 @@ interface Period {
 }
 
 /**
- * Rule `fatal-exit`: an application may exit at an error that clients do not retry. Like SIGKILL, that loses what it has
- * accepted into its memory only, so those ids are a warning. Input that its source can deliver again is still owed. So
- * is an id that it had gone past before the fault, or has accepted when it worked again.
+ * The exits at an error that clients do not retry. Like SIGKILL, such an exit loses what the application has accepted into
+ * its memory only. That excludes input that its source can deliver again, that it had gone past before the fault, or that
+ * it has accepted when it worked again.
  */
 export class FatalExits implements EventReader {
   #run = { isService: false, survivesKill: true };
@@ -63,35 +58,29 @@ export class FatalExits implements EventReader {
     else if (event.kind === "step-begin") this.#beginPeriod(timeMs);
     else if (event.kind === "step-end" && event.outcome === "hit")
       this.#hitPoints.add(this.#pointCount);
-    else if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
-      period.inputCountAtExit = order.inputCount;
+    else this.#readExit(event);
+  }
+
+  /** Whether such an exit may have taken an input with it. For an aggregate, only a pass shows what had left the memory. */
+  wasInMemory(input: number, destination: Destination): boolean {
+    if (this.#run.survivesKill) return false;
+    const timeMs = this.#order.acceptedMs[input] ?? Infinity;
+    const covers = ({ checkedMs, startMs, endMs, lostUntilMs }: Period): boolean =>
+      destination === "check"
+        ? checkedMs <= timeMs && timeMs <= endMs
+        : startMs <= timeMs && timeMs <= (lostUntilMs ?? -Infinity);
+    return this.#periods.some((period) => isFatalExit(period) && covers(period));
+  }
+
+  #readExit(event: RunEvent): void {
+    const [period, order] = [this.#current, this.#order];
+    if (event.kind === "crash" || (event.kind === "application-exit" && event.code !== 0)) {
+      period.inputCountAtExit = order.acceptedMs.length;
       period.endMs = Infinity;
-    } else if (order.newestArrived >= (period.inputCountAtExit ?? Infinity))
-      period.endMs = Math.min(period.endMs, timeMs);
-  }
-
-  /** Whether a finding is only about ids that such an exit has taken with it. */
-  explains({ incident, startMs, endMs }: Pick<Tally, "incident" | "startMs" | "endMs">): boolean {
-    return (
-      wasOnlyInMemory(incident) &&
-      this.#lossyPeriods.some((each) => each.startMs <= startMs && endMs <= each.endMs)
-    );
-  }
-
-  /** Whether an aggregate may lack an input because of such an exit. Only a pass of the check shows what had left the memory. */
-  mayHaveTaken(acceptedMs: number): boolean {
-    return this.#lossyPeriods.some(
-      ({ checkedMs, endMs }) => checkedMs <= acceptedMs && acceptedMs <= endMs,
-    );
-  }
-
-  /** Returns the doubts that remain if a command was right to exit. */
-  unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] {
-    return doubts.filter((doubt) => !this.hasEndedCommand || !followsFromExit(doubt));
-  }
-
-  get #lossyPeriods(): Period[] {
-    return this.#run.survivesKill ? [] : this.#periods.filter(isFatalExit);
+      // The last ids that a command has reported may be read after its exit.
+      period.lostUntilMs ??= this.#run.isService ? event.timeMs : Infinity;
+    } else if (this.#run.isService && order.newestArrived >= (period.inputCountAtExit ?? Infinity))
+      period.lostUntilMs = period.endMs = Math.min(period.endMs, event.timeMs);
   }
 
   #readCheck(event: RunEvent): void {
@@ -115,20 +104,16 @@ export class FatalExits implements EventReader {
 
 /** Tells from the order of the arrivals which inputs the application has gone past. An input is known by its number. */
 class ArrivalOrder {
-  readonly #acceptedMs: number[] = [];
+  readonly acceptedMs: number[] = [];
   /** For each input before the newest that has arrived, when a later one first did. */
   readonly #overtakenMs: number[] = [];
   /** The longest time after which an overtaken input has still arrived, as with a batch for each partition. */
   #maxDelayMs = 0;
   newestArrived = -1;
 
-  get inputCount(): number {
-    return this.#acceptedMs.length;
-  }
-
   read(event: RunEvent): void {
     const { timeMs } = event;
-    if (event.kind === "input") this.#acceptedMs.push(timeMs);
+    if (event.kind === "input") this.acceptedMs.push(timeMs);
     for (const input of event.kind === "sink-read" ? event.arrived : []) {
       this.#maxDelayMs = Math.max(this.#maxDelayMs, timeMs - (this.#overtakenMs[input] ?? timeMs));
       while (this.#overtakenMs.length < input) this.#overtakenMs.push(timeMs);
@@ -139,27 +124,19 @@ class ArrivalOrder {
   /** Returns when the oldest input was accepted that may still arrive, given twice the longest delay so far. */
   inMemorySinceMs(nowMs: number): number {
     const passed = this.#overtakenMs.findLastIndex((each) => each <= nowMs - 2 * this.#maxDelayMs);
-    return passed === -1 ? -Infinity : (this.#acceptedMs[passed + 1] ?? nowMs);
+    return passed === -1 ? -Infinity : (this.acceptedMs[passed + 1] ?? nowMs);
   }
 }
 
-/** Whether a doubt says only that a command has failed, or has not got far. Any other may hide harm. */
-function followsFromExit(doubt: CodedDoubt): boolean {
-  if (doubt.code === "no-input") return doubt.error === null;
-  if (doubt.code !== "run-broke") return CODES_OF_EXIT.has(doubt.code);
-  const { cause } = doubt.breakdown;
-  return cause === "application-failed" || cause === "application-idle";
-}
-
-/** A missing id whose write has failed is `abandoned` too. One that a group has committed past was safe in Kafka. */
-function wasOnlyInMemory({ kind, lastSeen, isEndToEnd }: Incident): boolean {
-  return kind === "missing"
-    ? lastSeen !== "committed"
-    : kind === "abandoned" && isEndToEnd === true;
-}
-
 function periodFrom(startMs: number, checkedMs: number): Period {
-  return { startMs, endMs: Infinity, checkedMs, hasFatalError: false, inputCountAtExit: null };
+  return {
+    startMs,
+    endMs: Infinity,
+    lostUntilMs: null,
+    checkedMs,
+    hasFatalError: false,
+    inputCountAtExit: null,
+  };
 }
 
 function isFatalExit({ hasFatalError, inputCountAtExit }: Period): boolean {

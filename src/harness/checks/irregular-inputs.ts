@@ -18,7 +18,7 @@ interface Deliveries {
   readonly justArrived: readonly number[];
   readonly fetchedTopics: ReadonlySet<string>;
   partitionOf(input: number): number;
-  isOwed(input: number): boolean;
+  isRequired(input: number): boolean;
   hasArrived(input: number): boolean;
   isPending(input: number): boolean;
 }
@@ -191,7 +191,7 @@ export class IrregularInputs {
     const deliveries = this.#deliveries;
     // An input that has arrived may still be missing from an aggregate, which is saved with the commit.
     const isOpen = (each: number): boolean =>
-      this.#hasCheck ? deliveries.isOwed(each) : deliveries.isPending(each);
+      this.#hasCheck ? deliveries.isRequired(each) : deliveries.isPending(each);
     return deliveries.partitions.every(
       (partition, earlier) =>
         earlier >= input ||
@@ -202,7 +202,7 @@ export class IrregularInputs {
   }
 
   /**
-   * Rule `blocked-is-not-missing`: whether an input that has not arrived may be waiting in an application that the run
+   * Whether an input that has not arrived may be waiting in an application that the run
    * has given up on. One that the application had moved past before the block is lost instead.
    */
   isHeldUp(input: number): boolean {

@@ -92,6 +92,6 @@ export class LikelyFindings implements EventReader {
     const count = (this.#firstOutputCounts.get(name) ?? 0) + owed.length;
     this.#firstOutputCounts.set(name, count);
     // Only an idempotent application must deliver an input once that the feed has supplied twice.
-    return arrivalCount - count - (this.#isIdempotent ? 0 : repeated.size * sink.owedCount);
+    return arrivalCount - count - (this.#isIdempotent ? 0 : repeated.size * sink.requiredCount);
   }
 }

@@ -29,7 +29,8 @@ export class SinkOutputs implements SinkDescription {
   readonly topic: string | null;
   readonly isAlternative: boolean;
   readonly idAt: string | undefined;
-  /** The number of different outputs that each input had in the baseline. Null if it varied, or is not known. */
+  readonly outputsPerInput: SinkDescription["outputsPerInput"];
+  /** The number of different outputs of each input, as described or as in the baseline. Null if it varies, or is not known. */
   shape: number | null = null;
   /** The number of outputs, including duplicates. */
   arrivalCount = 0;
@@ -44,15 +45,17 @@ export class SinkOutputs implements SinkDescription {
   #firstSeenMs: Map<number, number> | null = new Map();
   #lastReadMs = -Infinity;
 
-  constructor({ name, topic, isAlternative, idAt }: SinkDescription) {
+  constructor({ name, topic, isAlternative, idAt, outputsPerInput }: SinkDescription) {
     this.name = name;
     this.topic = topic;
     this.isAlternative = isAlternative;
     this.idAt = idAt;
+    this.outputsPerInput = outputsPerInput;
+    if (typeof outputsPerInput === "number") this.shape = outputsPerInput;
   }
 
   /** The number of different outputs that each input must have here. */
-  get owedCount(): number {
+  get requiredCount(): number {
     return this.isAlternative ? 1 : (this.shape ?? 1);
   }
 
@@ -96,11 +99,12 @@ export class SinkOutputs implements SinkDescription {
     }
   }
 
-  /** Rule `learned-shape`. An input that has not settled may have fewer outputs than the others, but not more. */
+  /** Ends the baseline. An input that has not settled may have fewer outputs than the others, but not more. */
   learnShape(): void {
     const [count, ...others] = new Set(this.settledInputs.map((input) => this.seenCount(input)));
-    if (count !== undefined && others.length === 0 && this.#seenCounts.every((n) => n <= count))
-      this.shape = count;
+    const isUniform =
+      count !== undefined && others.length === 0 && this.#seenCounts.every((n) => n <= count);
+    if (isUniform && this.outputsPerInput === undefined) this.shape = count;
     this.#firstSeenMs = null;
   }
 

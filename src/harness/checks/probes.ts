@@ -1,5 +1,5 @@
 /**
- * The first inputs of a feed, which need not arrive (rule `learned-shape`): an application may rightly ignore what was
+ * The first inputs of a feed, which need not arrive: an application may rightly ignore what was
  * sent before it was ready, as a new group does with auto.offset.reset=latest. A consumer gets its position on each
  * partition at another time, so the probes end on each partition separately. An input is known by its number.
  */
@@ -9,7 +9,7 @@ export class Probes {
   readonly #firstThrough = new Map<number, number>();
   /** By partition, the first input after a consumer had its position there. */
   readonly #firstPositioned = new Map<number, number>();
-  /** The first input from which a position is enough to owe it. */
+  /** The first input from which a position is enough to require it. */
   #firstTrusted = Infinity;
   #firstAfterBaseline = Infinity;
   #inputCount = 0;

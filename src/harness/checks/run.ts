@@ -4,10 +4,9 @@ import type { WrongOutput } from "./aggregate.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { DependencyUse } from "./dependency-use.ts";
-import type { CodedDoubt } from "./doubt.ts";
+import { type CodedDoubt, withoutEffectsOfExit } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
-import { FatalExits } from "./fatal-exits.ts";
 import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
 import { RunViews } from "./views.ts";
 
@@ -23,7 +22,6 @@ export interface CheckedRun {
   readonly deliveries: Deliveries;
   readonly coverage: Coverage;
   readonly dependencies: DependencyUse;
-  readonly fatalExits: FatalExits;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
   /** Whether the run has the option `check`, and what that has found. */
@@ -39,7 +37,7 @@ export interface CheckedRun {
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [views, coverage, fatalExits] = [new RunViews(), new Coverage(), new FatalExits()];
+  const [views, coverage] = [new RunViews(), new Coverage()];
   const dependencies = new DependencyUse();
   const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
@@ -47,7 +45,6 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     views.read(event);
     coverage.read(event);
     dependencies.read(event);
-    fatalExits.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
   }
@@ -60,9 +57,12 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
   if (arrivals !== null) {
     arrivals.isFinal &&= liveness.hasRecoveryEnded;
     // A fatal error may end a command before its first output.
-    arrivals.isFinal ||= fatalExits.hasEndedCommand && arrivals.areAllRead;
+    arrivals.isFinal ||= deliveries.fatalExits.hasEndedCommand && arrivals.areAllRead;
   }
-  const doubts = fatalExits.unanswered([...liveness.doubts, ...obstacles, ...deliveries.doubts()]);
+  const doubts = withoutEffectsOfExit(
+    [...liveness.doubts, ...obstacles, ...deliveries.doubts()],
+    deliveries,
+  );
   const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
   const checked = checkOutput(check, liveness, hasEndedEarly);
   return {
@@ -71,7 +71,6 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     liveness,
     coverage,
     dependencies,
-    fatalExits,
     deliveries,
     arrivals,
     output,

@@ -62,9 +62,9 @@ export interface AuditTotals {
   readonly delivered: number;
   /** The ids that the application has accepted, without the probes that it has ignored, if the scope is `end-to-end`. */
   readonly accepted?: number | undefined;
-  /** The accepted ids that have arrived wherever they are owed. */
+  /** The accepted ids that have arrived wherever they are required. */
   readonly arrived?: number | undefined;
-  /** The sinks in which each input had several different outputs in the baseline, and so owes as many. */
+  /** The number of different outputs that each input must have, in the sinks for which the baseline has decided that. */
   readonly outputsPerInput?:
     | readonly { readonly sink: string; readonly count: number }[]
     | undefined;

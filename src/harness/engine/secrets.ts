@@ -214,10 +214,13 @@ export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): 
     const sinks = fact.sinks.map((sink) => ({ ...sink, name: redactSink(sink.name) }));
     return { ...fact, source: { ...fact.source, name: redact(fact.source.name) }, sinks };
   }
-  const named = "sink" in fact ? { ...fact, sink: redactSink(fact.sink) } : fact;
-  return "error" in named && named.error !== null
-    ? { ...named, error: redact(named.error) }
-    : named;
+  return redactError("sink" in fact ? { ...fact, sink: redactSink(fact.sink) } : fact, redact);
+}
+
+function redactError(fact: RunFact, redact: Redact): RunFact {
+  if (fact.kind === "input" && fact.failure !== undefined)
+    return { ...fact, failure: { ...fact.failure, error: redact(fact.failure.error) } };
+  return "error" in fact && fact.error !== null ? { ...fact, error: redact(fact.error) } : fact;
 }
 
 /** Returns a function that numbers the names that differ only in a secret. The timeline identifies a sink by its name. */

@@ -17,6 +17,8 @@ import type { RunViews } from "../checks/views.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
+import { timelineDirectoryOf } from "../timeline/files.ts";
+import { liveLedgerOf } from "../timeline/open.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
 import { operatorOf } from "./operator.ts";
@@ -297,6 +299,9 @@ function trackerOf(
     clock,
     timeline,
     deliveries: views.deliveries,
+    ledger: liveLedgerOf(
+      timelineDirectoryOf(cluster.owned.cluster.dataDir, cluster.directory?.evidence),
+    ),
     catchUp,
     env: routes.direct({ command: [], env: spec.env }).env,
     saved: saved.values,

@@ -239,14 +239,18 @@ function progressOf({
   tracker,
   monitor,
 }: TrialParts): RunProgress {
-  const { source, sinks, ids, arrivedCount } = tracker.deliveries;
+  const { source, sinks, ids, unaccepted, arrivedCount } = tracker.deliveries;
   const lags = [...monitor.traffic.lags.values()];
   return {
     phase,
     waitingFor: phase === "baseline" || phase === "recovery" ? phases.waitingFor : null,
     step: faults.step,
-    accepted: source === null ? null : ids.length,
-    arrived: sinks.length === 0 ? null : arrivedCount,
+    accepted: source === null ? null : ids.length - unaccepted.size,
+    arrived:
+      sinks.length === 0
+        ? null
+        : arrivedCount -
+          [...unaccepted.keys()].filter((input) => tracker.deliveries.hasArrived(input)).length,
     lag: lags.length === 0 ? null : lags.reduce((sum, { pending }) => sum + pending, 0),
   };
 }

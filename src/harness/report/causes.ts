@@ -88,6 +88,8 @@ const WORDS: WordsByCode<Cause, string> = {
     "The application assigned the same id to several inputs and acknowledged each, but the sink has that id fewer times.",
   "rejected-after-acceptance": (cause) =>
     `The last request with these records ${failed(cause)}. The application had accepted them, and did not send them again.`,
+  "dual-write": () =>
+    "The application writes each input to several places, one after the other. It failed in between, and neither completed nor undid the earlier write.",
   "dropped-too-large": () =>
     "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
     "application did not send them again. That may be on purpose, because such a record never fits.",

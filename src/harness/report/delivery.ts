@@ -62,7 +62,8 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       // Some clients, such as @platformatic/kafka, do not ask the broker to create a missing topic.
       hasEmptyTopic && "If the application does not create its output topic, pass --topic NAME.",
       hasIdAt && "Check that --id-at says where the output has the id.",
-      hasOtherOutput && "Each --expect is owed every id: name an alternative with --or-expect.",
+      hasOtherOutput &&
+        "Every id is required in each --expect: name an alternative with --or-expect.",
     ]
       .filter(Boolean)
       .join(" "),

@@ -29,16 +29,29 @@ const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
   committed: (partition) => `fetched from ${partition} and committed`,
 };
 
+/** Returns what some findings of one kind count. The input of a dual write was not accepted. */
+export function nounOf(
+  kind: FindingKind,
+  findings: readonly { readonly causeCode: string }[],
+): string {
+  return findings.some(({ causeCode }) => causeCode === "dual-write")
+    ? "record"
+    : FINDING_WORDS[kind].noun;
+}
+
 /** The words for each kind of finding. A kind without them does not compile. */
 export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     fate: "missing",
     message: (
-      { count, owedTo = [], isPartial, lastSeen = "never-sent", unnamedTopic, explanation },
+      { count, missingFrom = [], isPartial, lastSeen = "never-sent", unnamedTopic, explanation },
       place,
     ) =>
-      `${records(count, "accepted")} ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(owedTo)}. ` +
+      (explanation.cause.code === "dual-write"
+        ? `${records(count, "unaccepted")} reached a sink, but`
+        : records(count, "accepted")) +
+      ` ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(missingFrom)}. ` +
       (explanation.cause.code === "id-reused"
         ? `${agree(count, "Its id was", "Their ids were")} assigned more than once.`
         : `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.`) +
@@ -61,7 +74,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
       if (cause.code !== "blocked") return "";
       const outcome = cause.isSkipped
         ? "It went on after Holdfast had moved its group past that record."
-        : "The run ended there, and the input that was pending is not owed.";
+        : "The run ended there, and the input that was pending is not required.";
       return `The application stopped at ${IRREGULAR_INPUTS[cause.variant]}${log === null ? "" : ` in ${place}`}. ${outcome}`;
     },
   },

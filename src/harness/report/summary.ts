@@ -87,7 +87,7 @@ function totalsOf(report: Report): string[] {
       : []),
     ...outputsPerInput.map(
       ({ sink, count }) =>
-        `Each id is owed ${count} different outputs in ${sink}, as in the baseline.`,
+        `Outputs per input in ${sink}: ${count}, as in the baseline (see --outputs-per-input).`,
     ),
     (traffic.length === 0
       ? ""

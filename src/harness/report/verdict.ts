@@ -1,7 +1,7 @@
 import { groupBy } from "../../base/group-by.ts";
 import { type AuditTotals, FINDING_KINDS, type Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
-import { FINDING_WORDS } from "./findings.ts";
+import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
@@ -160,7 +160,8 @@ export function recordCountsOf({
  */
 export function titlesOf(findings: readonly Finding[]): string {
   const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
-    const { noun, fate } = FINDING_WORDS[kind];
+    const { fate } = FINDING_WORDS[kind];
+    const noun = nounOf(kind, group);
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;

@@ -40,6 +40,7 @@ export type RunFact =
   | InputEvent
   | InputRepeatEvent
   | InputErrorEvent
+  | InputsTooLargeEvent
   | CheckResultEvent
   | SchemaEvent
   | GroupMovedEvent
@@ -409,9 +410,11 @@ export interface SinkDescription {
   readonly isAlternative: boolean;
   /** Its value of the option `idAt`. Without one, an id counts anywhere in an output. */
   readonly idAt?: string | undefined;
+  /** Its value of the option `outputsPerInput`. Without one, the baseline shows it. */
+  readonly outputsPerInput?: number | "varies" | undefined;
 }
 
-/** The application has accepted an input. The inputs of a timeline are numbered from 0, in this order. */
+/** The application has accepted an input, unless it has a `failure`. The inputs of a timeline are numbered from 0, in this order. */
 export interface InputEvent {
   readonly kind: "input";
   readonly id: string;
@@ -423,6 +426,21 @@ export interface InputEvent {
   readonly latencyMs?: number | undefined;
   /** Set for an input that a scenario has made differently from the description. */
   readonly variant?: InputVariant | undefined;
+  /** Set for a valid input that was not accepted. It is recorded when its id is first found in one of several sinks. */
+  readonly failure?: InputFailure | undefined;
+}
+
+/** When and why the feed failed to send an input. */
+export interface InputFailure {
+  readonly timeMs: number;
+  /** For example "HTTP 500". */
+  readonly error: string;
+}
+
+/** A broker has rejected records with the ids of these inputs, because a fault had lowered `max.message.bytes`. */
+export interface InputsTooLargeEvent {
+  readonly kind: "inputs-too-large";
+  readonly inputs: readonly number[];
 }
 
 /** A way in which an input differs from the description. Such an input need not arrive, unless it is `committed`. */

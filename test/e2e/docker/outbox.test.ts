@@ -75,7 +75,7 @@ describe.skipIf(inject("dockerProblem") !== "")(
         "failed",
         "missing",
       ]);
-      // An order whose request has failed may be lost too, but is not owed.
+      // An order whose request has failed may be lost too, but is not required.
       expect(errors.reduce((sum, { count }) => sum + count, 0)).toBeLessThanOrEqual(lost.length);
       for (const { trace } of errors) expect(lost.map((id) => `id ${id}`)).toContain(trace.record);
     });

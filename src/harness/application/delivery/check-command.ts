@@ -1,5 +1,5 @@
 import type { Deliveries } from "../../checks/deliveries.ts";
-import { FatalExits } from "../../checks/fatal-exits.ts";
+import { statusOf } from "../../checks/status.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { runShell } from "../execution/shell.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
@@ -14,7 +14,7 @@ export interface CheckCommandOptions {
   readonly command: string;
   readonly env: EndpointContext["env"];
   readonly saved?: SavedValues | undefined;
-  readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
+  readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   readonly deliveries: Deliveries;
   /** Returns every input that the feed has sent, in order. */
   readonly sent: () => readonly SentInput[];
@@ -30,14 +30,11 @@ export interface SentInput extends Pick<Input<string>, "key" | "value"> {
 /** The user's command that says whether an output without ids is right: the option `check`. */
 export class CheckCommand {
   readonly #options: CheckCommandOptions;
-  readonly #fatalExits: FatalExits;
   /** The times in which it has run. */
   readonly #spans: { readonly startMs: number; endMs: number }[] = [];
 
-  /** Create it before the first event. */
   constructor(options: CheckCommandOptions) {
     this.#options = options;
-    this.#fatalExits = options.timeline.follow(new FatalExits());
   }
 
   /** Whether a request that a broker received at this time may be the command's. */
@@ -70,11 +67,9 @@ export class CheckCommand {
     const { deliveries } = this.#options;
     if (input === undefined) return { id, status: "uncertain", key, value };
     const [variant, offset] = [deliveries.variants.get(input), deliveries.offsets[input]];
-    const isExcused =
-      deliveries.irregular.isHeldUp(input) ||
-      this.#fatalExits.mayHaveTaken(deliveries.acceptedMs[input] ?? Infinity);
-    const owed = deliveries.isOwed(input) && !isExcused ? "accepted" : "uncertain";
+    const { status, reason } = statusOf(deliveries, input, "check");
+    const word = status === "required" ? "accepted" : "uncertain";
     const position = offset !== undefined && { partition: deliveries.partitions[input], offset };
-    return { id, status: variant === "aborted" ? variant : owed, key, value, ...position, variant };
+    return { id, status: reason === "aborted" ? reason : word, key, value, ...position, variant };
   }
 }

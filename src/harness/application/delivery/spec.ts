@@ -66,6 +66,11 @@ export interface DeliveryOptions {
    */
   readonly idAt?: readonly string[] | undefined;
   /**
+   * The number of different outputs that each input has: fewer are missing, and more are duplicates. With `"varies"`, one is
+   * enough. Give one value for all of `expect`, or one for each. Default: as in the baseline, before the first fault.
+   */
+  readonly outputsPerInput?: readonly (number | "varies")[] | undefined;
+  /**
    * For an output without ids, such as a count: a shell command that exits 0 if the output is right. It reads the inputs
    * of `feed` on stdin, as JSON lines with `id`, `status` (`accepted`, `uncertain` or `aborted`), `key` and `value`.
    */
@@ -87,6 +92,7 @@ export interface DeliverySpec {
   readonly sinks: readonly (SinkSpec & {
     readonly isAlternative: boolean;
     readonly idAt: string | undefined;
+    readonly outputsPerInput: number | "varies" | undefined;
     /** Whether it has a value that the option `setup` saves, and so cannot be read before that. */
     readonly needsSetup: boolean;
   })[];
@@ -100,7 +106,7 @@ export function deliverySpecOf(
   },
 ): DeliverySpec {
   const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
-  // Rule `order-per-key`: inputs that each have their own key have no order.
+  // Inputs that each have their own key have no order.
   const key = options.key ?? (guarantee?.includes("ordered") ? null : ID);
   const sinksOf = (option: string, names: readonly string[] = [], isAlternative = false) =>
     names.map((name) => ({
@@ -119,12 +125,19 @@ export function deliverySpecOf(
     sinks: [
       ...sinksOf("--expect", options.expect),
       ...sinksOf("--or-expect", options.orExpect, true),
-    ].map((sink, index) => ({ ...sink, idAt: options.idAt?.[index] ?? options.idAt?.[0] })),
+    ].map((sink, index) => ({
+      ...sink,
+      idAt: options.idAt?.[index] ?? options.idAt?.[0],
+      outputsPerInput: sink.isAlternative
+        ? undefined
+        : (options.outputsPerInput?.[index] ?? options.outputsPerInput?.[0]),
+    })),
   };
   checkCombination(spec);
   checkCommand(spec);
   checkDistinct(spec);
   checkIdAt(spec, options);
+  checkOutputsPerInput(options);
   checkFeedOptions(spec.feed, options);
   checkRate(rate);
   if (feed !== null) {
@@ -153,6 +166,15 @@ function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
 /** Whether the application chooses the ids. Unlike fed ones, they may have any form, and recur in another trial. */
 export function hasOwnIds({ feed }: DeliverySpec): boolean {
   return feed === null || feed.idPointer !== undefined;
+}
+
+/**
+ * Whether the sinks can disagree about an input that was not accepted. Its id must be known without a response. An input of
+ * several requests may have been sent in part, and is then not valid.
+ */
+export function showsDualWrites(spec: DeliverySpec): boolean {
+  const expected = spec.sinks.filter(({ isAlternative }) => !isAlternative);
+  return expected.length > 1 && !hasOwnIds(spec) && (spec.feed?.requests?.length ?? 1) === 1;
 }
 
 /** Throws ClusterError INVALID_ARGUMENT if the application assigns serial ids, and the sinks have no location for them. */
@@ -286,6 +308,18 @@ function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
       fail(`Invalid --id-at "${text}". ${messageOf(error)}.`);
     }
   }
+}
+
+function checkOutputsPerInput({
+  outputsPerInput: counts = [],
+  expect = [],
+}: DeliveryOptions): void {
+  if (counts.length > 0 && expect.length === 0)
+    fail("--outputs-per-input describes the sinks of --expect. Add --expect, or remove it.");
+  if (counts.length > 1 && counts.length !== expect.length)
+    fail(
+      `--outputs-per-input has ${counts.length} values. Give one for all sinks, or one for each --expect.`,
+    );
 }
 
 function identityOf(endpoint: Endpoint): string {

@@ -3,10 +3,17 @@ import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
-import { type Content, IdMatcher, isSerial } from "../../checks/evidence/id-matcher.ts";
+import { finderOf } from "../../checks/evidence/arrivals.ts";
+import {
+  type Content,
+  type IdFinder,
+  IdMatcher,
+  isSerial,
+} from "../../checks/evidence/id-matcher.ts";
 import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
-import type { OutputLine } from "../../timeline/run-events.ts";
+import type { LiveLedger } from "../../timeline/open.ts";
+import type { InputFailure, OutputLine } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { withPlaceholder } from "../dependency-option.ts";
 import type { AcceptedIds } from "./accepted.ts";
@@ -22,12 +29,14 @@ import { Inputs } from "./feeds/inputs.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
-import { checkAssignedIds, type DeliverySpec, hasOwnIds } from "./spec.ts";
+import { checkAssignedIds, type DeliverySpec, hasOwnIds, showsDualWrites } from "./spec.ts";
+import { TooLargeRecorder } from "./too-large.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   /** It must follow `timeline`. */
   readonly deliveries: Deliveries;
+  readonly ledger: LiveLedger;
   /** The cluster as the command of the option `check` gets it: in `{brokers}`, and in its variables. */
   readonly checkContext?: { readonly brokers: string; readonly env: EndpointContext["env"] };
   /** Whether a process that only supplies input is part of the application. */
@@ -59,7 +68,7 @@ function nextFirstId(): number {
 
 /** Supplies a run's input, and records on the timeline which ids the application has accepted and which are in a sink. */
 export class DeliveryTracker {
-  /** The inputs that the application owes, and those that have arrived so far. */
+  /** The inputs of the run, and those that have arrived so far. */
   readonly deliveries: Deliveries;
   readonly check: CheckCommand | undefined;
   readonly #spec: DeliverySpec;
@@ -73,6 +82,9 @@ export class DeliveryTracker {
   readonly #feeder: Feeder | null;
   /** The number of each accepted input by its fed id. */
   readonly #fedInputs = new Map<string, number>();
+  /** By id, the inputs that were not accepted, and that no sink has had so far. */
+  readonly #failedInputs = new Map<string, InputFailure & { readonly sentMs: number }>();
+  readonly #tooLarge: TooLargeRecorder;
   readonly #accepted: AcceptedIds | null;
   readonly #sinks: readonly { name: string; sink: Sink; watcher: SinkWatcher }[];
   /** The names of the sinks that wait for the values of the option `setup`. */
@@ -108,6 +120,11 @@ export class DeliveryTracker {
         rate: spec.rate,
         onAccepted: (id, receipt) =>
           this.#fedInputs.set(id, this.#accept(this.#idOf(id) ?? id, receipt)),
+        onFailed: (id, error, latencyMs) => {
+          const timeMs = timeline.nowMs();
+          if (showsDualWrites(spec))
+            this.#failedInputs.set(id, { timeMs, error, sentMs: timeMs - latencyMs });
+        },
         onResult: (error, httpStatus) => this.#noteInputError(error, httpStatus),
       });
     this.#accepted =
@@ -115,12 +132,18 @@ export class DeliveryTracker {
         if (id !== "" && matcher.indexOf(id) === undefined) this.#accept(id, { partition });
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => {
-      const [{ name, topic, idAt }, sink] = [each, each.open(dependencies, this.#schemas)];
-      const search =
-        idAt === undefined ? matcher : matcher.at([idAt], { isTopic: topic !== undefined });
+      const [{ name }, sink] = [each, each.open(dependencies, this.#schemas)];
+      const search = this.#withFailedInputs(matcher.inSink(each));
       const watcher = new SinkWatcher({ timeline, name, sink, matcher: search, deliveries, clock });
       return { name, sink, watcher };
     });
+    this.#tooLarge = timeline.follow(
+      new TooLargeRecorder({
+        timeline,
+        ledger: dependencies.ledger,
+        finderOf: (topic) => finderOf(deliveries, matcher, topic),
+      }),
+    );
     this.#waitingSinks = spec.sinks.flatMap(({ name, needsSetup }) => (needsSetup ? name : []));
     this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
   }
@@ -247,6 +270,7 @@ export class DeliveryTracker {
       Promise.all(this.#readableSinks.map(({ watcher }) => watcher.poll())),
     );
     await within(POLL_TIMEOUT_MS, reading, this.#dependencies.clock);
+    await this.#tooLarge.poll();
     this.#adaptFeed();
   }
 
@@ -261,6 +285,7 @@ export class DeliveryTracker {
   async #finish(): Promise<void> {
     await this.stopFeed();
     await this.#readAccepted();
+    await this.#tooLarge.poll();
     const inputs = [...(this.#feed?.reusedIds ?? [])].flatMap(
       (id) => this.#matcher.indexOf(id) ?? [],
     );
@@ -321,11 +346,12 @@ export class DeliveryTracker {
         ...(feed?.idPointer !== undefined && { idPointer: feed.idPointer }),
         hasDriver,
       },
-      sinks: sinks.map(({ name, topic = null, isAlternative, idAt }) => ({
+      sinks: sinks.map(({ name, topic = null, isAlternative, idAt, outputsPerInput }) => ({
         name,
         topic,
         isAlternative,
         idAt,
+        outputsPerInput,
       })),
       ...(this.check && { hasCheck: true }),
     });
@@ -340,6 +366,28 @@ export class DeliveryTracker {
     const input = this.#matcher.add(id);
     this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
     return input;
+  }
+
+  /** Extends a search to the inputs that were not accepted. Most never reach a sink, so each gets its number only then. */
+  #withFailedInputs(search: IdFinder): IdFinder {
+    return {
+      find: (content, ambiguous) => {
+        const feeder = this.#feeder;
+        if (feeder !== null && this.#failedInputs.size > 0)
+          for (const position of feeder.positionsIn(content))
+            this.#recordIfFailed(feeder.idAt(position));
+        return search.find(content, ambiguous);
+      },
+    };
+  }
+
+  #recordIfFailed(id: string): void {
+    const failed = this.#failedInputs.get(id);
+    if (failed === undefined) return;
+    this.#failedInputs.delete(id);
+    const { sentMs, ...failure } = failed;
+    const latencyMs = Math.ceil(this.#dependencies.timeline.nowMs() - sentMs);
+    this.#fedInputs.set(id, this.#accept(id, { partition: -1, latencyMs, failure }));
   }
 
   #noteInputError(error: string | null, httpStatus?: number): void {
@@ -357,7 +405,8 @@ export class DeliveryTracker {
   #adaptToArrivals(feeder: Feeder): void {
     const { clock, catchUp } = this.#dependencies;
     const { acceptedMs, arrivedCount, firstPending, newestArrived } = this.deliveries;
-    feeder.onProgress(arrivedCount, newestArrived);
+    // The feeder counts only the accepted inputs.
+    feeder.onProgress(arrivedCount, newestArrived - this.deliveries.unaccepted.size);
     feeder.isSlowed =
       catchUp === true && clock.wallMs() > (acceptedMs[firstPending] ?? Infinity) + LATE_MS;
   }

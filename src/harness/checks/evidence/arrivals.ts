@@ -3,6 +3,7 @@ import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
 import { isInvalid } from "../../timeline/variants.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
+import { type InputStatus, isExcused, statusOf } from "../status.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
@@ -17,7 +18,7 @@ const SETTLED_RESPONSE_MS = 5_000;
 
 /** The final contents of a sink, as far as the application has written them. */
 export type SinkArrivals = OrderedOutputs &
-  Pick<SinkOutputs, "name" | "topic" | "owedCount"> &
+  Pick<SinkOutputs, "name" | "topic" | "requiredCount"> &
   Pick<SinkContentsEvent, "offsets">;
 
 /** The deliveries of a run that has ended, compared with the ledger and the final logs. */
@@ -25,13 +26,15 @@ export class Arrivals implements IdSearch {
   readonly deliveries: Deliveries;
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
-  /** The owed inputs whose outputs were not found, ascending, without those that compaction has removed. */
+  /** The required inputs whose outputs were not found, ascending, without those that compaction has removed. */
   readonly absent: readonly number[];
+  /** The same for the inputs that a fault has made optional. */
+  readonly excused: readonly number[];
   /** The reasons why absent inputs may have arrived nevertheless. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
   /** The absent inputs that a gap concerns. */
   readonly uncertain = new Set<number>();
-  /** The number of inputs that have arrived, and of those that are owed or have arrived. */
+  /** The number of accepted inputs that have arrived, and of those that have arrived, are absent or are excused. */
   readonly arrivedCount: number;
   readonly acceptedCount: number;
   /** The newest input whose outputs are in the sinks, or -1. */
@@ -53,17 +56,22 @@ export class Arrivals implements IdSearch {
     this.deliveries = deliveries;
     this.#evidence = evidence;
     this.#decoder = decoder;
-    const absent: number[] = [];
-    let ignoredCount = 0;
+    const unfound: number[] = [];
+    const isAccepted = (input: number): boolean => !deliveries.unaccepted.has(input);
+    const isRequired = (input: number): boolean => this.statusOf(input).status === "required";
+    let foundCount = 0;
     for (let input = 0; input < ids.length; input += 1) {
-      if (isDelivered(deliveries, input)) this.newestArrived = input;
-      else if (deliveries.isOwed(input)) absent.push(input);
-      else ignoredCount += 1;
+      if (isDelivered(deliveries, input)) {
+        this.newestArrived = input;
+        foundCount += Number(isAccepted(input));
+      } else if (isRequired(input) || isExcused(this.statusOf(input))) unfound.push(input);
     }
-    const compacted = this.#findCompacted(evidence, absent);
-    this.absent = absent.filter((input) => !compacted.has(input));
-    this.acceptedCount = ids.length - ignoredCount;
-    this.arrivedCount = this.acceptedCount - this.absent.length;
+    const compacted = this.#findCompacted(evidence, unfound);
+    const lacking = unfound.filter((input) => !compacted.has(input));
+    this.absent = lacking.filter(isRequired);
+    this.excused = lacking.filter((input) => !isRequired(input));
+    this.acceptedCount = foundCount + unfound.filter(isAccepted).length;
+    this.arrivedCount = this.acceptedCount - lacking.filter(isAccepted).length;
     for (const sink of sinks) this.#addGaps(sink);
     this.sinks = sinks.flatMap((sink) =>
       sink.contents?.error === null
@@ -77,9 +85,17 @@ export class Arrivals implements IdSearch {
 
   /** Returns the expected sinks that lack an output of an input. */
   sinksLacking(input: number): SinkOutputs[] {
-    return this.deliveries.sinks.filter(
-      (sink) => !sink.isAlternative && sink.finalCount(input) < sink.owedCount,
+    return this.deliveries.expectedSinks.filter(
+      (sink) => sink.finalCount(input) < sink.requiredCount,
     );
+  }
+
+  /** Returns the strictest status of an input in the sinks that lack it or, if none does, in all. */
+  statusOf(input: number): InputStatus {
+    const lacking = this.sinksLacking(input);
+    return (lacking.length > 0 ? lacking : this.deliveries.sinks)
+      .map((sink) => statusOf(this.deliveries, input, sink))
+      .reduce((strictest, each) => (each.status === "required" ? each : strictest));
   }
 
   /** It is built on first use, which an audit without findings never makes. */
@@ -94,9 +110,9 @@ export class Arrivals implements IdSearch {
 
   /** Returns the accepted ids in the key, value and headers of a record. */
   idsIn(topic: string, records: IdentifiedBatch, index: number): readonly number[] {
-    return getOrCreate(this.#finders, topic, () => this.#finderOf(topic)).find(
-      records.fieldsAt(index),
-    );
+    return getOrCreate(this.#finders, topic, () =>
+      finderOf(this.deliveries, this.matcher, topic),
+    ).find(records.fieldsAt(index));
   }
 
   /** Returns the accepted ids in a line of the application's log. An assigned serial number may be any other there. */
@@ -123,31 +139,31 @@ export class Arrivals implements IdSearch {
     return this.deliveries.sinks.some((sink) => sink.topic === topic);
   }
 
-  /** The description has no location for a topic on the way to the sinks. A trace tries those of the response and the sinks. */
-  #finderOf(topic: string): IdFinder {
-    const { sinks, source, ids } = this.deliveries;
-    const idAt = sinks.find((sink) => sink.topic === topic)?.idAt;
-    if (idAt !== undefined) return this.matcher.at([idAt], { isTopic: true });
-    if (source?.idPointer === undefined || !ids.every(isSerial)) return this.matcher;
-    const inResponse = source.idPointer === "" ? "column:1" : source.idPointer;
-    return this.matcher.at([inResponse, ...sinks.flatMap((sink) => sink.idAt ?? [])], {
-      isTopic: true,
-    });
-  }
-
-  /** Rule `stored-is-not-missing`: returns the absent inputs whose outputs only compaction has removed. */
+  /** Returns the absent inputs whose outputs only compaction has removed. */
   #findCompacted(evidence: Evidence, absent: readonly number[]): Set<number> {
     const compacted = new Set<string | null>(
       evidence.logs.all.filter((log) => log.isCompacted).map(({ topic }) => topic),
     );
     const found = new Set<number>();
     if (!this.deliveries.sinks.some(({ topic }) => compacted.has(topic))) return found;
-    for (const [input, journey] of journeysOf(evidence, this, absent)) {
-      const countIn = (sink: SinkOutputs): number =>
-        compacted.has(sink.topic)
-          ? countBeforeCompaction(evidence, sink, input, journey)
-          : sink.finalCount(input);
-      if (this.deliveries.isComplete(countIn)) found.add(input);
+    const { deliveries } = this;
+    // The records with a reused id are all in the journey of its first input.
+    const firstInputs = new Set(absent.map((input) => deliveries.withSameId(input)[0] ?? input));
+    for (const [first, journey] of journeysOf(evidence, this, [...firstInputs])) {
+      const inputs = deliveries.withSameId(first);
+      for (const [rank, input] of inputs.entries()) {
+        const countIn = (sink: SinkOutputs): number => {
+          const removed = compacted.has(sink.topic)
+            ? countRemoved(evidence, sink, inputs, journey)
+            : 0;
+          // Each removed output counts for one input only (rule `harm-stays`).
+          const taken = sumOf(inputs.slice(0, rank), (each) =>
+            Math.max(0, sink.requiredCount - sink.finalCount(each)),
+          );
+          return sink.finalCount(input) + Math.max(0, removed - taken);
+        };
+        if (deliveries.isComplete(countIn)) found.add(input);
+      }
     }
     return found;
   }
@@ -172,21 +188,35 @@ export class Arrivals implements IdSearch {
     const concerned = this.absent.filter(
       (input) =>
         this.deliveries.withSameId(input).some((each) => named?.has(each) !== false) &&
-        (sink.isAlternative || sink.finalCount(input) < sink.owedCount),
+        (sink.isAlternative || sink.finalCount(input) < sink.requiredCount),
     );
     for (const input of concerned) this.uncertain.add(input);
     if (concerned.length > 0) this.gaps.push({ sink: sink.name, gap });
   }
 
-  /** Whether an output of an input with a reused id may have been compacted, or been given to another with that id. */
+  /** Whether the output of an input in an alternative sink may have been counted for another input with the same id. */
   #mayHaveShared(sink: SinkOutputs, input: number): boolean {
     const inputs = this.deliveries.withSameId(input);
-    if (inputs.length === 1) return false;
-    if (sink.isAlternative) return inputs.some((each) => sink.finalCount(each) > 0);
-    return this.#evidence.logs.all.some(
-      ({ topic, isCompacted }) => isCompacted && topic === sink.topic,
+    return (
+      inputs.length > 1 && sink.isAlternative && inputs.some((each) => sink.finalCount(each) > 0)
     );
   }
+}
+
+/**
+ * Returns the search for ids in the records of any topic. The description does not say where a topic on the way to the sinks
+ * has a serial id, so that search tries the locations of the response and the sinks.
+ */
+export function finderOf(
+  { sinks, source, ids }: Deliveries,
+  matcher: IdMatcher,
+  topic: string,
+): IdFinder {
+  const sink = sinks.find((each) => each.topic === topic);
+  if (sink !== undefined) return matcher.inSink(sink);
+  if (source?.idPointer === undefined || !ids.every(isSerial)) return matcher.inRecords;
+  const inResponse = source.idPointer === "" ? "column:1" : source.idPointer;
+  return matcher.at([inResponse, ...sinks.flatMap(({ idAt }) => idAt ?? [])], { isTopic: true });
 }
 
 /** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
@@ -200,31 +230,43 @@ function isDelivered(deliveries: Deliveries, input: number): boolean {
 }
 
 /**
- * Returns the number of different outputs that a compacted topic has had. The ledger shows them, unless they were in a
- * transaction: compaction removes an aborted one too. The run's reads show those, unless the cluster has lost one since.
+ * Returns the number of outputs that compaction has removed, given all inputs with one id. The ledger shows them, unless
+ * they were in a transaction: compaction removes an aborted one too.
+ * The run's reads show those, unless the cluster has lost one since.
  */
-function countBeforeCompaction(
+function countRemoved(
   { logs }: Evidence,
   sink: SinkOutputs,
-  input: number,
+  inputs: readonly number[],
   { attempts }: Journey,
 ): number {
-  const stored = new Set<number>();
+  const positionsByIdentity = new Map<number, Set<string>>();
   let isAnyLost = false;
   for (const { send, index, identity, isMissing } of attempts) {
     if (send.topic !== sink.topic || send.baseOffset < 0) continue;
     if (isMissing) isAnyLost ||= logs.of(send)?.slotAt(send.baseOffset + index) !== "aborted";
-    else if (send.transactionalId === null) stored.add(identity);
+    else if (send.transactionalId === null)
+      getOrCreate(positionsByIdentity, identity, () => new Set<string>()).add(
+        `${send.partition}/${send.baseOffset + index}`,
+      );
   }
-  return Math.max(sink.finalCount(input), stored.size, isAnyLost ? 0 : sink.seenCount(input));
+  const storedCount = sumOf([...positionsByIdentity.values()], ({ size }) =>
+    Math.min(size, inputs.length),
+  );
+  const seenCount = isAnyLost ? 0 : sumOf(inputs, (input) => sink.seenCount(input));
+  return Math.max(storedCount, seenCount) - sumOf(inputs, (input) => sink.finalCount(input));
+}
+
+function sumOf<Item>(items: readonly Item[], countOf: (item: Item) => number): number {
+  return items.reduce((sum, item) => sum + countOf(item), 0);
 }
 
 /**
  * Finds the duplicates in a sink: the identical outputs of an input, and those beyond the number that each input had in
- * the baseline (rule `learned-shape`).
+ * the baseline.
  */
 function sinkArrivalsOf(
-  { name, topic, shape, owedCount }: SinkOutputs,
+  { name, topic, shape, requiredCount }: SinkOutputs,
   { inputs, partitions, offsets, digests }: SinkContentsEvent,
 ): SinkArrivals {
   const counter = new OutputCounter();
@@ -234,7 +276,7 @@ function sinkArrivalsOf(
     if (count === 0 || count > (shape ?? Infinity))
       getOrCreate(repeats, input, () => []).push(position);
   }
-  return { name, topic, owedCount, inputs, partitions, offsets, repeats };
+  return { name, topic, requiredCount, inputs, partitions, offsets, repeats };
 }
 
 /** No guarantee covers what an application makes of an invalid input, such as an error record for each attempt. */

@@ -21,13 +21,13 @@ export function isSerial(id = ""): boolean {
 
 /**
  * The search for accepted ids in a line or record. A run uses it on the sinks and the audit on the ledger, so they agree. In a
- * binary format any byte can be next to an id, also a digit or a letter (rule `stored-is-not-missing`).
+ * binary format any byte can be next to an id, also a digit or a letter.
  */
 export class IdMatcher {
   readonly #areFed: boolean;
   readonly #decoder: Decoder | undefined;
   readonly #indexes = new Map<string, number>();
-  #count = 0;
+  readonly #ids: string[] = [];
   /** The distinct lengths of the ids, longest first, by the code of their first character. */
   readonly #lengths: (number[] | undefined)[] = Array.from({ length: 256 });
 
@@ -49,13 +49,13 @@ export class IdMatcher {
 
   /** Gives an id the next index, and returns that. An id that is added again is still found by its first index. */
   add(id: string): number {
-    if (!this.#indexes.has(id)) this.#indexes.set(id, this.#count);
+    if (!this.#indexes.has(id)) this.#indexes.set(id, this.#ids.length);
     const lengths = (this.#lengths[id.charCodeAt(0) & 0xff] ??= []);
     if (!lengths.includes(id.length)) {
       lengths.push(id.length);
       lengths.sort((a, b) => b - a);
     }
-    return this.#count++;
+    return this.#ids.push(id) - 1;
   }
 
   indexOf(id: string): number | undefined {
@@ -70,6 +70,31 @@ export class IdMatcher {
         : this.#decode(field).flatMap((value) => this.#findReported(value.toString(), ambiguous)),
     );
     return found.length > 1 ? [...new Set(found)] : found;
+  }
+
+  /**
+   * The search in a record, whose fields are its key, its value and its headers. An id in the key or a header does not count
+   * if the value lacks it and has another input's (rule `required-arrives`). A short number there may be any quantity.
+   */
+  readonly inRecords: IdFinder = {
+    find: (record, ambiguous) => {
+      const found = this.find(record, ambiguous);
+      if (found.length < 2) return found;
+      const inValue = this.find(record.slice(1, 2));
+      return inValue.every((index) => isSerial(this.#ids[index])) ? found : inValue;
+    },
+  };
+
+  /** Returns the search for the outputs in a sink. */
+  inSink({
+    topic = null,
+    idAt,
+  }: {
+    readonly topic?: string | null | undefined;
+    readonly idAt?: string | undefined;
+  }): IdFinder {
+    if (idAt !== undefined) return this.at([idAt], { isTopic: topic !== null });
+    return topic === null ? this : this.inRecords;
   }
 
   /**

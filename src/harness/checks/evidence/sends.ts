@@ -46,7 +46,7 @@ export interface Send {
 
 /** Reads the ledger once, and calls `onSend` for each send in the order of the results. */
 export function readSends(
-  source: AuditSource,
+  source: Pick<AuditSource, "topics" | "events">,
   onSend: (send: Send, records: IdentifiedBatch) => void,
 ): void {
   const sends = new SendReader(source, onSend);
@@ -61,7 +61,10 @@ export class SendReader {
   readonly #topicNames: ReadonlyMap<string | null, string>;
   readonly #onSend: (send: Send, records: IdentifiedBatch) => void;
 
-  constructor(source: AuditSource, onSend: (send: Send, records: IdentifiedBatch) => void) {
+  constructor(
+    source: Pick<AuditSource, "topics">,
+    onSend: (send: Send, records: IdentifiedBatch) => void,
+  ) {
     this.#topicNames = new Map(source.topics.map(({ topicId, name }) => [topicId, name]));
     this.#onSend = onSend;
   }

@@ -1,5 +1,6 @@
 import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { statusOf } from "../status.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { isReadable, journeysOf } from "../evidence/journeys.ts";
 import type { RunEvidence } from "./check.ts";
@@ -41,11 +42,18 @@ export function findAbortedOutputs(
   const isAbortedIn = (log: LogIndex, input: number): boolean =>
     isAborted(input) && log === evidence.logs.ofInput(deliveries, input);
   const mayBeAborted = evidence.logs.all.some(hasAbortedRead);
-  const arrived = new Set(
-    arrivals.sinks
-      .flatMap(({ inputs }) => inputs)
-      .filter((input) => (isAborted(input) ? isForbidden : mayBeAborted)),
+  // An output that a read has seen counts even if the sink no longer has it (rule `harm-stays`).
+  const forbidden = [...variants.keys()].filter((input) =>
+    deliveries.sinks.some(
+      (sink) =>
+        sink.seenCount(input) > 0 &&
+        statusOf(deliveries, input, sink, isForbidden).status === "forbidden",
+    ),
   );
+  const others = arrivals.sinks.flatMap(({ inputs }) =>
+    inputs.filter((input) => mayBeAborted && !isAborted(input)),
+  );
+  const arrived = new Set([...forbidden, ...others]);
   for (const [index, { copies }] of journeysOf(evidence, arrivals, [...arrived])) {
     for (const { log, offset } of copies) {
       const read = findings.tallyAt(log, "aborted-read", offset);

@@ -79,7 +79,7 @@ export function findPassedOver(
       clientId: null,
       group: null,
       lastSeen: deliveries.irregular.isCommitted(input) === true ? "committed" : undefined,
-      owedTo: arrivals.sinksLacking(input).map(({ name }) => name),
+      missingFrom: arrivals.sinksLacking(input).map(({ name }) => name),
       explanation: {
         fault: null,
         cause: { code: "unusual-passed-over", variant },

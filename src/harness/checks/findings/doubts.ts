@@ -4,7 +4,8 @@ import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtOrder } from "./reordered.ts";
-import type { CodedDoubt } from "../doubt.ts";
+import type { Deliveries } from "../deliveries.ts";
+import { type CodedDoubt, withoutEffectsOfExit } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
@@ -21,7 +22,7 @@ export interface CheckResults {
 interface RunResults {
   readonly liveness: LivenessResult;
   readonly hasCheck: boolean;
-  readonly fatalExits: { unanswered(doubts: readonly CodedDoubt[]): CodedDoubt[] };
+  readonly deliveries: Deliveries;
   readonly doubts: readonly CodedDoubt[];
 }
 
@@ -62,7 +63,7 @@ export function findDoubts(
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),
     ...doubtCommits(options, results.uncheckedGroups),
   ];
-  return run === undefined ? doubts : run.fatalExits.unanswered(doubts);
+  return run === undefined ? doubts : withoutEffectsOfExit(doubts, run.deliveries);
 }
 
 function doubtTraffic(

@@ -2,12 +2,10 @@ import { actionNamed } from "../../../intercept/faults/actions.ts";
 import { ERRORS } from "../../../protocol/errors/table.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { hasRejected, lowLimitsOf } from "../evidence/low-limits.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Explanation } from "./findings.ts";
 import { generalFix } from "./fix.ts";
-
-/** Kafka's default for a topic without a `max.message.bytes` of its own. */
-const DEFAULT_MAX_MESSAGE_BYTES = 1_048_588;
 
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(
@@ -31,21 +29,11 @@ export function faultBehindFailure(
   return isRetriable(send) ? cluster.faultBehind(send.nodeId, send.resultMs) : null;
 }
 
-/**
- * Rule `too-large-may-be-dropped`: explains the loss of a record whose last send was rejected for its size while a
- * fault had lowered its topic's limit, which was raised again later. Returns null for any other send.
- */
+/** Explains the loss of a record whose last send a fault has made too large. Returns null for any other send. */
 export function explainTooLarge({ cluster }: Evidence, send: Send): Explanation | null {
   if (send.error !== "MESSAGE_TOO_LARGE") return null;
-  const limits = cluster.faults.flatMap((fault) => {
-    const value =
-      fault.change?.topic === send.topic ? fault.change.config["max.message.bytes"] : undefined;
-    return value === undefined ? [] : { fault, bytes: Number(value ?? DEFAULT_MAX_MESSAGE_BYTES) };
-  });
-  const low = limits.findLast(({ fault }) => fault.startMs <= send.resultMs);
-  const next = limits.find(({ fault }) => fault.startMs > send.resultMs);
-  if (low === undefined || next === undefined || low.bytes >= next.bytes) return null;
-  const { fault } = low;
+  const { fault } = lowLimitsOf(cluster.faults).find((limit) => hasRejected(limit, send)) ?? {};
+  if (fault === undefined) return null;
   return { fault, cause: { code: "dropped-too-large" }, fix: generalFix("keep-rejected") };
 }
 

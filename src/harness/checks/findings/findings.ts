@@ -79,9 +79,9 @@ export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs
   readonly clientId: string | null;
   readonly group: string | null;
   readonly explanation: Explanation;
-  /** For `missing`, the sinks in which the records are owed. */
-  readonly owedTo?: readonly string[];
-  /** For `missing`, whether one of those sinks has some of the outputs that each input owes it. */
+  /** For `missing`, the sinks that lack the records. */
+  readonly missingFrom?: readonly string[];
+  /** For `missing`, whether one of those sinks has some of the outputs that each input must have there. */
   readonly isPartial?: boolean;
   /** For `missing`, a topic that has the records, and that the application's description does not name. */
   readonly unnamedTopic?: string | undefined;
@@ -184,7 +184,7 @@ export class Findings {
       sink,
       lastSeen,
       sameRecordsAs,
-      incident.owedTo?.join(),
+      incident.missingFrom?.join(),
       incident.isPartial,
       incident.unnamedTopic,
     ];

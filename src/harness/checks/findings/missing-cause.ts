@@ -52,6 +52,11 @@ export function explainReusedId(evidence: Evidence, acceptedMs: readonly number[
   return { fault, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
 }
 
+/** The application has reported the failure, so no retry or flush closes the gap between its two writes. */
+export function asDualWrite({ fault }: Explanation): Explanation {
+  return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
+}
+
 /** Under acks=0, there is no acknowledgement to wait for. */
 function waitingFix(evidence: Evidence, clientId: string | null): Fix {
   const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));

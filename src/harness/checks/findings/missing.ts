@@ -20,6 +20,7 @@ import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
 import { type Sighting, Sightings } from "./last-seen.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
 import {
+  asDualWrite,
   explainRejected,
   explainReusedId,
   explainUnconsumed,
@@ -42,7 +43,7 @@ interface Place extends Pick<Incident, "log" | "clientId" | "group" | "unnamedTo
 }
 
 /**
- * Accounts for each owed id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
+ * Accounts for each required or excused id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
  * application, or as an input that the cluster has `lost`.
  */
 export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
@@ -50,7 +51,8 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
   if (arrivals === null) return;
   excuseSkippedProbes(evidence, arrivals, findings);
   if (!arrivals.isFinal) return;
-  if (arrivals.absent.length > 0) addAbsentIds(evidence, run, arrivals, findings);
+  if (arrivals.absent.length + arrivals.excused.length > 0)
+    addAbsentIds(evidence, run, arrivals, findings);
   findPassedOver(evidence, run, findings);
   // The application had not accepted the other abandoned writes, or has delivered them in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
@@ -65,7 +67,7 @@ function excuseSkippedProbes(
   for (const log of logs.all.filter(({ topic }) => topic === deliveries.source?.topic)) {
     for (const { replaced } of findings.talliesOf(log, "skipped")) {
       for (const [index, offset] of deliveries.offsets.entries()) {
-        if (deliveries.partitions[index] === log.partition && !deliveries.isOwed(index))
+        if (deliveries.partitions[index] === log.partition && !deliveries.isRequired(index))
           replaced.add(offset);
       }
     }
@@ -92,7 +94,9 @@ function addAbsentIds(
   findings: Findings,
 ): void {
   const { deliveries, newestArrived, uncertain } = arrivals;
-  const certain = arrivals.absent.filter((index) => !uncertain.has(index));
+  const certain = [...arrivals.absent, ...arrivals.excused]
+    .filter((index) => !uncertain.has(index))
+    .sort((a, b) => a - b);
   const isReused = (index: number): boolean => deliveries.withSameId(index).length > 1;
   const absent = certain.filter((index) => !isReused(index));
   const sightings = new Sightings(evidence, arrivals);
@@ -157,7 +161,7 @@ class MissingRecords {
     return true;
   }
 
-  /** Rule `reused-id`. The records with that id may be those of another input, so they show nothing about this one. */
+  /** The records with a reused id may be those of another input, so they show nothing about this one. */
   addReused(index: number): void {
     const { deliveries } = this.#arrivals;
     const timesMs = deliveries.withSameId(index).map((each) => deliveries.acceptedMs[each] ?? 0);
@@ -205,26 +209,28 @@ class MissingRecords {
     const lacking = this.#arrivals.sinksLacking(index);
     const explanation =
       known?.incident.explanation ?? explainNeighbour(deliveries, index, place.explain());
-    const mayBeDropped = explanation.cause.code === "dropped-too-large";
+    const { status, reason } = this.#arrivals.statusOf(index);
+    // Only the ledger shows that an input had left the memory for a topic on the way, where a group has committed past it.
+    const wasInKafka = reason === "in-memory" && lastSeen === "committed";
+    const severity = status === "required" || wasInKafka ? "error" : "warning";
     const tally = this.#findings.tally({
       kind: "missing",
-      severity: mayBeDropped ? "warning" : "error",
+      severity,
       isEndToEnd: true,
       lastSeen,
       sameRecordsAs: known?.incident.kind,
       log,
       clientId,
       group,
-      explanation,
-      owedTo: lacking.map(({ name }) => name),
+      explanation: reason === "dual-write" ? asDualWrite(explanation) : explanation,
+      missingFrom: lacking.map(({ name }) => name),
       isPartial: lacking.some((sink) => sink.finalCount(index) > 0),
       unnamedTopic,
     });
     tally.addId(ids[index], offset, timeMs);
-    if (mayBeDropped || known?.incident.kind !== "abandoned" || failOn.includes("abandoned"))
-      return;
+    if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;
     this.#findings
-      .tally({ ...known.incident, severity: "error", isEndToEnd: true })
+      .tally({ ...known.incident, severity, isEndToEnd: true })
       .addId(ids[index], null, timeMs);
   }
 

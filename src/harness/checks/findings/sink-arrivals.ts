@@ -32,7 +32,7 @@ interface Arrival {
   readonly journey: Journey;
 }
 
-/** Finds the outputs that an input has beyond those that are owed. */
+/** Finds the outputs that an input has beyond those that are required. */
 export function findRepeatedArrivals(
   evidence: Evidence,
   { arrivals, guarantee }: RunEvidence,
@@ -42,7 +42,7 @@ export function findRepeatedArrivals(
   const { variants, repeated } = arrivals.deliveries;
   for (const sink of arrivals.sinks) {
     const { repeats } = sink;
-    // What becomes of an aborted input is for the rule `no-aborted-output` to judge.
+    // Any output of an aborted input is an `aborted-read` instead.
     const inputs = [...repeats.keys()].filter((each) => variants.get(each) !== "aborted");
     for (const [index, journey] of journeysOf(evidence, arrivals, inputs)) {
       // If the feed has supplied an input twice, only an idempotent application must deliver it once.
@@ -50,14 +50,14 @@ export function findRepeatedArrivals(
       const fedCount = guarantee.includes("idempotent")
         ? 1
         : Math.max(minCount, countFedCopies(journey));
-      const excusedCount = (fedCount - 1) * sink.owedCount;
+      const excusedCount = (fedCount - 1) * sink.requiredCount;
       const positions = repeats.get(index)?.slice(excusedCount) ?? [];
       report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
     }
   }
 }
 
-/** Finds the ids that first arrived behind a later one with their key, if the run asks for order (rule `order-per-key`). */
+/** Finds the ids that first arrived behind a later one with their key, if the run asks for order. */
 export function findLateArrivals(
   evidence: Evidence,
   { arrivals, failingKinds }: RunEvidence,

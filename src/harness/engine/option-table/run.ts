@@ -149,6 +149,13 @@ export const APPLICATION_OPTIONS = {
     help: "Where an output has a serial id: a JSON Pointer, column:NUMBER or pattern:REGEX, for all sinks or for each",
     save: save.asIs,
   },
+  outputsPerInput: {
+    type: values.outputCounts,
+    flag: "--outputs-per-input <count>",
+    help: 'How many different outputs an input has, or "varies", for all of --expect or for each',
+    defaultHelp: "as in the baseline",
+    save: save.asIs,
+  },
   check: {
     type: values.text,
     flag: "--check <command>",

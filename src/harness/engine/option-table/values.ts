@@ -106,6 +106,23 @@ export const integer = {
   parse: (argument) => (/^-?\d+$/.test(argument) ? Number(argument) : fail("Expected an integer.")),
 } satisfies ValueType<number>;
 
+const OUTPUT_COUNT = 'must be a number from 1, or "varies"';
+const outputCount = ({ z }: SchemaKit) =>
+  z.union([z.int().min(1, OUTPUT_COUNT), z.literal("varies")], OUTPUT_COUNT);
+
+export const outputCounts: ValueType<readonly (number | "varies")[]> = {
+  schema: (kit) => kit.z.array(outputCount(kit)),
+  file: (kit) =>
+    kit.z
+      .union([outputCount(kit), kit.z.array(outputCount(kit))], OUTPUT_COUNT)
+      .transform((value) => [value].flat()),
+  parse: (argument, earlier = []) => [
+    ...earlier,
+    argument === "varies" ? argument : integer.parse(argument),
+  ],
+  collects: "list",
+};
+
 export const positiveNumber = {
   schema: ({ z }) => z.number().positive(),
   parse: (argument) =>

@@ -38,8 +38,8 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   if (hasOnlyCheck) {
     await probeRarely(dependencies, (isReady) => waitFor("the application to start", isReady));
     tracker.pauseFeed(false);
-    await waitFor("the application to take input", () => deliveries.isOwedEverywhere);
-    if (!deliveries.ids.some((_, input) => deliveries.isOwed(input))) return false;
+    await waitFor("the application to take input", () => deliveries.haveProbesEnded);
+    if (!deliveries.ids.some((_, input) => deliveries.isRequired(input))) return false;
   }
   const expected = deliveries.sinks.filter(({ isAlternative }) => !isAlternative);
   if (expected.length > 0) {

@@ -161,6 +161,11 @@ function acceptanceOf(deliveries: Deliveries | null, index: number | undefined):
   if (deliveries === null || deliveries.source === null || index === undefined) return [];
   if (deliveries.variants.get(index) === "aborted") return [];
   const { acceptedMs, source } = deliveries;
+  const failure = deliveries.unaccepted.get(index);
+  if (failure !== undefined) {
+    const text = `It was sent (${source.name}), but not accepted: ${failure.error}.`;
+    return [{ kind: "accepted", timeMs: failure.timeMs, text }];
+  }
   return deliveries.withSameId(index).map((input) => ({
     kind: "accepted",
     timeMs: acceptedMs[input] ?? 0,

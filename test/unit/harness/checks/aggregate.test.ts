@@ -54,8 +54,8 @@ class CheckedRun extends ScriptedRun {
 describe("checked-aggregate", () => {
   test("the probes of a partition end with its first fetch", () => {
     const { deliveries } = new CheckedRun().liveness;
-    expect([0, 1, 2].map((input) => deliveries.isOwed(input))).toEqual([false, true, false]);
-    expect(deliveries.isOwedEverywhere).toBe(false);
+    expect([0, 1, 2].map((input) => deliveries.isRequired(input))).toEqual([false, true, false]);
+    expect(deliveries.haveProbesEnded).toBe(false);
   });
 
   test("a check that passes after a flush leaves no doubt, and the headline names it", async () => {

@@ -274,16 +274,17 @@ describe("of two records that were sent together", () => {
 });
 
 describe("blocked-is-not-missing", () => {
-  test("pending input is not owed after the run has given up, but an earlier loss is", () => {
+  test("pending input is not required after the run has given up, but an earlier loss is", () => {
     const run = new IrregularRun();
     run.crashLoop();
-    const owed = () => [run.earlier, run.before, run.after].map((i) => run.deliveries.isOwed(i));
-    expect(owed()).toEqual([true, true, true]);
+    const required = () =>
+      [run.earlier, run.before, run.after].map((i) => run.deliveries.isRequired(i));
+    expect(required()).toEqual([true, true, true]);
     run.giveUp();
-    expect(owed()).toEqual([true, false, false]);
+    expect(required()).toEqual([true, false, false]);
     // The group would receive the earlier input again.
     run.commitUpTo([0, 1]);
-    expect(owed()).toEqual([false, false, false]);
+    expect(required()).toEqual([false, false, false]);
   });
 
   describe("when the run gives up, a neighbour in another partition", () => {
@@ -310,26 +311,26 @@ describe("blocked-is-not-missing", () => {
       ["it is not committed", { isCommitted: false }],
       ["it may wait in an outbox", { isOvertaken: false }],
       ["the block is behind the consumer", { isBlockCommitted: true }],
-    ] as const)("is not owed if %s", ([, options]) => {
+    ] as const)("is not required if %s", ([, options]) => {
       const { run, neighbour } = blockedBeside(options);
       run.giveUp();
-      expect(run.deliveries.isOwed(neighbour)).toBe(false);
+      expect(run.deliveries.isRequired(neighbour)).toBe(false);
     });
 
-    test("is not owed if a later stage without commits may have it", () => {
+    test("is not required if a later stage without commits may have it", () => {
       const { run, neighbour } = blockedBeside({});
       run.deliveries.fetchedTopics.add("orders").add("parsed");
       run.giveUp();
-      expect(run.deliveries.isOwed(neighbour)).toBe(false);
+      expect(run.deliveries.isRequired(neighbour)).toBe(false);
     });
 
-    test("is not owed if it was sent during the wait, and may be in flight", () => {
+    test("is not required if it was sent during the wait, and may be in flight", () => {
       const { run } = blockedBeside({});
       const [recent, next] = [run.feed(1)[0]!, run.feed(1)[0]!];
       run.write([next]);
       run.commitUpTo([run.before, next]);
       run.giveUp();
-      expect(run.deliveries.isOwed(recent)).toBe(false);
+      expect(run.deliveries.isRequired(recent)).toBe(false);
     });
   });
 

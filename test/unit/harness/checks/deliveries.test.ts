@@ -87,14 +87,14 @@ describe("learned-shape: two outputs for each input", () => {
   test("are no duplicates, and the report states their number", async () => {
     const report = await afterBaseline(undefined, [0, 1]).audit(EXACTLY_ONCE);
     expect(resultOf(report)).toEqual(["passed"]);
-    expect(formatSummary(report, { color: false })).toContain("2 different outputs in file:out");
+    expect(formatSummary(report, { color: false })).toContain("Outputs per input in file:out: 2");
   });
 
   test.each([
     { contents: [0], lines: ["missing 103"] },
     { contents: [0, 0], lines: ["missing 103", "duplicated 103"] },
     { contents: [0, 1, 2], lines: ["duplicated 103"] },
-  ])("are owed, so that $contents fails", async ({ contents, lines }) => {
+  ])("are required, so that $contents fails", async ({ contents, lines }) => {
     const run = afterBaseline(undefined, [0, 1]);
     run.write(run.feed(0), { contents });
     expect(resultOf(await run.audit(EXACTLY_ONCE))).toEqual(["failed", ...lines]);
@@ -127,7 +127,7 @@ describe("learned-shape: two outputs for each input", () => {
 });
 
 describe("several sinks", () => {
-  test("each expected sink is owed every id", async () => {
+  test("every id is required in each expected sink", async () => {
     const run = afterBaseline(["file:out", "file:shipments"]);
     run.write(run.feed(0));
     const report = await run.audit();

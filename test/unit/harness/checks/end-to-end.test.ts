@@ -1,4 +1,6 @@
 import { describe, expect, test } from "vitest";
+import { TooLargeRecorder } from "../../../../src/harness/application/delivery/too-large.ts";
+import { IdMatcher } from "../../../../src/harness/checks/evidence/id-matcher.ts";
 import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
@@ -51,8 +53,23 @@ describe("too-large-may-be-dropped", () => {
     return script;
   }
 
+  /** Audits a run that has looked up the rejected inputs in the ledger. */
+  async function auditOf(script: Script, arrived: readonly number[]) {
+    const [{ runEvents }, source] = [delivered(arrived), script.source()];
+    const recorder = new TooLargeRecorder({
+      timeline: {
+        append: (fact) => void runEvents.push({ timeMs: runEvents.at(-1)!.timeMs, ...fact }),
+      },
+      ledger: { faults: () => source.faults, requests: () => source },
+      finderOf: () => IdMatcher.of(IDS),
+    });
+    for (const event of runEvents) recorder.read(event);
+    await recorder.poll();
+    return script.audit({ runEvents });
+  }
+
   test("makes the loss a warning, with or without a sink", async () => {
-    const report = await rejected("MESSAGE_TOO_LARGE", true).audit(delivered([0, 2, 3]));
+    const report = await auditOf(rejected("MESSAGE_TOO_LARGE", true), [0, 2, 3]);
     expect([report.verdict, ...linesOf(report)]).toEqual([
       "passed",
       "warning missing rejected 1 102",
@@ -65,7 +82,7 @@ describe("too-large-may-be-dropped", () => {
     ["a record that is too large for the real limit", "MESSAGE_TOO_LARGE", false, [0, 2, 3]],
     ["another error", "INVALID_RECORD", true, [0, 2, 3]],
   ] as const)("does not excuse %s", async ([, error, isDuring, arrived]) => {
-    const report = await rejected(error, isDuring).audit(delivered([...arrived]));
+    const report = await auditOf(rejected(error, isDuring), arrived);
     expect(report.verdict).toBe("failed");
   });
 
@@ -80,7 +97,7 @@ describe("too-large-may-be-dropped", () => {
     script.send(["102"], { result: "MESSAGE_TOO_LARGE" });
     script.configure(after, topic);
     script.send(["103", "104"]);
-    expect((await script.audit(delivered([0, 2, 3]))).verdict).toBe("failed");
+    expect((await auditOf(script, [0, 2, 3])).verdict).toBe("failed");
   });
 });
 

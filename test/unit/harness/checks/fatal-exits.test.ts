@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { FatalExits } from "../../../../src/harness/checks/fatal-exits.ts";
-import type { Incident } from "../../../../src/harness/checks/findings/findings.ts";
-import type { LastSeen } from "../../../../src/harness/checks/types.ts";
+import { SinkOutputs } from "../../../../src/harness/checks/outputs.ts";
 import type { RunBeginEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, type DeliveryChanges } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
@@ -14,12 +13,7 @@ const CRASH: RunFact = { kind: "crash" };
 const WAIT: RunFact = { kind: "wait-begin", goal: "catch-up" };
 
 /** Whether an id that was accepted at `timeMs` may be missing. The events have the times 1, 2 and so on. */
-function isExplained(
-  timeMs: number,
-  facts: RunFact[],
-  run: Partial<RunBeginEvent> = {},
-  lastSeen: LastSeen = "never-sent",
-): boolean {
+function isExplained(timeMs: number, facts: RunFact[], run: Partial<RunBeginEvent> = {}): boolean {
   const check = new FatalExits();
   const begin = {
     kind: "run-begin",
@@ -28,8 +22,9 @@ function isExplained(
     ...run,
   } as RunBeginEvent;
   for (const [index, fact] of [begin, ...facts].entries()) check.read({ ...fact, timeMs: index });
-  const incident = { kind: "missing", lastSeen } as Incident;
-  return check.explains({ incident, startMs: timeMs, endMs: timeMs });
+  check.read({ kind: "input", id: "", partition: 0, timeMs });
+  const sink = new SinkOutputs({ name: "sink", topic: null, isAlternative: false });
+  return check.wasInMemory(facts.filter(({ kind }) => kind === "input").length, sink);
 }
 
 describe("fatal-exit", () => {
@@ -50,8 +45,17 @@ describe("fatal-exit", () => {
     expect(isExplained(2, [WAIT, line, wait, BEGIN, FATAL, CRASH])).toBe(true);
   });
 
-  test("an id that a group has committed past was not only in memory", () => {
-    expect(isExplained(2, [BEGIN, FATAL, CRASH], {}, "committed")).toBe(false);
+  test("an id that a group has committed past was not only in memory", async () => {
+    const script = new Script();
+    script.send(["101", "102", "103", "104"]);
+    script.join();
+    script.fetch(0, 3);
+    script.commit(4);
+    const run = new ScriptedRun({ survivesKill: false }, 1_100);
+    for (const fact of [BEGIN, FATAL, CRASH]) run.append(fact);
+    run.wait("end");
+    const { findings } = await script.audit(delivered([0, 2, 3], { runEvents: run.events }));
+    expect(findings).toMatchObject([{ kind: "missing", severity: "error", lastSeen: "committed" }]);
   });
 
   test("the write that has met the error is no error, although the restarted producer goes on", async () => {
@@ -114,7 +118,11 @@ describe("fatal-exit", () => {
     test("an id that the application has accepted when it worked again was lost later", () => {
       const facts = [BEGIN, FATAL, INPUT, CRASH, INPUT, arrival(1), INPUT];
       expect([3, 7].map((timeMs) => isExplained(timeMs, facts))).toEqual([true, false]);
-      expect(isExplained(7, [...facts, CRASH])).toBe(true);
+      expect(isExplained(7, [...facts, CRASH, INPUT, arrival(3)])).toBe(true);
+    });
+
+    test("later input stays required while the application keeps exiting", () => {
+      expect(isExplained(4, [BEGIN, FATAL, CRASH, INPUT, CRASH])).toBe(false);
     });
   });
 

@@ -3,7 +3,7 @@ const SAMPLE_COUNT = 5;
 
 /**
  * The ids that an application has assigned. It tells a new input with a reused id from a request that the application
- * may have taken for a retry, to which it returns the existing id on purpose (rule `reused-id`).
+ * may have taken for a retry, to which it returns the existing id on purpose.
  */
 export class AssignedIds {
   /** The ids that have been in more than one response. */

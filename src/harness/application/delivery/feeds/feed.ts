@@ -4,7 +4,10 @@ import type { RequestStep } from "../common/request-step.ts";
 import type { Inputs } from "./inputs.ts";
 
 /** The position at which an input was accepted, its variant, and how long that took. */
-export type Receipt = Pick<InputEvent, "partition" | "offset" | "variant" | "latencyMs">;
+export type Receipt = Pick<
+  InputEvent,
+  "partition" | "offset" | "variant" | "latencyMs" | "failure"
+>;
 
 /** A parsed `feed` option, with the traits of its kind. */
 export interface FeedSpec extends Endpoint {

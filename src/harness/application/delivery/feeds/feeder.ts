@@ -14,6 +14,8 @@ export interface FeederOptions {
   /** Inputs per second, or null to adapt to the arrivals. */
   readonly rate: number | null;
   readonly onAccepted: (id: string, receipt: Receipt) => void;
+  /** Called for an input without a variant that was not accepted, with the time that the attempt took. */
+  readonly onFailed?: (id: string, error: string, latencyMs: number) => void;
   /** Called for each input, with the reason why it was not accepted or with null. */
   readonly onResult: (error: string | null, httpStatus?: number) => void;
 }
@@ -233,7 +235,7 @@ export class Feeder {
   }
 
   async #deliver(id: string, variant?: InputVariant, beside?: string): Promise<void> {
-    const { feed, clock, onAccepted, onResult } = this.#options;
+    const { feed, clock, onAccepted, onFailed, onResult } = this.#options;
     const sentMs = clock.nowMs();
     try {
       const receipt = await feed.send(id, variant, beside);
@@ -242,7 +244,9 @@ export class Feeder {
       onAccepted(id, { variant, latencyMs: Math.ceil(clock.nowMs() - sentMs), ...receipt });
       onResult(null);
     } catch (error) {
-      if (this.#state !== "stopped") onResult(reasonOf(error), httpStatusOf(error));
+      if (this.#state === "stopped") return;
+      if (variant === undefined) onFailed?.(id, reasonOf(error), clock.nowMs() - sentMs);
+      onResult(reasonOf(error), httpStatusOf(error));
     }
   }
 }

@@ -172,19 +172,20 @@ export class SinkWatcher {
 
   /**
    * Returns the input for which an output counts, given the first input with its id. Each input with a reused id needs its own
-   * output (rule `reused-id`). Inputs that have arrived keep theirs. Next is the newest, because the older one is likely lost.
+   * output. Inputs that have arrived keep theirs. Next is the newest, because the older one is likely lost.
    */
   #ownerOf(first: number, digest: number, shares: Shares): number {
     const { deliveries, name } = this.#options;
     const inputs = deliveries.withSameId(first);
     if (inputs.length === 1) return first;
-    const owedCount = deliveries.sinks.find((sink) => sink.name === name)?.owedCount ?? 1;
+    const requiredCount = deliveries.sinks.find((sink) => sink.name === name)?.requiredCount ?? 1;
     const shareOf = (input: number) => getOrCreate(shares, input, () => new Set<number>());
     const seen = inputs.filter((input) => this.#outputCounts.has(input));
     const lacking = [...seen, ...inputs.toReversed()].filter(
       (input) => !shareOf(input).has(digest),
     );
-    const owner = lacking.find((input) => shareOf(input).size < owedCount) ?? lacking[0] ?? first;
+    const owner =
+      lacking.find((input) => shareOf(input).size < requiredCount) ?? lacking[0] ?? first;
     shareOf(owner).add(digest);
     return owner;
   }

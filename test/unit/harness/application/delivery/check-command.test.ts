@@ -6,25 +6,21 @@ import {
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
 import { redactFact, redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
 import type { RunEvent, RunFact } from "../../../../../src/harness/timeline/run-events.ts";
-import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { PipelineRun } from "../../checks/support/pipeline-run.ts";
 
 const inputOf = (id: string, input?: number): SentInput => ({ id, key: null, value: id, input });
 
-/** Runs a command after a probe, an owed input and an aborted one, and resolves with its result. */
+/** Runs a command after a probe, a required input and an aborted one, and resolves with its result. */
 async function resultOf(command: string, sent: readonly SentInput[] = [], events: RunEvent[] = []) {
   const run = new PipelineRun([]);
   run.feed(0);
   run.send("Fetch");
   run.feed(0);
   run.append({ kind: "input", id: "103", partition: 0, offset: 2, variant: "aborted" });
+  for (const event of events) run.deliveries.read(event);
   const facts: RunFact[] = [];
   const timeline = {
     append: (fact: RunFact) => void facts.push(fact),
-    follow<Reader extends EventReader>(reader: Reader): Reader {
-      for (const event of events) reader.read(event);
-      return reader;
-    },
     nowMs: () => 0,
   };
   const options = { command, env: {}, timeline, deliveries: run.deliveries, sent: () => sent };

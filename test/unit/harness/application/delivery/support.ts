@@ -32,6 +32,7 @@ export function trackerOf(
       },
     },
     clock,
+    ledger: { faults: () => [], requests: () => expect.unreachable() },
     env: {},
     instanceCount: 1,
     hasDriver: false,

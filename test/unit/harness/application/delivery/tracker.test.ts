@@ -61,6 +61,50 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
+test("an input that was not accepted is pending once one of two sinks has it", async () => {
+  const bodies: string[] = [];
+  const server = createHttpServer((request, response) => {
+    void text(request).then((body) => {
+      bodies.push(body);
+      response.writeHead(500).end();
+    });
+  });
+  const { tracker, print, pollLater } = await prepare({
+    feed: `http://127.0.0.1:${await listen(server)}/`,
+    expect: ["stdout:row (.*)", "stdout:event (.*)"],
+  });
+  tracker.pauseFeed(true);
+  tracker.startFeed();
+  await tracker.feedControl!.send([null, null]);
+  expect((await pollLater()).ids).toEqual([]);
+  print(`row ${bodies[1]}`);
+  const deliveries = await pollLater();
+  expect([deliveries.unaccepted.get(0)?.error, deliveries.isPending(0)]).toEqual([
+    expect.stringContaining("HTTP 500"),
+    true,
+  ]);
+  print(`event ${bodies[1]}`);
+  expect((await pollLater()).isPending(0)).toBe(false);
+  expect((await finish(tracker)).ids).toHaveLength(1);
+});
+
+test.for([
+  [undefined, 1],
+  [[2], 0],
+] as const)(
+  "with outputsPerInput %j, one output completes %d inputs",
+  async ([outputsPerInput, count]) => {
+    const { accept, print, poll } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+      outputsPerInput,
+    });
+    accept("a");
+    print("done a");
+    expect((await poll()).arrivedCount).toBe(count);
+  },
+);
+
 describe("accepted ids", () => {
   test("an arrival counts although it was read before its acceptance", async () => {
     const { print, accept, poll, pollLater, finalSink } = await prepare({

@@ -75,8 +75,8 @@ export class PipelineRun extends ScriptedRun {
   ): Promise<AuditReport> {
     // A later input comes through, so that the application has not stalled.
     const last = this.feed(0);
-    for (const { name, owedCount, isAlternative } of this.deliveries.sinks) {
-      const contents = Array.from({ length: owedCount }, (_, index) => index);
+    for (const { name, requiredCount, isAlternative } of this.deliveries.sinks) {
+      const contents = Array.from({ length: requiredCount }, (_, index) => index);
       if (!isAlternative && this.deliveries.hasComeThrough)
         this.write(last, { sink: name, contents });
     }

@@ -1,0 +1,74 @@
+// Rule `required-arrives`: required input arrives, and forbidden input does not. The checks, the waits and the option
+// `check` all learn from `statusOf` which is which. The statuses are Jepsen's `ok`, `info` and `fail`.
+import type { InputVariant } from "../timeline/run-events.ts";
+import { isIrregular } from "../timeline/variants.ts";
+import type { SinkOutputs } from "./outputs.ts";
+
+/** Whether an input must, may or must not be in a sink, and why. */
+export type InputStatus =
+  | { readonly status: "required"; readonly reason: "accepted" | "dual-write" }
+  | { readonly status: "optional"; readonly reason: OptionalReason }
+  | { readonly status: "forbidden"; readonly reason: "aborted" };
+
+type OptionalReason =
+  | "aborted"
+  | "probe"
+  | "invalid-or-unusual"
+  | "behind-invalid"
+  | "not-accepted"
+  | "too-large"
+  | "in-memory";
+
+/** A sink, or the output without ids that the option `check` reads. */
+export type Destination = SinkOutputs | "check";
+
+/** What the events of a run so far say about its inputs. An input is known by its number. */
+export interface InputFacts {
+  readonly expectedSinks: readonly SinkOutputs[];
+  readonly variants: ReadonlyMap<number, InputVariant>;
+  readonly unaccepted: ReadonlyMap<number, unknown>;
+  readonly tooLarge: ReadonlySet<number>;
+  readonly irregular: { isHeldUp(input: number): boolean };
+  readonly fatalExits: { wasInMemory(input: number, destination: Destination): boolean };
+  isProbe(input: number): boolean;
+}
+
+/** Returns the status of an input in a sink. The first row that applies decides. */
+// oxlint-disable-next-line complexity -- Each branch is one row of the table, which is easiest to read in one piece.
+export function statusOf(
+  facts: InputFacts,
+  input: number,
+  sink: Destination,
+  isExactlyOnce = false,
+): InputStatus {
+  const variant = facts.variants.get(input);
+  // An obstacle on the way does not excuse an output that has been in the sink, and has vanished from there.
+  const isOnItsWay = sink === "check" || sink.seenCount(input) < sink.requiredCount;
+
+  if (variant === "aborted") return isExactlyOnce ? FORBIDDEN : optional("aborted");
+  if (facts.isProbe(input)) return optional("probe");
+  if (isIrregular(variant)) return optional("invalid-or-unusual");
+  if (isOnItsWay && facts.irregular.isHeldUp(input)) return optional("behind-invalid");
+  if (facts.unaccepted.has(input))
+    return isInAnySink(facts, input) ? DUAL_WRITE : optional("not-accepted");
+  if (isOnItsWay && facts.tooLarge.has(input)) return optional("too-large");
+  if (isOnItsWay && facts.fatalExits.wasInMemory(input, sink)) return optional("in-memory");
+  return ACCEPTED;
+}
+
+/** Whether a fault has made an ordinary, accepted input optional. Its loss is no error, but the user gets a warning. */
+export function isExcused({ reason }: InputStatus): boolean {
+  return reason === "too-large" || reason === "in-memory";
+}
+
+const ACCEPTED: InputStatus = { status: "required", reason: "accepted" };
+const DUAL_WRITE: InputStatus = { status: "required", reason: "dual-write" };
+const FORBIDDEN: InputStatus = { status: "forbidden", reason: "aborted" };
+
+function optional(reason: OptionalReason): InputStatus {
+  return { status: "optional", reason };
+}
+
+function isInAnySink({ expectedSinks }: InputFacts, input: number): boolean {
+  return expectedSinks.some((sink) => sink.finalCount(input) > 0);
+}

@@ -1,0 +1,154 @@
+import { describe, expect, test } from "vitest";
+import { finderOf } from "../../../../src/harness/checks/evidence/arrivals.ts";
+import { IdMatcher } from "../../../../src/harness/checks/evidence/id-matcher.ts";
+import { statusOf } from "../../../../src/harness/checks/status.ts";
+import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
+import { PipelineRun } from "./support/pipeline-run.ts";
+import { Script } from "./support/script.ts";
+import type { RunChanges } from "./support/scripted-run.ts";
+
+const SINKS = ["file:rows", "file:events"];
+
+/** Returns a run whose input 0 was a probe, and whose input 1 has come through. */
+function started(changes: RunChanges = {}): PipelineRun {
+  const run = new PipelineRun(SINKS, {}, changes);
+  run.feed(0, 0);
+  for (const sink of SINKS) run.write([1], { sink });
+  run.endBaseline();
+  return run;
+}
+
+function statusesOf({ deliveries }: PipelineRun, input: number, isExactlyOnce = false): string[] {
+  return deliveries.sinks
+    .map((sink) => statusOf(deliveries, input, sink, isExactlyOnce))
+    .map(({ status, reason }) => `${status} ${reason}`);
+}
+
+describe("statusOf", () => {
+  test.for([
+    [undefined, false, "required accepted"],
+    ["committed", true, "required accepted"],
+    ["truncated", false, "optional invalid-or-unusual"],
+    ["large", false, "optional invalid-or-unusual"],
+    ["aborted", false, "optional aborted"],
+    ["aborted", true, "forbidden aborted"],
+  ] as const)("the variant %s, with exactly-once %s, is %s", ([variant, isExactlyOnce, status]) => {
+    const run = started();
+    expect(statusesOf(run, run.feedVariant(variant, 0), isExactlyOnce)).toEqual([status, status]);
+  });
+
+  test("a probe is optional", () => {
+    expect(statusesOf(started(), 0)).toEqual(["optional probe", "optional probe"]);
+  });
+
+  test("no wait is for an input that was too large, but a sink that has had it must keep it", () => {
+    const run = started();
+    run.feed(0, 0);
+    run.write([2], { sink: "file:rows" });
+    expect(run.deliveries.firstPending).toBe(2);
+    run.append({ kind: "inputs-too-large", inputs: [2] });
+    expect(statusesOf(run, 2)).toEqual(["required accepted", "optional too-large"]);
+    expect(run.deliveries.firstPending).toBe(3);
+  });
+
+  test.for([true, false])(
+    "after a fatal exit, input is pending if its source can deliver it again: %s",
+    (survivesKill) => {
+      const run = started({ survivesKill });
+      run.append({ kind: "step-begin", names: [] });
+      run.feed(0);
+      run.append({ kind: "step-end", name: "error", steps: [], outcome: "hit", isFatal: true });
+      run.append({ kind: "crash" });
+      expect(run.deliveries.isPending(2)).toBe(survivesKill);
+    },
+  );
+});
+
+describe("an input that was not accepted", () => {
+  function failedWith(sinks: readonly string[]): PipelineRun {
+    const run = started();
+    run.append({
+      kind: "input",
+      id: "103",
+      partition: -1,
+      failure: { timeMs: 0, error: "HTTP 500" },
+    });
+    expect(run.deliveries.firstPending).toBe(3);
+    for (const sink of sinks) run.write([2], { sink });
+    return run;
+  }
+
+  test.for([[[]], [SINKS]])("may be in the sinks %j", async ([sinks = []]) => {
+    expect(await failedWith(sinks).audit()).toMatchObject({
+      verdict: "passed",
+      totals: { accepted: 2, arrived: 2 },
+    });
+  });
+
+  test("is required in all sinks if one has it", async () => {
+    const run = failedWith(["file:rows"]);
+    expect(run.deliveries.firstPending).toBe(2);
+    const report = await run.audit();
+    expect(report.findings).toMatchObject([
+      { kind: "missing", severity: "error", causeCode: "dual-write", sampleIds: ["103"] },
+    ]);
+    expect(report.findings[0]!.message).toContain(
+      "1 unaccepted record reached a sink, but never arrived in file:events",
+    );
+    expect(conclusionOf(report).headline).toBe("1 record missing");
+  });
+});
+
+describe("the ids of a record", () => {
+  const [A, B] = ["50000000000001", "50000000000002"];
+
+  test.for<[string, (string | null)[], number[]]>([
+    ["leave out the key's if the value has another", [A, B], [1]],
+    ["leave out a header's if the value has another", [null, B, A], [1]],
+    ["are the key's and the header's if the value has none", [A, "{}", B], [0, 1]],
+    ["are all of the value's", [A, `${A} ${B}`], [0, 1]],
+  ])("%s, in a sink as in the ledger", ([, record, inputs]) => {
+    const [matcher, { deliveries }] = [IdMatcher.of([A, B]), new PipelineRun(["topic:out"])];
+    expect(matcher.inSink({ topic: "out" }).find(record)).toEqual(inputs);
+    expect(finderOf(deliveries, matcher, "out").find(record)).toEqual(inputs);
+  });
+
+  test("keep the key's if the value has only a short number, which may be a quantity", () => {
+    expect(IdMatcher.of(["7", "25"]).inRecords.find(["7", '{"amount":25}'])).toContain(0);
+  });
+});
+
+test.for([
+  { name: "was never sent", sentCount: 1, verdict: "failed", arrived: 4 },
+  { name: "was compacted", sentCount: 2, verdict: "inconclusive", arrived: 5 },
+])(
+  "in a compacted topic, the first output of a reused id $name",
+  async ({ sentCount, verdict, arrived }) => {
+    const [sink, script] = ["topic:orders", new Script({ isCompacted: true })];
+    for (let count = 0; count < sentCount; count += 1) script.send(["103"]);
+    if (sentCount > 1) script.compactAway(0);
+    const run = new PipelineRun([sink], { topic: null, idPointer: "/id" });
+    run.write(run.feed(0, 0), { sink });
+    run.endBaseline();
+    run.feed(0);
+    run.append({ kind: "input", id: "103", partition: 0 });
+    run.write([3], { sink });
+    const report = await run.audit({}, script, { gaps: [{ kind: "reused-id", inputs: [2] }] });
+    expect(report).toMatchObject({ verdict, totals: { accepted: 5, arrived } });
+  },
+);
+
+test.for([
+  [undefined, "failed"],
+  ["varies", "passed"],
+] as const)(
+  "with outputsPerInput %s, fewer outputs than in the baseline have %s",
+  async ([outputsPerInput, verdict]) => {
+    const sinks = [{ name: "file:out", topic: null, isAlternative: false, outputsPerInput }];
+    const run = new PipelineRun(["file:out"], {}, { sinks });
+    run.write(run.feed(0, 0), { contents: [0, 1] });
+    run.endBaseline();
+    run.write(run.feed(0));
+    expect((await run.audit()).verdict).toBe(verdict);
+  },
+);
