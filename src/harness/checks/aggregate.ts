@@ -7,15 +7,14 @@ const FIRST_SHELL_CODE = 126;
 /** A result of the command, with the time at which it ended. */
 export type CheckResult = CheckResultEvent & { readonly timeMs: number };
 
-type Quote = Pick<CheckResult, "status" | "lines">;
-
-/** The reasons why the option `check` has not decided whether the output is right. */
+/** The command of the option `check` cannot tell right from wrong, as its last result shows. */
 export type AggregateDoubt = Coded<{
-  "check-never-passed": Quote;
-  "check-broke": Quote;
-  "check-unsettled": Quote;
-  "check-unfinished": object;
+  "check-unusable": Pick<CheckResult, "status" | "lines"> & {
+    problem: "no-answer" | "never-passed" | "unsettled";
+  };
 }>;
+
+const ENDED_EARLY = { code: "ended-early", pendingCount: 0 } as const;
 
 /** An output that was right at `lastPassMs`, and is wrong for good. */
 export interface WrongOutput {
@@ -74,17 +73,21 @@ export class Aggregate {
    */
   result({ hasHadTime, hasEndedEarly }: { hasHadTime: boolean; hasEndedEarly: boolean }): {
     readonly wrongOutput?: WrongOutput;
-    readonly doubt?: AggregateDoubt;
+    readonly doubt?: AggregateDoubt | typeof ENDED_EARLY;
   } {
     const [result, lastPassMs] = [this.last, this.#lastPassMs];
     if (this.isRight) return {};
-    if (result === null) return hasEndedEarly ? {} : { doubt: { code: "check-unfinished" } };
-    const quote = { status: result.status, lines: result.lines };
+    if (result === null) return hasEndedEarly ? {} : { doubt: ENDED_EARLY };
+    const unusable = {
+      code: "check-unusable",
+      status: result.status,
+      lines: result.lines,
+    } as const;
     if (lastPassMs !== null && hasEndedEarly) return {};
-    if (!hasAnswered(result)) return { doubt: { code: "check-broke", ...quote } };
-    if (lastPassMs === null) return { doubt: { code: "check-never-passed", ...quote } };
-    if (!hasHadTime || !this.#isFinal) return { doubt: { code: "check-unfinished" } };
-    if (this.hasChanged) return { doubt: { code: "check-unsettled", ...quote } };
+    if (!hasAnswered(result)) return { doubt: { ...unusable, problem: "no-answer" } };
+    if (lastPassMs === null) return { doubt: { ...unusable, problem: "never-passed" } };
+    if (!hasHadTime || !this.#isFinal) return { doubt: ENDED_EARLY };
+    if (this.hasChanged) return { doubt: { ...unusable, problem: "unsettled" } };
     return { wrongOutput: { lastPassMs, result } };
   }
 

@@ -18,8 +18,13 @@ import { type InputFacts, statusOf } from "./status.ts";
 
 /** The doubts about a run's input and sinks. `source` and the sinks are named by their options. */
 export type DeliveryDoubt = Coded<{
-  "no-input": { source: string; isFed: boolean; error: string | null };
-  "input-not-fetched": { topic: string; fetchedTopics: readonly string[] };
+  /** The description of the input does not fit. `fetchedTopics` is set if the application reads others than the feed's. */
+  "no-input": {
+    source: string;
+    isFed: boolean;
+    error: string | null;
+    fetchedTopics?: readonly string[];
+  };
   "output-unchecked": { source: string };
   "nothing-arrived": {
     inputCount: number;
@@ -31,10 +36,10 @@ export type DeliveryDoubt = Coded<{
     hasOtherOutput: boolean;
     hasIdAt: boolean;
   };
-  "ids-unreadable": { error: string };
   "sink-unreadable": { error: string };
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
-  "inputs-in-flight": { count: number };
+  /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
+  "ended-early": { pendingCount: number };
   "no-ordered-pair": object;
 }>;
 
@@ -200,10 +205,10 @@ export class Deliveries implements InputFacts {
       return [{ code: "no-input", source: name, isFed, error: inputError }];
     const fetchedTopics = [...this.fetchedTopics];
     if (topic !== null && this.#probes !== null && !fetchedTopics.includes(topic))
-      return [{ code: "input-not-fetched", topic, fetchedTopics }];
+      return [{ code: "no-input", source: name, isFed, error: null, fetchedTopics }];
     if (this.sinks.length === 0) return [];
     if (sinkError !== null) return [{ code: "sink-unreadable", error: sinkError }];
-    const expected = this.sinks.filter(({ isAlternative }) => !isAlternative);
+    const expected = this.expectedSinks;
     const empty = expected.filter(({ arrivalCount }) => arrivalCount === 0);
     const sinks = (empty.length > 0 ? empty : expected).map((sink) => sink.name);
     return [

@@ -40,15 +40,11 @@ const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
 
 /** The words for the doubts about a run's input and sinks. */
 export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
-  "no-input": ({ source, isFed, error }) => ({
-    reason: `${isFed ? `${source} accepted no input` : `The application reported no id in ${source}`}${error === null ? "" : `: ${error}`}.`,
-    remedy: isFed
+  "no-input": (doubt) => ({
+    reason: describeNoInput(doubt),
+    remedy: doubt.isFed
       ? `Check --feed, --value and --header. ${SLOW_START}`
       : "Check --accepted against the application's output.",
-  }),
-  "input-not-fetched": ({ topic, fetchedTopics }) => ({
-    reason: `The application never fetched from ${topic}${fetchedTopics.length === 0 ? "" : `, only from ${fetchedTopics.join(", ")}`}.`,
-    remedy: `Name the topic that it consumes in --feed. ${SLOW_START}`,
   }),
   "output-unchecked": ({ source }) => ({
     reason: `Nothing checked what became of the inputs of ${source}.`,
@@ -68,17 +64,13 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       .filter(Boolean)
       .join(" "),
   }),
-  "ids-unreadable": ({ error }) => ({
-    reason: `Cannot read the accepted ids: ${error}.`,
-    remedy: "Check --accepted.",
-  }),
   "sink-unreadable": ({ error }) => ({
     reason: error,
     remedy: "Check that this --expect can be read, and run again.",
   }),
   "sink-incomplete": ({ sink, gap }) => GAPS[gap](sink),
-  "inputs-in-flight": ({ count }) => ({
-    reason: `${records(count, "accepted")} had not arrived when the run ended, before the application had its time to recover.`,
+  "ended-early": ({ pendingCount }) => ({
+    reason: `${pendingCount === 0 ? "The command of --check had not passed" : `${records(pendingCount, "accepted")} had not arrived`} when the run ended, before the application had its time to recover.`,
     remedy: "Let the run finish.",
   }),
   "no-ordered-pair": () => ({
@@ -88,3 +80,17 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       "Use keys that repeat, a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
   }),
 };
+
+function describeNoInput({
+  source,
+  isFed,
+  error,
+  fetchedTopics,
+}: Extract<DeliveryDoubt, { code: "no-input" }>): string {
+  if (fetchedTopics !== undefined)
+    return `The application never fetched from ${source}${fetchedTopics.length === 0 ? "" : `, only from ${fetchedTopics.join(", ")}`}.`;
+  if (isFed) return `${source} accepted no input${error === null ? "" : `: ${error}`}.`;
+  return error === null
+    ? `The application reported no id in ${source}.`
+    : `Cannot read the accepted ids in ${source}: ${error}.`;
+}

@@ -133,7 +133,7 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
     [
       "another input topic",
       { feed: "topic:carts", startTimeoutMs: 3_000 },
-      "input-not-fetched",
+      "no-input",
       "never fetched from carts",
     ],
     [

@@ -92,7 +92,7 @@ function doubtArrivals(
   const { absent, isFinal, sinks } = arrivals;
   const doubts = doubtReads(arrivals, observed);
   if (doubts.length > 0 || observed.length > 0) return doubts;
-  if (!isFinal && absent.length > 0) return [{ code: "inputs-in-flight", count: absent.length }];
+  if (!isFinal && absent.length > 0) return [{ code: "ended-early", pendingCount: absent.length }];
   const isOrderUnchecked =
     failingKindsOf(options).includes("reordered") &&
     !sinks.some((sink) => arrivals.order.compare(sink).hasOrderedPair);
@@ -109,7 +109,7 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
   }));
   if (!hasComeThrough) return doubts;
   if (source?.isFed === false && inputError !== null)
-    doubts.push({ code: "ids-unreadable", error: inputError });
+    doubts.push({ code: "no-input", source: source.name, isFed: false, error: inputError });
   if (observed.some((each) => each.code === "recovery-unobserved")) return doubts;
   for (const { error } of sinks)
     if (error !== null) doubts.push({ code: "sink-unreadable", error });

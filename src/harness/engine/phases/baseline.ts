@@ -45,7 +45,7 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   if (expected.length > 0) {
     const names = expected.map(({ name }) => name).join(" and ");
     await waitFor(`the first inputs to reach ${names}`, () => deliveries.isFlowing);
-    // An application that works on some partitions has started, and owes the later input of the others too.
+    // An application that works on some partitions has started, so the later input of the others is required too.
     if (!deliveries.hasComeThrough) return false;
   }
   await waitFor("the application to produce or fetch", () => traffic.isActive);

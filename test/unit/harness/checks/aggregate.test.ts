@@ -81,21 +81,23 @@ describe("checked-aggregate", () => {
   test("a check that never passes gets the start timeout, and is a doubt", async () => {
     const run = new CheckedRun(WRONG);
     const { codes, doubts } = await run.audit();
-    expect([run.waitedMs, codes]).toEqual([61_000, ["check-never-passed"]]);
+    expect([run.waitedMs, codes]).toEqual([61_000, ["check-unusable"]]);
     expect(doubts[0]?.reason).toContain("expected 2, found 1");
   });
 
   test.each([126, 127, 137, null])("the exit code %s is no answer", async (code) => {
     const early = new CheckedRun(() => [code]);
-    expect([early.waitedMs, (await early.audit()).codes]).toEqual([1_000, ["check-broke"]]);
-    expect((await new CheckedRun().recover(() => [code]).audit()).codes).toEqual(["check-broke"]);
+    expect([early.waitedMs, (await early.audit()).codes]).toEqual([1_000, ["check-unusable"]]);
+    expect((await new CheckedRun().recover(() => [code]).audit()).codes).toEqual([
+      "check-unusable",
+    ]);
   });
 
   test("new lines prolong the wait, but not for ever", async () => {
     const slow = new CheckedRun().recover((second) => [second < 150 ? 1 : 0, `found ${second}`]);
     expect((await slow.audit()).codes).toEqual([]);
     const noisy = new CheckedRun().recover((second) => [1, `it is ${second}`]);
-    expect((await noisy.audit()).codes).toEqual(["check-unsettled"]);
+    expect((await noisy.audit()).codes).toEqual(["check-unusable"]);
   });
 
   test("a slow baseline prolongs the last wait", async () => {

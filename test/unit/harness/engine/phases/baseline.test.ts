@@ -74,7 +74,7 @@ test.each([
 });
 
 test.each([
-  ["order", { code: "input-not-fetched", topic: "orders", fetchedTopics: ["order"] }],
+  ["order", { code: "no-input", source: "topic:orders", fetchedTopics: ["order"] }],
   ["orders", { code: "nothing-arrived", sinks: ["file:out"] }],
 ])(
   "doubts the description of an application that reads %s and writes nothing",
