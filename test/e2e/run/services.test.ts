@@ -134,7 +134,7 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
       "another input topic",
       { feed: "topic:carts", startTimeoutMs: 3_000 },
       "no-input",
-      "never fetched from carts",
+      "never fetched from topic:carts",
     ],
     [
       "a sink command that fails",

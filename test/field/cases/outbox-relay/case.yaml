@@ -4,7 +4,7 @@ needs: [postgres]
 truth:
   inputs: exec:psql -Atc "select id from results"
   outputs: [topic:orders]
-  countsDiffer: Every stored row is owed its event, also if its request has failed.
+  countsDiffer: Every stored row needs its event, also if its request has failed.
 variants:
   correct:
     core: true
@@ -20,14 +20,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The service stores the row and then publishes. If that fails, the row stays without an event.
-    causeCodes:
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
-      - unsent-at-interruption
-      - interrupted-before-retry
+    causeCodes: [dual-write]
     description:
       processes:
         api:
