@@ -183,7 +183,7 @@ describe("architecture", () => {
     expect(wrong).toEqual([]);
   });
 
-  describe("pure-verdict: the checks, and all code that they load,", () => {
+  describe("the checks, and all code that they load,", () => {
     const loaded = loadedBy(files.filter(({ path }) => path.startsWith("src/harness/checks/")));
 
     test("import no module that does I/O", () => {

@@ -8,7 +8,7 @@ export interface Results {
   readonly doubts: readonly unknown[];
 }
 
-/** Merges the results of the checks. Nothing else decides a verdict (rule `pure-verdict`). */
+/** Merges the results of the checks. Nothing else decides a verdict. */
 export function verdictOf({ findings, doubts }: Results): Verdict {
   if (findings.some(({ severity }) => severity === "error")) return "failed";
   return doubts.length > 0 ? "inconclusive" : "passed";

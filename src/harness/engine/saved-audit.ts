@@ -4,7 +4,7 @@ import type { AuditReport } from "../report/types.ts";
 import { openSavedEvidence } from "./saved-run.ts";
 
 /**
- * Reaches the verdict of a saved run again (rule `pure-verdict`). The options of the run's own audit apply, unless others
+ * Reaches the verdict of a saved run again. The options of the run's own audit apply, unless others
  * are given. Throws INVALID_ARGUMENT if its evidence cannot be read.
  */
 export async function auditSavedRun(directory: string, given: AuditOptions): Promise<AuditReport> {

@@ -163,7 +163,7 @@ async function hitTrigger(
   return hitNext(filter, definitionOf(fault).action(fault), timeoutMs, context);
 }
 
-/** Rule `recorded-hit`: a call counts only while input is in flight, which one that carries an id shows by itself. */
+/** Rule `stated-scope`: a call counts only while input is in flight, which one that carries an id shows by itself. */
 async function hitNext(
   filter: CallFilter,
   fault: CallRule["fault"],

@@ -29,7 +29,7 @@ export async function restartIfStopped(
   const errors = await errorsOfWrite(context, startMs);
   const isSender = senderTest(context, instance, request);
   await session.releaseAll(null);
-  // Rule `recorded-hit`. A process may have got the error unseen, and then still needs its restart.
+  // Rule `stated-scope`. A process may have got the error unseen, and then still needs its restart.
   if (errors?.includes(error) !== true) log(`The write got no response with ${error}.`, true);
   if (errors?.length === 0) return;
   if (instance === null || !(await hasStopped(context, instance, request, isSender, timeoutMs)))

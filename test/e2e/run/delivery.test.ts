@@ -145,7 +145,7 @@ test("the topic feed stores each accepted id once and in order, across a leader 
   }
 });
 
-test("order-per-key: the topic feed gives each partition one key if the order is checked", async () => {
+test("the topic feed gives each partition one key if the order is checked", async () => {
   const topic = "ordered-orders";
   const reading = await prepare({ accepted: "stdout:(.+)", expect: [`topic:${topic}`] });
   const feeding = await prepare({ feed: `topic:${topic}`, guarantee: ["ordered"], rate: 500 });

@@ -116,7 +116,7 @@ describe.concurrent("run()", () => {
     expect(repeated.run.scenarios.map(({ steps }) => steps)).toEqual([["Served."], ["Served."]]);
   });
 
-  test("recorded-hit: does not pass if its only scenario had nothing to test", async () => {
+  test("stated-scope: does not pass if its only scenario had nothing to test", async () => {
     const command = [...PRODUCER_WORDS, "--count", "1"];
     expect(await run({ ...ONE_NODE, command, faults: ["leader-move"] })).toMatchObject({
       verdict: "inconclusive",

@@ -72,7 +72,7 @@ describe.concurrent("a described service", () => {
     });
     expect([report.verdict, kindsOf(report)]).toEqual(["failed", ["stalled"]]);
     expect(report.findings[0]?.fault).toMatchObject({ scenario: "retriable-errors" });
-    // Rule `pure-verdict`.
+    // The saved timeline alone gives the same verdict.
     expect(await auditSaved(folder)).toEqual({ code: 3, ...verdictIn(report) });
   });
 

@@ -26,7 +26,7 @@ export interface SinkOrder {
 }
 
 /**
- * The order that the application must keep (rule `order-per-key`): that of the inputs with one key in one partition.
+ * The order that the application must keep: that of the inputs with one key in one partition.
  * An input has the key and the partition of the first record with its id.
  */
 export class InputOrder {

@@ -54,7 +54,7 @@ export function tallyOfStall(
   });
 }
 
-/** A pause that ends is a warning with its length (rule `slow-is-not-stalled`). */
+/** A pause that ends is a warning with its length (rule `one-wait`). */
 function addPause(evidence: Evidence, pause: Pause, findings: Findings): void {
   const fault = faultBefore(evidence, pause.lastProgressMs);
   const tally = findings.tally({

@@ -13,7 +13,7 @@ export interface Attempt {
   /** One for each step that has ended. */
   readonly outcomes: StepOutcome[];
   readonly requests: RequestSample;
-  /** Whether the application has exited at a fatal error (rule `fatal-exit`). */
+  /** Whether the application has exited at a fatal error. */
   hasExited: boolean;
   /** When the application worked again, and all input so far had reached the sink. Null if it never did. */
   recoveredMs: number | null;

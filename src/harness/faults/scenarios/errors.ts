@@ -50,7 +50,7 @@ export const RECORD_TOO_LARGE: Scenario = {
   },
 };
 
-/** Rule `too-large-may-be-dropped` excuses the ids of one write. Which inputs that leaves out of an aggregate is not known. */
+/** The ids of a write that is rejected as too large need not arrive. Which inputs that leaves out of an aggregate is not known. */
 function mayDropRecords(situation: Situation): boolean {
   return isKillable(situation) && !situation.hasCheck;
 }

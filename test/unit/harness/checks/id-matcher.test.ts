@@ -36,7 +36,7 @@ test.each([
   expect(search("fed", [FED], text)).toEqual(found);
 });
 
-describe("stored-is-not-missing", () => {
+describe("an id in a stored record", () => {
   const REGISTRY_HEADER = "\0\0\0\0\x01";
   const avro = (id: string) => REGISTRY_HEADER + String.fromCharCode(2 * id.length) + id;
   const protobuf = (id: string) => `\n${String.fromCharCode(id.length)}${id}`;

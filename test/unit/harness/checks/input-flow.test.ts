@@ -12,7 +12,7 @@ async function linesOf(script: Script, runEvents: RunEvent[], guarantee: Guarant
   return findings.map(({ severity, causeCode }) => `${severity} ${causeCode}`);
 }
 
-describe("no-aborted-output", () => {
+describe("aborted input", () => {
   test.for<[Guarantee, number[], string[], boolean?]>([
     ["exactly-once", [0, 1, 2, 3], ["error aborted-not-dropped"], true],
     ["exactly-once", [1, 2, 3], [], true],
@@ -55,7 +55,7 @@ describe("no-aborted-output", () => {
   }
 });
 
-describe("repeated-arrives-once", () => {
+describe("repeated input", () => {
   test.for<[Guarantee, number[], string[]]>([
     ["idempotent", [0, 1, 1, 2, 3], ["error input-repeated"]],
     ["idempotent", [0, 1, 2, 2, 3], ["error repeated-unexplained"]],
@@ -71,7 +71,7 @@ describe("repeated-arrives-once", () => {
   );
 });
 
-describe("backlog-may-be-slow", () => {
+describe("a backlog", () => {
   const MEMBER = { group: "billing", pollIntervalMs: 5_000 };
   const EVICTED = "No fault hit it: it was too busy to poll or to send heartbeats in time.";
 

@@ -19,7 +19,7 @@ for (const name of names) {
     knownWrong?: string;
   };
   const claim = knownWrong === undefined ? "gets its verdict" : "keeps its known wrong outcome";
-  test(`pure-verdict: the saved timeline ${name} ${claim}`, async () => {
+  test(`the saved timeline ${name} ${claim}`, async () => {
     expect(await outcomeOf(unpack(readFileSync(`${path}.br`))), knownWrong).toEqual(expected);
   });
 }

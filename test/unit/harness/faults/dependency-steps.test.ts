@@ -109,7 +109,7 @@ describe("the call that gets a fault", () => {
     expect(results).toMatchObject([{ metTraffic: true }]);
   });
 
-  test("is none without an id while no input is in flight (rule recorded-hit)", async () => {
+  test("is none without an id while no input is in flight (rule stated-scope)", async () => {
     const { rules, results, play } = setUp({ operations: ["GET"], hasPendingInput: false });
     await play({ trigger, fault: RESET });
     expect([rules, results[0]?.metTraffic]).toEqual([[], false]);

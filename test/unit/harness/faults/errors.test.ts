@@ -77,7 +77,7 @@ describe("record-too-large", () => {
     ["it gets another error", { timestampMs: Infinity, errors: ["NOT_ENOUGH_REPLICAS"] }, true],
     ["it gets no response", { timestampMs: Infinity, errors: null }, true],
     ["only an earlier write was rejected", { timestampMs: 1, errors: rejected }, true],
-  ])("recorded-hit: hits only with its error: %s", async ([, lastWrite, isSkipped]) => {
+  ])("stated-scope: hits only with its error: %s", async ([, lastWrite, isSkipped]) => {
     const target = new FakeTarget(["Produce", "Produce"]);
     const calls = await play("record-too-large", target, "inputs", {
       lastWrite,

@@ -43,7 +43,7 @@ function flipLastByte(path: string): void {
 }
 
 describe("a saved timeline", () => {
-  test("pure-verdict: gives the report of the original, and the request of its audit", async () => {
+  test("gives the report of the original, and the request of its audit", async () => {
     const original = lossySource();
     const { directory, end } = record(original);
     end({ guarantee: ["ordered"] });
