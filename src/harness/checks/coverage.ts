@@ -79,7 +79,8 @@ export class Coverage implements EventReader {
     const { hit, missed, untested } = this.result;
     const played = new Set(this.#ended.missed.values());
     const names = missed.filter((name) => !hasEndedEarly || played.has(name));
-    if (names.length > 0) return [{ code: "fault-missed", names }];
+    const idle = [...this.#ended["nothing-to-test"].values()].filter((name) => !played.has(name));
+    if (names.length > 0) return [{ code: "fault-missed", names, idle }];
     return !hasEndedEarly && hit.length === 0 && untested.length > 0
       ? [{ code: "no-fault-hit" }]
       : [];

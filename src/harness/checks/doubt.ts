@@ -11,7 +11,8 @@ export type CodedDoubt =
   | AggregateDoubt
   | Obstacle
   | Coded<{
-      "fault-missed": { names: readonly string[] };
+      /** `idle` has the scenarios that were played, but had nothing to test. */
+      "fault-missed": { names: readonly string[]; idle?: readonly string[] };
       /** No fault has hit this dependency or, without one, any part of the application. */
       "no-fault-hit": { dependency?: MissedDependency };
       /** `hasFetched` is whether the consumers of a run have waited for records. */

@@ -39,9 +39,9 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: `"docker ${command}" failed for ${container} (${error}), so a fault may have had no effect.`,
     remedy: "Use an engine that can pause and kill containers.",
   }),
-  "fault-missed": ({ names }) => ({
-    reason: `These faults never hit the application: ${formatList(names)}.`,
-    remedy: `It ended first, sent no request that they aim at, or had nothing for them to test: their steps in the report say which. ${SUPPLY_INPUT}`,
+  "fault-missed": ({ names, idle = [] }) => ({
+    reason: `These faults never hit the application: ${formatList(names.map((name) => (idle.includes(name) ? `${name} (nothing to test)` : name)))}.`,
+    remedy: `Their steps in the report say why, unless the application ended first. ${SUPPLY_INPUT}`,
   }),
   "no-fault-hit": ({ dependency }) =>
     dependency

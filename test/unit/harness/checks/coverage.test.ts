@@ -55,7 +55,10 @@ describe("stated-scope", () => {
   test("a named scenario that had nothing to test is no hit", () => {
     expect(
       check({ named: ["below-min-isr"] }, played("below-min-isr", "nothing-to-test")),
-    ).toMatchObject({ hit: [], doubts: [{ code: "fault-missed", names: ["below-min-isr"] }] });
+    ).toMatchObject({
+      hit: [],
+      doubts: [{ code: "fault-missed", names: ["below-min-isr"], idle: ["below-min-isr"] }],
+    });
   });
 
   test("it is enough that a named scenario has something to test for one writer", () => {
@@ -88,7 +91,7 @@ describe("stated-scope", () => {
   ] as const)("a planned step that %s is a doubt, however often another has hit", ([, facts]) => {
     const hits = [...played("lost-ack a", "hit"), ended("lost-ack a", "hit")];
     expect(check({ fromSets: ["lost-ack"] }, hits, [...facts]).doubts).toEqual([
-      { code: "fault-missed", names: ["lost-ack"] },
+      { code: "fault-missed", names: ["lost-ack"], idle: [] },
     ]);
   });
 
