@@ -168,13 +168,13 @@ function auditRun(
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
   const { liveness, arrivals, deliveries, wrongOutput, output } = run;
-  const { stalls, lagStalls, pauses, blocks } = liveness;
+  const { stalls, lagStalls, blocks } = liveness;
   const { failOn = [], guarantee = [] } = options;
   const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
-      { stalls, lagStalls, pauses, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
+      { stalls, lagStalls, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
       findings,
     );
   return run.doubts;

@@ -1,4 +1,4 @@
-import type { Block, Pause, Stall } from "./liveness/types.ts";
+import type { Block, Stall } from "./liveness/types.ts";
 import type { TopicDurability } from "../timeline/source.ts";
 import type { IrregularVariant } from "../timeline/variants.ts";
 
@@ -95,7 +95,6 @@ export type Cause =
       "wrong-unexplained": Suspects;
       // stalled
       stall: { stalls: readonly Stall[] };
-      pause: { pause: Pause };
       // blocked
       blocked: Pick<Block, "variant" | "sign" | "isSkipped"> & {
         /** Whether the input is a tombstone on a compacted topic. */
@@ -221,7 +220,6 @@ export type GeneralChange =
   | "find-wait"
   | "follow-failover"
   | "replace-client"
-  | "shorten-pause"
   | "verify-transactions";
 
 /** The changes that prevent a finding. report/advice-table.ts has the words for each. */

@@ -1,4 +1,4 @@
-import { beginsWaitForInput, type RunEvent } from "../timeline/run-events.ts";
+import type { RunEvent } from "../timeline/run-events.ts";
 import { isIrregular } from "../timeline/variants.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { Destination } from "./status.ts";
@@ -54,7 +54,7 @@ export class FatalExits implements EventReader {
     this.#readCheck(event);
     period.hasFatalError ||= this.#isFatal(event);
     if (event.kind === "run-begin") this.#run = event;
-    else if (beginsWaitForInput(event)) [this.#lastWaitMs, this.#startMs] = [timeMs, null];
+    else if (event.kind === "wait-begin") [this.#lastWaitMs, this.#startMs] = [timeMs, null];
     else if (event.kind === "step-begin") this.#beginPeriod(timeMs);
     else if (event.kind === "step-end" && event.outcome === "hit")
       this.#hitPoints.add(this.#pointCount);

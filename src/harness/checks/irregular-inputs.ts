@@ -1,9 +1,4 @@
-import {
-  beginsWaitForInput,
-  type DescriptionEvent,
-  type GroupLagEvent,
-  type RunEvent,
-} from "../timeline/run-events.ts";
+import type { DescriptionEvent, GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 import { type IrregularVariant, isIrregular } from "../timeline/variants.ts";
 
 type CommittedOffset = NonNullable<GroupLagEvent["offsets"]>[number];
@@ -98,7 +93,7 @@ export class IrregularInputs {
     } else if (event.kind === "step-begin") {
       this.#step.end = inputCount;
       this.#step = { first: inputCount, end: Infinity };
-    } else if (beginsWaitForInput(event)) this.#inputCountAtWait = inputCount;
+    } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
     else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
     else if (event.kind === "group-moved") this.#skipped.add(event.input);

@@ -1,12 +1,11 @@
-import type { RunEvent, SinkReadEvent } from "../timeline/run-events.ts";
+import type { DependencyCallEvent, RunEvent, SinkReadEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
+import { hasFailed } from "./calls.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { failingKindsOf } from "./findings/doubts.ts";
-import type { LeftBehind } from "./liveness/left-behind.ts";
+import type { Liveness } from "./liveness/liveness.ts";
+import { TIMES } from "./times.ts";
 import type { AuditOptions, FindingKind } from "./types.ts";
-
-/** How long inputs that were left behind may take to follow before their loss is likely, unless others took longer. */
-const GRACE_MS = 3_000;
 
 /** Harm that a run has seen while it goes on. Only the audit decides whether it is a finding. */
 export interface LikelyFinding {
@@ -16,6 +15,28 @@ export interface LikelyFinding {
   readonly count: number;
   /** The names of the scenarios or faults that it has followed. Empty in the baseline. */
   readonly steps: readonly string[];
+  /** For `missing`, the trace of the first record so far. */
+  readonly first?: {
+    readonly id: string;
+    /** Null unless the input is a topic. */
+    readonly position: {
+      readonly topic: string;
+      readonly partition: number;
+      readonly offset: number;
+    } | null;
+    /** The last failed call to a dependency that carried it. */
+    readonly failedCall: { readonly endpoint: string; readonly status: string | null } | null;
+    readonly isCommitted: boolean;
+    /** How long the run will wait for it at the end of the stage. */
+    readonly timeoutMs: number;
+  };
+}
+
+/** The inputs that are still pending although the application has worked on later ones since `timeMs`. */
+interface Stragglers {
+  readonly steps: readonly string[];
+  readonly timeMs: number;
+  inputs: readonly number[];
 }
 
 /** Tells from the sinks what will probably fail the run. No verdict depends on it. */
@@ -23,25 +44,28 @@ export class LikelyFindings implements EventReader {
   /** The first one that still stands. */
   current: LikelyFinding | null = null;
   readonly #deliveries: Deliveries;
-  readonly #leftBehind: LeftBehind;
+  readonly #liveness: Liveness;
   readonly #failingKinds: readonly FindingKind[];
   readonly #isIdempotent: boolean;
   readonly #onChange: (finding: LikelyFinding | null) => void;
   /** By sink, the number of outputs that are no duplicates. */
   readonly #firstOutputCounts = new Map<string, number>();
   #steps: readonly string[] = [];
+  readonly #failedCalls = new Map<number, DependencyCallEvent>();
+  /** Oldest first. Each has a pending input. */
+  #stragglers: Stragglers[] = [];
+  #firstUnpassed = 0;
+  /** The longest time after which a straggler has arrived. Others get twice that, so a retry topic alarms only once. */
+  #maxDelayMs = 0;
 
-  /** `deliveries` and `leftBehind` must read each event before this does. */
+  /** `liveness` must read each event before this does. */
   constructor(
-    {
-      deliveries,
-      leftBehind,
-    }: { readonly deliveries: Deliveries; readonly leftBehind: LeftBehind },
+    liveness: Liveness,
     options: AuditOptions,
     onChange: (finding: LikelyFinding | null) => void,
   ) {
-    this.#deliveries = deliveries;
-    this.#leftBehind = leftBehind;
+    this.#deliveries = liveness.deliveries;
+    this.#liveness = liveness;
     this.#failingKinds = failingKindsOf(options);
     this.#isIdempotent = options.guarantee?.includes("idempotent") === true;
     this.#onChange = onChange;
@@ -49,11 +73,30 @@ export class LikelyFindings implements EventReader {
 
   read(event: RunEvent): void {
     if (event.kind === "step-begin") this.#steps = event.names;
-    if (event.kind !== "sink-read") return;
+    else if (event.kind === "wait-end") this.#addStragglers(event.timeMs);
+    else if (event.kind === "sink-read") this.#readSink(event);
+    else if (event.kind === "dependency-call" && hasFailed(event))
+      for (const input of event.inputs) this.#failedCalls.set(input, event);
+  }
+
+  #addStragglers(timeMs: number): void {
+    const inputs: number[] = [];
+    for (; this.#firstUnpassed < this.#liveness.firstUnpassed; this.#firstUnpassed += 1)
+      if (this.#deliveries.isPending(this.#firstUnpassed)) inputs.push(this.#firstUnpassed);
+    if (inputs.length > 0) this.#stragglers.push({ steps: this.#steps, timeMs, inputs });
+  }
+
+  #readSink(event: SinkReadEvent & RunEvent): void {
+    for (const each of this.#stragglers) {
+      if (each.inputs.some((input) => this.#deliveries.hasArrived(input)))
+        this.#maxDelayMs = Math.max(this.#maxDelayMs, event.timeMs - each.timeMs);
+      each.inputs = each.inputs.filter((input) => this.#deliveries.isPending(input));
+    }
+    this.#stragglers = this.#stragglers.filter(({ inputs }) => inputs.length > 0);
     const previous = this.current;
     // An output cannot be taken back, but a missing input may still arrive.
     if (previous !== null && previous.kind !== "missing") return;
-    const isKept = this.#leftBehind.all.some(({ steps }) => steps === previous?.steps);
+    const isKept = this.#stragglers.some(({ steps }) => steps === previous?.steps);
     this.current =
       this.#findSurplus(event) ?? (isKept ? previous : this.#findMissing(event.timeMs));
     if (this.current !== previous) this.#onChange(this.current);
@@ -61,16 +104,33 @@ export class LikelyFindings implements EventReader {
 
   /** An input that its group has not committed yet will be delivered again. */
   #findMissing(nowMs: number): LikelyFinding | null {
-    const { all, lastArrivalMs, maxDelayMs } = this.#leftBehind;
-    for (const { steps, timeMs, inputs, mayBeExcused, isOverdue } of all) {
-      const dueMs = Math.max(timeMs + 2 * maxDelayMs, Math.max(timeMs, lastArrivalMs) + GRACE_MS);
-      if (mayBeExcused || (nowMs < dueMs && !isOverdue)) continue;
+    const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
+    for (const { steps, timeMs, inputs } of this.#stragglers) {
+      if (nowMs < timeMs + graceMs) break;
       const passed = inputs.filter(
         (input) => this.#deliveries.irregular.isCommitted(input) !== false,
       );
-      if (passed.length > 0) return { kind: "missing", count: passed.length, steps };
+      if (passed[0] !== undefined)
+        return { kind: "missing", count: passed.length, steps, first: this.#traceOf(passed[0]) };
     }
     return null;
+  }
+
+  #traceOf(input: number): NonNullable<LikelyFinding["first"]> {
+    const { ids, source, partitions, offsets, irregular } = this.#deliveries;
+    const [topic, partition = 0, offset] = [
+      source?.topic ?? null,
+      partitions[input],
+      offsets[input],
+    ];
+    const call = this.#failedCalls.get(input);
+    return {
+      id: ids[input] ?? "",
+      position: topic === null || offset === undefined ? null : { topic, partition, offset },
+      failedCall: call === undefined ? null : { endpoint: call.endpoint, status: call.status },
+      isCommitted: irregular.isCommitted(input) === true,
+      timeoutMs: this.#liveness.timeoutMs,
+    };
   }
 
   #findSurplus(event: SinkReadEvent): LikelyFinding | null {

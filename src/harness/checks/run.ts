@@ -63,7 +63,8 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     [...liveness.doubts, ...obstacles, ...deliveries.doubts()],
     deliveries,
   );
-  const hasEndedEarly = doubts.length + liveness.stalls.length > 0;
+  const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
+  const hasEndedEarly = doubts.length + lasting.length > 0;
   const checked = checkOutput(check, liveness, hasEndedEarly);
   return {
     hasCheck: aggregate.isChecked,

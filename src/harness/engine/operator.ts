@@ -3,22 +3,28 @@ import type { CommittedOffset } from "../../client/group-lag.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { Application } from "../application/processes/application.ts";
 import type { DeliveryTracker } from "../application/delivery/tracker.ts";
-import type { Block } from "../checks/liveness/types.ts";
 import type { Traffic } from "../checks/traffic.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 import type { LiveState } from "./phases/monitor.ts";
+import type { Operator } from "./phases/recovery.ts";
 
-/**
- * Returns what an operator would do about a blocked application: stop it, move its groups just past the input, and start
- * it again. That resolves with false if it is not possible, or would skip other input too.
- */
+interface OperatorDependencies {
+  readonly application: Pick<Application, "whileStopped">;
+  readonly tracker: Pick<DeliveryTracker, "deliveries" | "pauseFeed">;
+  readonly state: Pick<LiveState, "append" | "traffic">;
+  readonly notify: (sentence: string) => void;
+}
+
 export function operatorOf(
   cluster: TrialCluster,
-  application: Pick<Application, "whileStopped">,
-  tracker: Pick<DeliveryTracker, "deliveries" | "pauseFeed">,
-  state: Pick<LiveState, "append" | "traffic">,
-): (block: Block) => Promise<boolean> {
-  return async ({ input }) => {
+  { application, tracker, state, notify }: OperatorDependencies,
+): Operator {
+  const whileStopped = <Result>(action: () => Promise<Result>): Promise<Result> => {
+    tracker.pauseFeed(true);
+    return application.whileStopped(action).finally(() => tracker.pauseFeed(false));
+  };
+  /** Moves the groups just past the input, unless that would skip other input too. */
+  const skip: Operator["skip"] = async ({ input }) => {
     const { source, partitions, offsets, irregular } = tracker.deliveries;
     const [topic, partition, offset] = [source?.topic ?? null, partitions[input], offsets[input]];
     if (topic === null || partition === undefined || offset === undefined) return false;
@@ -27,9 +33,8 @@ export function operatorOf(
     if (groups.length === 0 || !irregular.canSkip(input)) return false;
     // The brokers do not record this client's requests, so no check takes its commit for the application's.
     const client = clientOf(cluster, SUPERVISOR_CLIENT_ID);
-    tracker.pauseFeed(true);
     try {
-      return await application.whileStopped(async () => {
+      return await whileStopped(async () => {
         // A group that was only slow to commit has got further at its shutdown, and must not read that again.
         for (const group of groups)
           if (!(await advanceOffset(client, group, position))) return false;
@@ -37,9 +42,16 @@ export function operatorOf(
         return true;
       });
     } finally {
-      tracker.pauseFeed(false);
       client.close();
     }
+  };
+  return {
+    skip,
+    clusterProblems: async () => (await cluster.owned.cluster.status()).problems,
+    restart() {
+      notify("The application stalled, and was restarted so that the other faults can be tested.");
+      return whileStopped(() => Promise.resolve());
+    },
   };
 }
 

@@ -105,8 +105,10 @@ export function partsOf(
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
-  const operator = operatorOf(cluster, application, tracker, state);
+  const notify = (sentence: string): void => announcer.notify(sentence);
+  const operator = operatorOf(cluster, { application, tracker, state, notify });
   const recovery = new Recovery(state, liveness, operator);
+  if (config.situation.isService) announceTimeout(outputs);
   const { sink, survivesKill } = config.situation;
   timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
@@ -115,7 +117,7 @@ export function partsOf(
       state,
       recovery,
       strategy,
-      likely: likelyFindingsOf(cluster, outputs, recovery),
+      likely: likelyFindingsOf(cluster, outputs),
       waitForCheck: (signal) => waitForCheck({ state, tracker, recovery }, signal),
       target: aimedAt(state, owned.target),
       application: {
@@ -125,7 +127,7 @@ export function partsOf(
         output: sink === null ? undefined : timeline.follow(new EarlyCommits(deliveries, traffic)),
         survivesKill,
         soleBootstrapNode: soleBootstrapNodeOf(config, owned.cluster.nodes),
-        warn: (sentence) => announcer.notify(sentence),
+        warn: notify,
       },
       onNext: (names) => announcer.reporters.emit((each) => each.onNextSteps?.(names)),
       onResult: (result) => announcer.reporters.emit((each) => each.onStepEnd?.(result)),
@@ -145,22 +147,33 @@ export function partsOf(
         await tracker.afterSetup();
         return true;
       },
-      clusterProblems: async () => (await owned.cluster.status()).problems,
       enter: (phase) => announcer.enter(phase),
-      notify: (sentence) => announcer.notify(sentence),
+      notify,
     },
     config,
   );
   return { ...outputs, ...parts, monitor: state, faults, recovery, phases };
 }
 
+/** Reports the recovery timeout at the first step, and whenever it has grown. */
+function announceTimeout({ timeline, announcer, views: { liveness } }: TrialOutputs): void {
+  let announcedMs = 0;
+  timeline.follow({
+    read({ kind }) {
+      if ((kind !== "step-begin" && kind !== "step-end") || liveness.timeoutMs <= announcedMs)
+        return;
+      announcedMs = liveness.timeoutMs;
+      announcer.reporters.emit((each) => each.onRecoveryTimeout?.(announcedMs));
+    },
+  });
+}
+
 function likelyFindingsOf(
   { config }: TrialCluster,
-  { timeline, announcer }: TrialOutputs,
-  { sinks }: Recovery,
+  { timeline, announcer, views }: TrialOutputs,
 ): LikelyFindings {
   return timeline.follow(
-    new LikelyFindings(sinks, config.audit, (finding) =>
+    new LikelyFindings(views.liveness, config.audit, (finding) =>
       announcer.reporters.emit((each) => each.onLikelyFinding?.(finding)),
     ),
   );

@@ -127,7 +127,8 @@ async function observe(
     );
     announcer.enter("auditing");
     // An application may write its last output only when it is stopped.
-    if (recovery.isCheckPending) await tracker.check?.run(new AbortController().signal);
+    const { hasPassed, isRight } = recovery.liveness.aggregate;
+    if (hasPassed && !isRight) await tracker.check?.run(new AbortController().signal);
     await tracker.finish();
     return ending;
   } finally {
@@ -243,7 +244,7 @@ function progressOf({
   const lags = [...monitor.traffic.lags.values()];
   return {
     phase,
-    waitingFor: phase === "baseline" || phase === "recovery" ? phases.waitingFor : null,
+    waitingFor: phases.waitingFor,
     step: faults.step,
     accepted: source === null ? null : ids.length - unaccepted.size,
     arrived:

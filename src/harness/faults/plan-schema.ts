@@ -15,6 +15,7 @@ import {
   type RequestFault,
   type ScenarioStep,
 } from "./plan.ts";
+import { STAGES } from "./selection.ts";
 import { problemOf } from "./plan-rules.ts";
 import {
   APPLICATION_FAULTS,
@@ -201,8 +202,7 @@ const scenarios = z.record(
     isDefault: condition.optional(),
     isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
     isOnInput: z.boolean().optional(),
-    mayBlock: z.boolean().optional(),
-    isLast: z.boolean().optional(),
+    stage: z.enum(STAGES).optional(),
     appliesTo: predicate.optional(),
     play: functionOf<Scenario["play"]>(),
   }),

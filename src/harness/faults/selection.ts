@@ -21,11 +21,10 @@ export const SCENARIO_SETS: ReadonlyMap<
   ["none", () => false],
 ]);
 
-/**
- * The scenarios with which a set begins for a service. They can all end its process, and the wait for a missing id
- * starts again with each process, so that wait overlaps with the scenarios after these. Those that expose the most
- * mistakes in a second come first (docs/reference/scenario-matrix.md).
- */
+/** The stages of a run, in their order. `Scenario.stage` defines them. */
+export const STAGES = ["restarting", "ordinary", "irreversible"] as const;
+
+/** The scenarios with which their stage begins: those that expose the most mistakes in a second (docs/reference/scenario-matrix.md). */
 const FIRST_FOR_SERVICES: readonly string[] = [
   "application-crash",
   "dependency-error",
@@ -124,13 +123,17 @@ export function selectScenarios(
   scenarios: Scenarios,
   situation: Situation,
 ): Selected[] {
+  const stageOf = (name: string): number =>
+    STAGES.indexOf(scenarios.get(name)?.stage ?? "ordinary");
   const selected = names.flatMap((name) => {
     const isMember = SCENARIO_SETS.get(name);
     if (isMember !== undefined) {
       const members = [...scenarios].flatMap(([each, scenario]) =>
         isMember(scenario, situation) && scenario.appliesTo?.(situation) !== false ? each : [],
       );
-      return situation.isService ? members.sort((a, b) => priorityOf(a) - priorityOf(b)) : members;
+      return situation.isService
+        ? members.sort((a, b) => stageOf(a) - stageOf(b) || priorityOf(a) - priorityOf(b))
+        : members;
     }
     if (scenarios.has(name)) return name;
     const choices = [...SCENARIO_SETS.keys(), ...scenarios.keys()].join(", ");

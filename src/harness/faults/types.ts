@@ -27,10 +27,12 @@ export interface Scenario {
   readonly isDefaultForTopic?: TopicFilter | undefined;
   /** Whether it supplies other input than usual. The scope of a pass names that. */
   readonly isOnInput?: boolean | undefined;
-  /** Whether its input can block the application. It then begins only after the option `check` has passed. */
-  readonly mayBlock?: boolean | undefined;
-  /** Whether the scenario changes the cluster for good. As a member of a set, it is played once, after the last round. */
-  readonly isLast?: boolean | undefined;
+  /**
+   * When a set plays it against a service. `restarting` scenarios restart the application or rebalance its group. They
+   * come first, because that delivers stranded input again and would hide the harm of the `ordinary` ones. `irreversible`
+   * ones come last, and only once, and each begins after a wait for all input so far. Default: `ordinary`.
+   */
+  readonly stage?: "restarting" | "ordinary" | "irreversible" | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
   readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
   /**

@@ -444,8 +444,6 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
   "replace-client":
     "Use a client library that drops aborted records. If no transaction writes your input, pass --skip aborted-input.",
-  "shorten-pause":
-    "If such a pause is too long for you, shorten the client's timeouts and its retry backoff.",
   "verify-transactions": "Keep transaction.partition.verification.enable=true on the brokers.",
 };
 

@@ -147,7 +147,6 @@ const WORDS: WordsByCode<Cause, string> = {
 
   stall: ({ stalls }) =>
     `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
-  pause: () => "The pause exceeded the recovery timeout, and ended without any help.",
 
   "offsets-reused": () =>
     "The group had read other records at these offsets. The log was then truncated and the " +

@@ -27,7 +27,7 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy: `${WITHOUT_UNSUPPORTED[origin]} --target holdfast, which can do all of them.`,
   }),
   bailed: () => ({
-    reason: "No further fault followed the first likely finding (--bail).",
+    reason: "No further fault followed the first finding (--bail).",
     remedy: "Leave out --bail to play the whole plan.",
   }),
   "container-unrecognized": ({ container, service }) => ({

@@ -170,14 +170,6 @@ export function describeFinding(
 }
 
 function describeStall({ count, explanation: { cause } }: Facts): string {
-  if (cause.code === "pause") {
-    const { lastProgressMs, endMs, downNode } = cause.pause;
-    const subject =
-      downNode === undefined
-        ? "go on after a fault"
-        : `turn away from node ${downNode}, which was down`;
-    return `The application took ${Math.round((endMs - lastProgressMs) / 1000)} s to ${subject}.`;
-  }
   const stalls = cause.code === "stall" ? cause.stalls : [];
   const { topic = null, downNode } = stalls[0] ?? {};
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
@@ -198,5 +190,27 @@ export function describeLikelyFinding(finding: LikelyFinding | null): string {
   if (finding === null) return "The records that seemed to be missing have arrived.";
   const [{ noun, fate }, { count, steps }] = [FINDING_WORDS[finding.kind], finding];
   const time = steps.length === 0 ? "before any fault" : `after ${list(steps)}`;
-  return `Likely finding: ${countOf(count, noun)} ${fate} ${time}.`;
+  const headline = `Likely finding: ${countOf(count, noun)} ${fate} ${time}.`;
+  return finding.first === undefined
+    ? headline
+    : `${headline} ${describeLikelyLoss(finding.first)}`;
+}
+
+function describeLikelyLoss({
+  id,
+  position,
+  failedCall,
+  isCommitted,
+  timeoutMs,
+}: NonNullable<LikelyFinding["first"]>): string {
+  const trace = [
+    position === null
+      ? `Input ${id} was accepted`
+      : `Input ${id} is at offset ${position.offset} of ${position.topic}-${position.partition}`,
+    ...(failedCall === null
+      ? []
+      : [`its call to ${failedCall.endpoint} got ${failedCall.status ?? "no response"}`]),
+    ...(isCommitted ? ["its group has committed past it"] : []),
+  ];
+  return `${trace.join(", ")}, and later input has arrived. In case it is only late, the run will wait ${Math.round(timeoutMs / 1000)} s for it (--recovery-timeout shortens that).`;
 }

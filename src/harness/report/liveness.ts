@@ -1,6 +1,6 @@
 // The words for the doubts of the liveness check.
-import { isLockedOut } from "../checks/liveness/diagnosis.ts";
-import type { Breakdown, Idleness, LivenessDoubt } from "../checks/liveness/types.ts";
+import { isLockedOut } from "../checks/liveness/labels.ts";
+import type { Breakdown, FailedStart, Idleness, LivenessDoubt } from "../checks/liveness/types.ts";
 import type { Doubt } from "./types.ts";
 import { formatSeconds, type WordsByCode } from "./text.ts";
 
@@ -8,7 +8,10 @@ const RAISE_START_TIMEOUT = "If it needs longer to start, raise --start-timeout.
 const USE_LASTING_CREDENTIALS =
   "Use credentials that last for the whole run, also across a restart: setup is not repeated.";
 
-export const LIVENESS_WORDS: WordsByCode<LivenessDoubt, Doubt> = {
+export const LIVENESS_WORDS: WordsByCode<
+  Exclude<LivenessDoubt, { code: "sink-unreadable" }>,
+  Doubt
+> = {
   "run-broke": ({ breakdown }) => ({
     reason: describeBreakdown(breakdown),
     remedy:
@@ -16,50 +19,20 @@ export const LIVENESS_WORDS: WordsByCode<LivenessDoubt, Doubt> = {
         ? `The step had ${formatSeconds(breakdown.timeoutMs)}. Correct it, or raise --start-timeout if the application needs longer to start.`
         : "Remove that cause, and run it again.",
   }),
-  "not-ready": ({ problem }) => ({
-    reason: problem,
-    remedy: "Correct its readiness check, or raise --start-timeout.",
-  }),
-  "not-started": ({ idleness }) => ({
-    reason: describeIdleness(idleness),
-    remedy: RAISE_START_TIMEOUT,
-  }),
-  "not-restarted": ({ code, process, waitedMs, inputError }) => ({
-    reason: `${nameOf(process)} had not connected to a broker ${formatSeconds(waitedMs)} after its restart.`,
-    remedy: isLockedOut({ code, process, waitedMs, inputError })
-      ? `It rejects its input (${inputError}). ${USE_LASTING_CREDENTIALS}`
-      : `See its output. ${RAISE_START_TIMEOUT}`,
-  }),
-  "silent-writer": ({ process, waitedMs }) => ({
-    reason: `${nameOf(process)} stopped writing at a fault, and wrote nothing ${waited(waitedMs)}. It is not known whether it had more to write.`,
-    remedy: "Describe its input with --feed, or raise --recovery-timeout if it writes less often.",
-  }),
+  "not-started": describeFailedStart,
   "input-rejected": ({ code, waitedMs, error }) => ({
     reason: `The application accepted no input ${waited(waitedMs)}${error === null ? "" : `: ${error}`}.`,
     remedy: isLockedOut({ code, waitedMs, error })
       ? USE_LASTING_CREDENTIALS
       : "See its output. If it takes longer to recover, raise --recovery-timeout.",
   }),
-  "no-progress": ({ waitedMs, hasSink }) => ({
-    reason: `The application made no visible progress ${waited(waitedMs)}.`,
-    remedy: `${hasSink ? "If it takes longer to recover," : "Describe it with --feed and --expect, or"} raise --recovery-timeout.`,
-  }),
-  "no-failover-write": ({ partition, downNode }) => ({
-    reason: `No write to ${partition} reached its new leader while node ${downNode} was down. It is not known whether the application had more to write.`,
-    remedy: "Describe it with --feed and --expect.",
-  }),
-  "recovery-unobserved": ({ sinkError }) => ({ reason: sinkError, remedy: "Check --expect." }),
-  "output-held-back": () => ({
-    reason: "After a fault, some input did not arrive until the application was stopped.",
-    remedy: "If its output can pause for that long, raise --recovery-timeout.",
+  "no-progress": ({ process, waitedMs, downNode, isFed }) => ({
+    reason: `${nameOf(process)} made no visible progress ${downNode === undefined ? waited(waitedMs) : `with the partitions of node ${downNode} while that was down`}. It is not known whether it had more to do.`,
+    remedy: `${isFed ? "If it takes longer to recover," : "Describe it with --feed and --expect, or"} raise --recovery-timeout.`,
   }),
   "command-cut-off": ({ timeoutMs }) => ({
     reason: `The command was cut off: it had not ended ${formatSeconds(timeoutMs)} after the last fault.`,
     remedy: "Pass --service if it runs until it is stopped, or raise --timeout to let it finish.",
-  }),
-  "cluster-unhealthy": ({ problems }) => ({
-    reason: `The application did not recover, but the cluster was not healthy either. ${problems.join(" ")}`,
-    remedy: "Run it again. If that recurs, keep the nodes' logs with --data-dir.",
   }),
   // A client that lacks an API of the brokers may wait in silence, as librdkafka's share consumer does.
   "unused-group": ({ group }) => ({
@@ -68,12 +41,28 @@ export const LIVENESS_WORDS: WordsByCode<LivenessDoubt, Doubt> = {
   }),
 };
 
+function describeFailedStart(start: FailedStart): Doubt {
+  if ("problem" in start)
+    return {
+      reason: start.problem,
+      remedy: "Correct its readiness check, or raise --start-timeout.",
+    };
+  if ("idleness" in start)
+    return { reason: describeIdleness(start.idleness), remedy: RAISE_START_TIMEOUT };
+  return {
+    reason: `${nameOf(start.process)} had not connected to a broker ${formatSeconds(start.waitedMs)} after its restart.`,
+    remedy: `See its output. ${RAISE_START_TIMEOUT}`,
+  };
+}
+
 function describeBreakdown(breakdown: Breakdown): string {
   switch (breakdown.cause) {
     case "engine-failed":
       return `The faults could not be completed. ${breakdown.error}`;
     case "setup-failed":
       return `Setup step ${breakdown.step} (${breakdown.action}) failed: ${breakdown.error}.`;
+    case "cluster-unhealthy":
+      return `The application did not recover, but the cluster was not healthy either. ${breakdown.problems.join(" ")}`;
     case "interrupted":
       return `The run was interrupted${breakdown.signal === null ? "" : ` by ${breakdown.signal}`}.`;
     case "application-failed":

@@ -86,7 +86,7 @@ export type RunPhase =
 /** How far a run has come. A count is null if the run cannot know it. */
 export interface RunProgress {
   readonly phase: RunPhase;
-  /** The condition that the baseline or the recovery awaits, such as "the application to fetch from orders". Null in other phases. */
+  /** The condition that the run awaits, such as "the application to fetch from orders". Null if there is none. */
   readonly waitingFor: string | null;
   /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
   readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;
@@ -117,6 +117,8 @@ export interface Reporter {
   onStartProgress?(sentence: string): void;
   /** The cluster is healthy and the plan is valid. The command starts next. */
   onBegin?(run: { readonly seed: number | null; readonly bootstrapServers: string }): void;
+  /** How long a service may make no progress, in milliseconds. Called at the first step, and when it has grown. */
+  onRecoveryTimeout?(timeoutMs: number): void;
   /** These scenarios or faults follow next, without a pause between them. */
   onNextSteps?(names: readonly string[]): void;
   /** A scenario or fault has ended. */

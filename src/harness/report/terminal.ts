@@ -95,6 +95,12 @@ function stepReporter(log: ProgressLog, prefix: string): Reporter {
       if (steps.length > 0) log.sayBriefly(`${prefix}${name}: ${steps.join(" ")}`);
       else if (!metTraffic) log.say(`${prefix}${name}: No request to aim at arrived.`);
     },
+    onRecoveryTimeout(timeoutMs) {
+      const seconds = Math.round(timeoutMs / 1000);
+      log.say(
+        `${prefix}The application may make no progress for ${seconds} s (--recovery-timeout).`,
+      );
+    },
     onLikelyFinding: (finding) => log.alert(prefix + describeLikelyFinding(finding)),
     onWarning(sentence) {
       if (!warnings.has(sentence)) log.say(prefix + sentence);

@@ -166,8 +166,7 @@ export function titlesOf(findings: readonly Finding[]): string {
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
     if (kind === "wrong-output") return `${noun} ${fate} according to --check`;
-    if (kind !== "stalled") return [];
-    return errorsIn({ findings: group }).length > 0 ? "application stalled" : "application paused";
+    return kind === "stalled" ? "application stalled" : [];
   });
   return titles.join(", ");
 }

@@ -94,19 +94,16 @@ export interface PhaseEvent {
 }
 
 /**
- * The run has begun to wait for the application. For `recovery` and `catch-up`, a fault has ended and the cluster is
- * healthy. For `end`, the faults are over and the input has stopped. For `check`, no input flows, and the option
- * `check` is polled. For `input`, a scenario has sent invalid or unusual input.
+ * The run has begun to wait for the application:
+ *
+ * - `recovery`: for new input to come through, after a step or a restart. `input` is the same after irregular input.
+ * - `catch-up`: for all input so far, at the end of a stage. `end` is the same after the input has stopped for good.
+ * - `check`: for the option `check` to pass, while no input flows.
  */
 export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
 export type WaitGoal =
-  | { readonly goal: "recovery" | "catch-up" | "left-behind" | "input" | "check" | "end" }
+  | { readonly goal: "recovery" | "catch-up" | "input" | "check" | "end" }
   | FailoverGoal;
-
-/** Whether an event begins a wait for the input so far. The wait for `left-behind` is only for older input. */
-export function beginsWaitForInput(event: RunEvent): boolean {
-  return event.kind === "wait-begin" && event.goal !== "left-behind";
-}
 
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
 export interface FailoverGoal {
@@ -124,9 +121,11 @@ export interface FailoverGoal {
   readonly isAcksAll: boolean;
 }
 
-/** The run has stopped waiting. */
+/** The run has stopped waiting, because the goal is met or the wait has run out. */
 export interface WaitEndEvent {
   readonly kind: "wait-end";
+  /** Set if it has stopped for another reason, such as an interruption. */
+  readonly isCalledOff?: true;
 }
 
 /** The user has asked the run to end. */

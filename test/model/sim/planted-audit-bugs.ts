@@ -82,15 +82,15 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "miss: one partition that delivers hides another that is stuck",
-    file: "harness/checks/liveness/progress.ts",
-    from: "[...this.#hasDelivered.values()].includes(false);",
-    to: "![...this.#hasDelivered.values()].includes(true);",
+    file: "harness/checks/liveness/recovery-goal.ts",
+    from: "this.stuckPartitions.length > 0",
+    to: "this.stuckPartitions.length > 1",
   },
   {
-    name: "miss: a later fault may cure a stall",
+    name: "miss: a wait that has run out is forgotten",
     file: "harness/checks/liveness/liveness.ts",
-    from: 'return this.#failovers.length === 0 && state === "recovered";',
-    to: "return true;",
+    from: 'if ("stalls" in status || "doubt" in status) this.#addLapse({ name, status });',
+    to: "",
   },
   {
     name: "false finding: the inputs that wait in a stuck partition count as missing",
@@ -100,9 +100,9 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "false finding: a pause of less than the recovery timeout is reported",
-    file: "harness/checks/liveness/deadline.ts",
-    from: "lastProgressMs + timeoutMs * (isRetrying ? RETRY_TIMEOUT_FACTOR : 1)",
-    to: "lastProgressMs + timeoutMs / 10",
+    file: "harness/checks/liveness/wait.ts",
+    from: "+ this.#timeoutMs;",
+    to: "+ this.#timeoutMs / 10;",
   },
   {
     name: "false finding: the timeline of a killed run is audited as if it were whole",

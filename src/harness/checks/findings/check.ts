@@ -1,7 +1,7 @@
 import type { OutputLine } from "../../timeline/run-events.ts";
 import type { WrongOutput } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
-import type { Block, Pause, Stall } from "../liveness/types.ts";
+import type { Block, Stall } from "../liveness/types.ts";
 import type { FindingKind, Guarantee } from "../types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
@@ -31,7 +31,6 @@ export interface Check {
 export interface RunEvidence {
   readonly stalls: readonly Stall[];
   readonly lagStalls: readonly Stall[];
-  readonly pauses: readonly Pause[];
   readonly blocks: readonly Block[];
   readonly deliveries: Deliveries;
   /** Null if the run had no sink. */

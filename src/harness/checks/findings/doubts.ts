@@ -110,7 +110,7 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
   if (!hasComeThrough) return doubts;
   if (source?.isFed === false && inputError !== null)
     doubts.push({ code: "no-input", source: source.name, isFed: false, error: inputError });
-  if (observed.some((each) => each.code === "recovery-unobserved")) return doubts;
+  if (observed.some((each) => each.code === "sink-unreadable")) return doubts;
   for (const { error } of sinks)
     if (error !== null) doubts.push({ code: "sink-unreadable", error });
   return doubts;

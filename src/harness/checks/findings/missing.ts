@@ -102,9 +102,15 @@ function addAbsentIds(
   const sightings = new Sightings(evidence, arrivals);
   const missing = new MissingRecords(evidence, arrivals, findings);
   for (const index of certain.filter(isReused)) missing.addReused(index);
-  const stall = stalls.find(({ downNode }) => downNode === undefined);
+  const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
+  const stall = onHealthyCluster.find(({ resumedAt }) => resumedAt === undefined);
   const stallOf = (index: number, journey: Journey, { known, group }: Place): Tally | null => {
     if (known?.incident.kind === "lost") return null;
+    // The restart of a stalled process loses the input that was waiting in its memory.
+    const ended = onHealthyCluster.find(
+      ({ firstWaiting = Infinity, resumedAt = 0 }) => firstWaiting <= index && index < resumedAt,
+    );
+    if (ended !== undefined) return tallyOfStall(evidence, stalls, ended, findings);
     if (stall !== undefined) {
       const isPending = index > newestArrived || sightings.isAwaitingCommit(journey);
       return isPending ? tallyOfStall(evidence, stalls, stall, findings) : null;

@@ -1,4 +1,4 @@
-import type { Pause, Stall } from "../liveness/types.ts";
+import type { Stall } from "../liveness/types.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { RunEvidence } from "./check.ts";
@@ -6,17 +6,18 @@ import type { Findings, Tally } from "./findings.ts";
 import { faultNear } from "./nearby-fault.ts";
 import { generalFix } from "./fix.ts";
 
-/** Reports the stalls and pauses that the liveness check has found. With final arrivals, `findMissing` counts the pending ids. */
+/** Reports the stalls that the liveness check has found. With final arrivals, `findMissing` counts the pending ids. */
 export function findStalled(
   evidence: Evidence,
-  { stalls, pauses, arrivals }: RunEvidence,
+  { stalls, arrivals }: RunEvidence,
   findings: Findings,
 ): void {
-  for (const pause of pauses) addPause(evidence, pause, findings);
   for (const stall of stalls) {
     const tally = tallyOfStall(evidence, stalls, stall, findings);
     // Work that has waited for a node is no longer pending once the node is back.
-    if (arrivals?.isFinal !== true && stall.downNode === undefined)
+    const isCounted =
+      arrivals?.isFinal === true && stall.resumedAt === undefined && tally.count > 0;
+    if (!isCounted && stall.downNode === undefined)
       tally.count = Math.max(tally.count, stall.count);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
   }
@@ -26,7 +27,7 @@ export function findStalled(
 export function tallyOfStall(
   evidence: Evidence,
   all: readonly Stall[],
-  { pending, topic, group, downNode }: Stall,
+  { pending, topic, group, downNode, endMs }: Stall,
   findings: Findings,
 ): Tally {
   const stalls = all.filter(
@@ -34,7 +35,7 @@ export function tallyOfStall(
       each.pending === pending &&
       each.topic === topic &&
       each.group === group &&
-      each.downNode === downNode,
+      each.endMs === endMs,
   );
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const clientIds = new Set(stalls.map(({ lastRequest }) => lastRequest?.clientId ?? null));
@@ -52,21 +53,6 @@ export function tallyOfStall(
       fix: generalFix(downNode === undefined ? "find-wait" : "follow-failover"),
     },
   });
-}
-
-/** A pause that ends is a warning with its length (rule `one-wait`). */
-function addPause(evidence: Evidence, pause: Pause, findings: Findings): void {
-  const fault = faultBefore(evidence, pause.lastProgressMs);
-  const tally = findings.tally({
-    kind: "stalled",
-    severity: "warning",
-    isEndToEnd: true,
-    log: null,
-    clientId: null,
-    group: null,
-    explanation: { fault, cause: { code: "pause", pause }, fix: generalFix("shorten-pause") },
-  });
-  tally.addRanges([], pause.lastProgressMs, pause.endMs);
 }
 
 function faultBefore(evidence: Evidence, timeMs: number): LedgerFault | null {

@@ -26,6 +26,8 @@ export class Completion {
     else if (event.kind === "not-ready") this.#notReady = event.problem;
     else if (event.kind === "engine-error")
       this.#breakdowns.push({ cause: "engine-failed", error: event.error });
+    else if (event.kind === "cluster-health" && event.problems.length > 0)
+      this.#breakdowns.push({ cause: "cluster-unhealthy", problems: event.problems });
     else if (event.kind === "setup-failed") {
       const { step, action, error, timeoutMs } = event;
       this.#breakdowns.push({ cause: "setup-failed", step, action, error, timeoutMs });
@@ -49,8 +51,7 @@ export class Completion {
     }));
     if (exit !== null && exit.code !== 0 && !this.#isExitExcused())
       breakdowns.push({ cause: "application-failed", status: exit.status });
-    // Running out of time to start is inconclusive (rule `slow-is-not-stalled`).
-    if (this.#notReady !== null) doubts.push({ code: "not-ready", problem: this.#notReady });
+    if (this.#notReady !== null) doubts.push({ code: "not-started", problem: this.#notReady });
     if (exit?.hasStarted === true && !traffic.isActive && doubts.length === 0) {
       const idleness = this.#idleness();
       if (run.isService && breakdowns.length === 0) doubts.push({ code: "not-started", idleness });

@@ -1,17 +1,16 @@
 import { must } from "../../../base/assert.ts";
-import type { RunEvent, WaitBeginEvent } from "../../timeline/run-events.ts";
+import type { RunEvent, WaitGoal } from "../../timeline/run-events.ts";
 import type { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
-import { CheckWait } from "./check-wait.ts";
 import { Completion } from "./completion.ts";
-import { findLagStalls } from "./diagnosis.ts";
-import { FailoverWait } from "./failover-wait.ts";
-import type { LeftBehind } from "./left-behind.ts";
-import { obligationOf } from "./obligation.ts";
-import type { Block, LivenessDoubt, Pause, Stall, Wait, WaitStatus } from "./types.ts";
-import { type AfterFault, DrainWait, LeftBehindWait, RecoveryWait } from "./waits.ts";
+import { SuccessorGoal } from "./failover-goal.ts";
+import { findBlindSpot, noProgress, stallOfGroup } from "./labels.ts";
+import { RecoveryGoal } from "./recovery-goal.ts";
+import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
+import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
+import { type Goal, Wait } from "./wait.ts";
 import { Work } from "./work.ts";
 
 /** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
@@ -22,8 +21,6 @@ export interface LivenessResult {
    * absent ids in it, because the timeline does not show which topic has an input.
    */
   readonly lagStalls: readonly Stall[];
-  /** The pauses that exceeded the recovery timeout, and ended by themselves. */
-  readonly pauses: readonly Pause[];
   readonly blocks: readonly Block[];
   readonly doubts: readonly LivenessDoubt[];
   /** Whether the application had its full time. If not, as after Ctrl-C, an absent id may still have been on its way. */
@@ -41,61 +38,66 @@ export interface FinalSinks {
   readonly isReadable: boolean;
 }
 
+type GoalName = WaitGoal["goal"];
+
+/** A wait that has run out. Whatever follows, it stays in the result (rule `harm-stays`). */
+interface Lapse {
+  readonly name: GoalName;
+  readonly status: WaitStatus;
+  /** `Stall.resumedAt` documents it. */
+  resumedAt?: number;
+}
+
 /**
- * Checks that the application goes on working after each fault. A run asks `statusAt` whether to wait on, and the
- * audit asks `result` after the same events (rule `pure-verdict`).
+ * Follows the waits of a run. The engine asks `wait` whether to wait on, and records when it stops. The labels and the
+ * result follow from the events alone, so the audit of a saved run has the same.
  */
 export class Liveness {
-  /** The status with which the last wait has ended. */
+  /** The wait in progress. */
+  wait: Wait | null = null;
+  /** The goal of the latest wait, and the status with which the last one has ended. */
+  goalName: GoalName = "recovery";
   lastStatus: WaitStatus = { state: "recovered" };
+  /** Whether the application works, as far as the waits have shown. If not, another fault would test nothing. */
+  hasRecovered = true;
+  /** The application has worked on later input than those before this one. */
+  firstUnpassed = 0;
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
-  readonly #pauses: Pause[] = [];
-  #current: Wait | null = null;
-  /** Its wait reads the events after its end too, in case the application goes on by itself. */
-  #afterFault: AfterFault | null = null;
-  /** The statuses of the failovers that have run out. */
-  readonly #failovers: WaitStatus[] = [];
-  /** The wait after all faults, and the status with which it has ended. */
-  #atEnd: { readonly wait: Wait; readonly status: WaitStatus } | null = null;
+  readonly #lapses: Lapse[] = [];
+  /** The inputs and the partitions that have had a whole timeout, and get no second one at the end of a stage. */
+  readonly #overdueInputs = new Set<number>();
+  #stuckPartitions: readonly number[] = [];
   #lagStalls: readonly Stall[] = [];
-  #clusterProblems: readonly string[] = [];
+  #hasDrained = false;
+  /** Whether a wait has run out for a reason that says nothing about the application's input. */
+  #isBlind = false;
 
   /** `traffic` and `deliveries` must get each event first. */
   constructor(traffic: Traffic, deliveries: Deliveries) {
     this.#work = new Work(traffic, deliveries);
     this.#completion = new Completion(this.#work);
-    this.#blocks = new Blocks(deliveries.irregular);
+    this.#blocks = new Blocks(deliveries);
   }
 
-  /** How long the application may make no progress. */
+  /** The recovery timeout: how long the application may make no progress. */
   get timeoutMs(): number {
     return this.#work.timeoutMs;
   }
 
-  /** During the last wait for a service, the time at which it runs out. Progress, a restart and retries postpone that. */
-  get drainEndMs(): number | undefined {
-    return this.#current instanceof DrainWait ? this.#current.endMs : undefined;
+  /** The number of waits that have run out, not counting blocks and the option `check`. */
+  get lapseCount(): number {
+    return this.#lapses.length;
   }
 
-  /** Whether the application has recovered from every fault. If not, another could cure it and hide a stall. */
-  get hasRecovered(): boolean {
-    const state = this.#afterFault?.status.state ?? "recovered";
-    return this.#failovers.length === 0 && state === "recovered";
-  }
-
-  /** Whether the application has stalled after the last fault. If it goes on during the drain, that was only a pause. */
+  /** Whether the application has stopped although it has work, so that a restart may help. */
   get isStalled(): boolean {
-    return this.#afterFault?.status.state === "stalled";
+    return !this.hasRecovered && !this.#isBlind && "stalls" in this.lastStatus;
   }
 
   get deliveries(): Deliveries {
     return this.#work.deliveries;
-  }
-
-  get leftBehind(): LeftBehind {
-    return this.#work.leftBehind;
   }
 
   get aggregate(): Aggregate {
@@ -103,149 +105,125 @@ export class Liveness {
   }
 
   read(event: RunEvent): void {
-    this.#work.read(event);
-    this.#completion.read(event);
-    this.#blocks.read(event);
-    this.#afterFault?.wait.read(event);
-    if (this.#current !== this.#afterFault?.wait) this.#current?.read?.(event);
-    if (event.kind === "wait-begin") this.#current = this.#beginWait(event, event.timeMs);
-    else if (event.kind === "wait-end") this.#endWait(event.timeMs);
-    else if (event.kind === "phase" && event.phase === "faults") this.#atEnd = null;
-    else if (event.kind === "cluster-health") this.#clusterProblems = event.problems;
-  }
-
-  /** Returns the state of the wait in progress. */
-  statusAt(nowMs: number): WaitStatus {
-    const wait = must(this.#current, "a wait has begun");
-    const status = obligationOf(this.#work).statusOf(wait, nowMs);
-    const isAboutInput = ![FailoverWait, CheckWait, LeftBehindWait].some(
-      (type) => wait instanceof type,
-    );
-    return isAboutInput ? this.#blocks.statusOf(status, nowMs) : status;
+    for (const reader of [this.#work, this.#completion, this.#blocks, this.wait])
+      reader?.read(event);
+    if (event.kind === "wait-begin") {
+      this.goalName = event.goal;
+      this.wait = new Wait(this.#work, this.#goalOf(event, event.timeMs), event.timeMs);
+    } else if (event.kind === "wait-end") {
+      const wait = must(this.wait, "a wait has begun");
+      this.wait = null;
+      if (event.isCalledOff === true) this.lastStatus = { state: "called-off" };
+      else this.#end(wait.goal, wait.silenceUntil(event.timeMs));
+    } else if (event.kind === "cluster-health" && event.problems.length > 0) {
+      // The application is not to blame for the last wait if a node has failed by itself.
+      if (this.#lapses.at(-1)?.status === this.lastStatus) this.#lapses.pop();
+      [this.#isBlind, this.hasRecovered] = [true, false];
+    }
   }
 
   /** Returns the result after the last event. `sinks` is null if the run has none. */
   result(sinks: FinalSinks | null): LivenessResult {
-    const general = this.#completion.doubts();
-    const excuses = this.#excuses();
-    const statuses = excuses.length > 0 ? [] : this.#finalStatuses(sinks);
-    const doubts = statuses.flatMap((each) => (each.state === "unknown" ? each.doubt : []));
-    const stalls = statuses.flatMap((each) => (each.state === "stalled" ? each.stalls : []));
+    const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
+    const statuses = this.#lapses.flatMap((lapse) => this.#finalStatusOf(lapse, sinks) ?? []);
     // If nothing has ever arrived, the description of the application is wrong rather than the application.
-    const isObserved =
-      sinks?.arrivedCount !== 0 &&
-      excuses.length === 0 &&
-      !doubts.some(({ code }) => code === "recovery-unobserved" || code === "not-restarted");
+    const hasWorked = sinks?.arrivedCount !== 0;
     return {
-      stalls: stalls.filter(
-        ({ pending }) =>
-          sinks?.arrivedCount !== 0 && !(pending === "inputs" && this.#mayHideOutput(sinks)),
-      ),
+      stalls: statuses.flatMap((each) => (hasWorked && "stalls" in each ? each.stalls : [])),
       lagStalls: this.#lagStalls,
-      pauses: excuses.length > 0 ? [] : this.#pauses,
-      blocks: excuses.length > 0 ? [] : this.#lastingBlocks(),
-      doubts: [...general, ...excuses, ...doubts],
+      blocks: this.#blocks.lasting,
+      doubts: [...general, ...statuses.flatMap((each) => ("doubt" in each ? each.doubt : []))],
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
-      hasRecoveryEnded: this.#hasHadTime && isObserved,
-      hasCommandSucceeded:
-        this.#completion.hasFinished && !general.some(({ code }) => code === "run-broke"),
+      hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#isBlind,
+      hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
     };
   }
 
-  /**
-   * Whether inputs may have arrived unseen, which is a doubt about the sink and no stall. A read that hangs reports
-   * its error only later.
-   */
-  #mayHideOutput(sinks: FinalSinks | null): boolean {
-    return sinks?.isReadable === false;
-  }
-
-  /** An application that writes in batches keeps the last one until it is stopped. That is no block. */
-  #lastingBlocks(): Block[] {
-    const { deliveries } = this.#work;
-    const isWaiting = (input: number): boolean =>
-      !deliveries.variants.has(input) && !deliveries.hasArrived(input);
-    return [...this.#blocks.found.values()].filter(
-      ({ input, sign, isSkipped }) =>
-        isSkipped ||
-        sign !== "no-progress" ||
-        deliveries.ids.some((_, later) => later > input && isWaiting(later)),
-    );
-  }
-
-  /** Whether the application has finished, or a drain has come to its end. */
-  get #hasHadTime(): boolean {
-    const isDrained =
-      this.#atEnd?.wait instanceof DrainWait && this.#atEnd.status.state !== "waiting";
-    return isDrained || this.#completion.hasFinished;
-  }
-
-  #beginWait(event: WaitBeginEvent, beginMs: number): Wait {
+  #goalOf(event: WaitGoal, beginMs: number): Goal {
     const work = this.#work;
-    if (event.goal === "failover") return new FailoverWait(work, event, beginMs);
-    if (event.goal === "check") return new CheckWait(work, beginMs);
-    if (event.goal === "left-behind") return new LeftBehindWait(work, beginMs);
-    if (event.goal === "end") return obligationOf(work).lastWait(work, beginMs, this.#afterFault);
-    const wait = new RecoveryWait(work, beginMs, { catchesUp: event.goal === "catch-up" });
-    this.#afterFault = { wait, status: { state: "waiting" } };
-    return wait;
+    const hasHadTime = (input: number): boolean =>
+      this.#overdueInputs.has(input) ||
+      this.#stuckPartitions.includes(work.deliveries.partitionOf(input));
+    switch (event.goal) {
+      case "recovery":
+      case "input":
+        return new RecoveryGoal(work, beginMs);
+      case "failover":
+        return new SuccessorGoal(work, event, beginMs);
+      case "check":
+        return passingCheck(work, beginMs);
+      case "catch-up":
+        return allInput(work, beginMs, hasHadTime);
+      case "end":
+        if (!work.run.isService) return commandExit(work, () => this.#completion.hasFinished);
+        return work.hasSink || !this.hasRecovered
+          ? allInput(work, beginMs, hasHadTime)
+          : allCommits(work, beginMs);
+    }
   }
 
-  #endWait(timeMs: number): void {
-    const wait = must(this.#current, "a wait has begun");
-    const status = this.statusAt(timeMs);
-    if (status.state === "blocked") this.#blocks.add(status.block);
-    this.#current = null;
-    this.lastStatus = status;
-    // `Aggregate` decides what follows from it.
-    if (wait instanceof CheckWait) return;
-    this.#pauses.push(...wait.pauses);
-    if (wait instanceof DrainWait) this.#lagStalls = findLagStalls(wait, timeMs);
-    if (wait === this.#afterFault?.wait) this.#endRecovery(this.#afterFault, status, timeMs);
-    else if (wait instanceof LeftBehindWait) {
-      if (status.state === "overdue") this.leftBehind.onOverdue();
-    } else if (!(wait instanceof FailoverWait)) this.#endDrain(wait, status, timeMs);
-    else if (status.state !== "recovered" && status.state !== "waiting")
-      this.#failovers.push(status);
+  #end(goal: Goal, silence: Silence): void {
+    const [work, name] = [this.#work, this.goalName];
+    const status = (this.lastStatus = goal.isMet
+      ? { state: "recovered" }
+      : this.#label(goal, silence));
+    if (name === "check") return;
+    if ("stalls" in status || "doubt" in status) this.#addLapse({ name, status });
+    if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
+    // The node of a failover comes back, and an application that has gone past some input still works.
+    else if (name !== "failover")
+      this.hasRecovered &&= ["recovered", "overdue"].includes(status.state);
+    if (name !== "end" || !work.run.isService) return;
+    this.#hasDrained = true;
+    if (work.inputTopic === null)
+      this.#lagStalls = work.groupsWithLag.map((group) => stallOfGroup(work, silence, group));
   }
 
-  /** An idle application has not shown that it has gone past its old input. */
-  #endRecovery(afterFault: AfterFault, status: WaitStatus, endMs: number): void {
-    afterFault.status = status;
-    if (status.state !== "recovered" || status.isIdle === true) return;
-    if (this.#work.hasSink) this.leftBehind.onRecovery(afterFault.wait.firstNewInput, endMs);
+  #label(goal: Goal, silence: Silence): WaitStatus {
+    const [status, name] = [goal.label(silence), this.goalName];
+    if (status.state === "recovered" || name === "check" || !this.#work.run.isService)
+      return status;
+    const doubt = findBlindSpot(this.#work, silence.endMs);
+    this.#isBlind ||= doubt !== null;
+    if (doubt !== null) return { state: "unknown", doubt };
+    const block = name === "failover" ? null : this.#blocks.explain(status, silence.endMs);
+    return block === null ? status : { state: "blocked", block };
   }
 
-  /** A stall that has ended before the application is stopped was a pause (rule `slow-is-not-stalled`). */
-  #endDrain(wait: Wait, status: WaitStatus, endMs: number): void {
-    const afterFault = this.#afterFault;
-    this.#atEnd = { wait, status };
-    if (afterFault?.status.state !== "stalled" || !afterFault.wait.isMet) return;
-    const lastProgressMs = afterFault.status.stalls[0]?.lastProgressMs ?? endMs;
-    const isSame = (pause: Pause): boolean => pause.lastProgressMs === lastProgressMs;
-    this.#pauses.push(afterFault.wait.pauses.find(isSame) ?? { lastProgressMs, endMs });
-    afterFault.status = { state: "recovered" };
+  #addLapse(lapse: Lapse): void {
+    const [{ name, status }, previous] = [lapse, this.#lapses.at(-1)];
+    // The first wait that runs out tells what has happened. Until the application works again, others only repeat it.
+    if (this.hasRecovered || previous?.status.state !== status.state) this.#lapses.push(lapse);
+    if (name !== "catch-up" || !("stalls" in status)) return;
+    for (const input of status.stalls[0]?.inputs ?? []) this.#overdueInputs.add(input);
   }
 
-  /** The first wait that ran out tells what happened. The drain after it only lets the rest of the work end. */
-  #finalStatuses(sinks: FinalSinks | null): WaitStatus[] {
-    const [afterFault, last] = [this.#afterFault?.status, this.#atEnd?.status];
-    const isRepetition = this.isStalled || afterFault?.state === last?.state;
-    const statuses = [afterFault ?? [], isRepetition ? [] : (last ?? [])].flat();
-    return [
-      ...this.#failovers,
-      ...statuses.flatMap((status): WaitStatus | [] => {
-        if (status.state !== "stalled" || status.stalls[0]?.pending !== "inputs") return status;
-        if (sinks?.absentCount !== 0) return status;
-        // An application that writes in batches keeps the last one until it is stopped. That is no stall.
-        return status === last ? [] : { state: "unknown", doubt: { code: "output-held-back" } };
-      }),
-    ];
+  #endRecovery(goal: RecoveryGoal, { state }: WaitStatus): void {
+    this.hasRecovered = state === "recovered";
+    this.#stuckPartitions = goal.stuckPartitions;
+    if (!this.hasRecovered || !this.#work.run.isService) return;
+    this.firstUnpassed = goal.backlog.firstNewInput;
+    for (const lapse of this.#lapses) lapse.resumedAt ??= this.firstUnpassed;
   }
 
-  /** Returns the reasons why the application is not to blame for a lack of progress, or for inputs that it never got. */
-  #excuses(): LivenessDoubt[] {
-    const problems = this.#clusterProblems;
-    return problems.length > 0 ? [{ code: "cluster-unhealthy", problems }] : [];
+  /** Returns what a lapse means, now that it is known which of its inputs have arrived in the end. */
+  #finalStatusOf({ name, status, resumedAt }: Lapse, sinks: FinalSinks | null): WaitStatus | null {
+    if (!("stalls" in status)) return status;
+    const stalls = status.stalls.map((each) => ({ ...each, resumedAt }));
+    const [stall] = stalls;
+    if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
+    // A read that hangs reports its error only later.
+    if (!sinks.isReadable && resumedAt === undefined) return null;
+    return this.#finalStallOf(name, stall, status.state === "stalled");
+  }
+
+  /** Input that has arrived only after its wait had run out, as after a restart, is a stall too. */
+  #finalStallOf(name: GoalName, stall: Stall, wasWaiting: boolean): WaitStatus | null {
+    const late = (stall.inputs ?? []).filter((input) => this.deliveries.hasArrived(input));
+    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [stall] };
+    // An application that writes in batches keeps the last one until it gets more input, or is stopped.
+    if (late.length === 0 || name === "end") return null;
+    if (!this.#work.hasFeed && name !== "failover") return noProgress(this.#work, stall);
+    return { state: "stalled", stalls: [{ ...stall, inputs: late, count: late.length }] };
   }
 }

@@ -1,60 +1,65 @@
-import type { RunEvent } from "../../timeline/run-events.ts";
+import type { ProcessEvent, RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 
 /** One start of a process. It ends with the first Fetch or Produce request, or with an exit. */
 export interface Start {
   readonly process: string;
   readonly beginMs: number;
-  endMs: number | null;
+  /** Whether the run has stopped the previous process, which had been working. An idle instance may never end its start. */
+  readonly isOurs: boolean;
   /** Whether the process has sent any request since. */
   hasConnected: boolean;
 }
 
-/** Measures how long the application's processes take to start (rule `slow-is-not-stalled`). */
+/** Follows the starts of the application's processes. */
 export class Starts {
   /** The starts in progress, by process. */
   readonly open = new Map<string, Start>();
-  /** How long a start may take: the start timeout, and at least twice the longest start so far. */
-  timeoutMs = 0;
-  /**
-   * The time by which output must reach a sink after the latest restart. A restart gets twice the time that the first start
-   * took until its first output. The first Fetch can come much earlier: Kafka Connect fetches its configs before it starts a task.
-   */
-  outputDueMs = -Infinity;
-  #firstBeginMs: number | null = null;
-  /** The time from the first start to the first output in a sink. */
-  #untilOutputMs: number | null = null;
+  readonly #haveWorked = new Set<string>();
+  /** The processes whose last exit the run has requested. */
+  readonly #stopped = new Set<string>();
+  #timeoutMs = 0;
+  #lastEndMs = -Infinity;
 
-  read(event: RunEvent): void {
-    this.#readOutputTimes(event);
-    if (event.kind === "run-begin") this.timeoutMs = event.startTimeoutMs;
-    else if (event.kind === "process-start") {
-      const { process, timeMs: beginMs } = event;
-      this.open.set(process, { process, beginMs, endMs: null, hasConnected: false });
-    } else if (event.kind === "process-exit") this.#end(event.process, event.timeMs);
-    else if (event.kind === "request") {
-      const { api, timestampMs } = event.request;
-      const start = this.open.get(event.process);
-      if (start === undefined || timestampMs < start.beginMs) return;
-      start.hasConnected = true;
-      if (api !== "Fetch" && api !== "Produce") return;
-      this.#end(event.process, timestampMs);
-      // An instance that was idle until a rebalance has not been starting all that time.
-      const durationMs = timestampMs - start.beginMs;
-      if (durationMs <= this.timeoutMs) this.timeoutMs = Math.max(this.timeoutMs, 2 * durationMs);
-    }
+  /** The starts in progress that the run has caused. */
+  get ours(): Start[] {
+    return [...this.open.values()].filter(({ isOurs }) => isOurs);
   }
 
-  #readOutputTimes(event: RunEvent): void {
-    if (event.kind === "process-start") {
-      this.#firstBeginMs ??= event.timeMs;
-      if (this.#untilOutputMs !== null) this.outputDueMs = event.timeMs + 2 * this.#untilOutputMs;
-    } else if (event.kind === "sink-read" && event.arrived.length > 0)
-      this.#untilOutputMs ??= event.timeMs - (this.#firstBeginMs ?? event.timeMs);
+  /** When the last start that the run has caused has ended, or will have had the start timeout. */
+  get excusedUntilMs(): number {
+    return Math.max(this.#lastEndMs, ...this.ours.map(({ beginMs }) => beginMs + this.#timeoutMs));
+  }
+
+  read(event: RunEvent): void {
+    if (event.kind === "run-begin") this.#timeoutMs = event.startTimeoutMs;
+    else if (event.kind === "process-start") this.#begin(event.process, event.timeMs);
+    else if (event.kind === "process-exit") this.#readExit(event, event.timeMs);
+    else if (event.kind === "request") this.#readRequest(event);
+  }
+
+  #begin(process: string, beginMs: number): void {
+    const isOurs = this.#stopped.delete(process) && this.#haveWorked.has(process);
+    this.open.set(process, { process, beginMs, isOurs, hasConnected: false });
+  }
+
+  #readExit({ process, ownCode }: ProcessEvent, timeMs: number): void {
+    if (ownCode === undefined) this.#stopped.add(process);
+    this.#end(process, timeMs);
+  }
+
+  #readRequest({ process, request: { api, timestampMs } }: RequestEvent): void {
+    const isWork = api === "Fetch" || api === "Produce";
+    if (isWork) this.#haveWorked.add(process);
+    const start = this.open.get(process);
+    if (start === undefined || timestampMs < start.beginMs) return;
+    start.hasConnected = true;
+    if (isWork) this.#end(process, timestampMs);
   }
 
   #end(process: string, timeMs: number): void {
     const start = this.open.get(process);
-    if (start !== undefined) start.endMs = timeMs;
     this.open.delete(process);
+    if (start?.isOurs !== true) return;
+    this.#lastEndMs = Math.max(this.#lastEndMs, Math.min(timeMs, start.beginMs + this.#timeoutMs));
   }
 }

@@ -1,26 +1,16 @@
 // The answers of the liveness check. All times are in ms since the epoch.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
-import type { RunEvent } from "../../timeline/run-events.ts";
 import type { IrregularVariant } from "../../timeline/variants.ts";
 
-/** A wait for the application, from its `wait-begin` event on. */
-export interface Wait {
-  readonly pauses: readonly Pause[];
-  read?(event: RunEvent): void;
-  statusAt(nowMs: number): WaitStatus;
-}
-
 /**
- * The state of a wait for the application. Every state but `waiting` ends the wait. `overdue` means that inputs have
- * not arrived although the application has gone past them, which the check for missing ids reports.
- * With `isLagging`, a later stage has not committed its own input in the end. `isIdle` means that
- * the awaited event has not happened, but that no work is known to be stuck either.
+ * How a wait has ended. `isIdle` means that its goal is not met, but that no work is known to be stuck either.
+ * `overdue` input has not arrived although the application has gone past it. It is missing if it never arrives, and
+ * its `stalls` apply if it does.
  */
 export type WaitStatus =
   | { readonly state: "recovered"; readonly isIdle?: true }
-  | { readonly state: "overdue"; readonly isLagging?: true }
-  | { readonly state: "waiting" }
-  | { readonly state: "stalled"; readonly stalls: readonly Stall[] }
+  | { readonly state: "called-off" }
+  | { readonly state: "stalled" | "overdue"; readonly stalls: readonly Stall[] }
   | { readonly state: "blocked"; readonly block: Block }
   | { readonly state: "unknown"; readonly doubt: LivenessDoubt };
 
@@ -28,7 +18,7 @@ export type WaitStatus =
 export interface Block {
   readonly input: number;
   readonly variant: IrregularVariant;
-  /** How that has shown: as a crash loop, as a consumer that has left its group, or only after the recovery timeout. */
+  /** How that has shown: as a crash loop, as a consumer that has left its group, or only by the lack of progress. */
   readonly sign: "exits" | "left-group" | "no-progress";
   /** When the run stopped waiting. */
   readonly endMs: number;
@@ -37,20 +27,26 @@ export interface Block {
 }
 
 /** A time in which the application made no progress, although it had work and the cluster could serve it. */
-export interface Pause {
+export interface Silence {
   readonly lastProgressMs: number;
-  /** When the application went on, or when the run stopped waiting. */
+  /** When the run stopped waiting. */
   readonly endMs: number;
   /** The node that was down meanwhile, although others had taken over from it. */
   readonly downNode?: number | undefined;
 }
 
-/** A pause that has not ended by itself. */
-export interface Stall extends Pause {
+/** A silence that has lasted for the recovery timeout. */
+export interface Stall extends Silence {
   /** The name of the process, such as "application" or "worker#2". */
   readonly process: string;
   /** The pending work: inputs that have not arrived, records that a group has not read, or a write that failed. */
   readonly pending: "inputs" | "records" | "write";
+  /** The numbers of the pending inputs. */
+  readonly inputs?: readonly number[];
+  /** The input after the newest one that had arrived. */
+  readonly firstWaiting?: number;
+  /** Set if the application has worked again afterwards, as after a restart: the first input since then. */
+  readonly resumedAt?: number | undefined;
   /** The number of pending records, or 1 for a write. */
   readonly count: number;
   readonly topic: string | null;
@@ -63,24 +59,25 @@ export interface Stall extends Pause {
 /** A reason why it is not known whether the application recovers. */
 export type LivenessDoubt =
   | { readonly code: "run-broke"; readonly breakdown: Breakdown }
-  | { readonly code: "not-ready"; readonly problem: string }
-  | { readonly code: "not-started"; readonly idleness: Idleness }
+  | ({ readonly code: "not-started" } & FailedStart)
+  | { readonly code: "input-rejected"; readonly waitedMs: number; readonly error: string | null }
   | {
-      readonly code: "not-restarted";
+      readonly code: "no-progress";
       readonly process: string;
       readonly waitedMs: number;
-      /** Why the feed's last input was not accepted. A process may connect only when it has an input. */
-      readonly inputError?: string | undefined;
+      readonly downNode: number | undefined;
+      /** Whether the run has a feed and a sink. */
+      readonly isFed: boolean;
     }
-  | { readonly code: "silent-writer"; readonly process: string; readonly waitedMs: number }
-  | { readonly code: "input-rejected"; readonly waitedMs: number; readonly error: string | null }
-  | { readonly code: "no-progress"; readonly waitedMs: number; readonly hasSink: boolean }
-  | { readonly code: "no-failover-write"; readonly partition: string; readonly downNode: number }
-  | { readonly code: "recovery-unobserved"; readonly sinkError: string }
-  | { readonly code: "output-held-back" }
+  | { readonly code: "sink-unreadable"; readonly error: string }
   | { readonly code: "command-cut-off"; readonly timeoutMs: number }
-  | { readonly code: "cluster-unhealthy"; readonly problems: readonly string[] }
   | { readonly code: "unused-group"; readonly group: string };
+
+/** A start that has run out of time: at its readiness check, before the first record, or after a restart. */
+export type FailedStart =
+  | { readonly problem: string }
+  | { readonly idleness: Idleness }
+  | { readonly process: string; readonly waitedMs: number };
 
 /** A reason why a run could not be carried out. */
 export type Breakdown =
@@ -92,6 +89,7 @@ export type Breakdown =
       readonly error: string;
       readonly timeoutMs?: number | undefined;
     }
+  | { readonly cause: "cluster-unhealthy"; readonly problems: readonly string[] }
   | { readonly cause: "interrupted"; readonly signal: string | null }
   | { readonly cause: "application-failed"; readonly status: string }
   | { readonly cause: "application-idle"; readonly idleness: Idleness };

@@ -3,12 +3,9 @@ import type { RunBeginEvent, RunEvent } from "../../timeline/run-events.ts";
 import { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Traffic } from "../traffic.ts";
-import { LeftBehind } from "./left-behind.ts";
+import { TIMES } from "../times.ts";
 import { RequestTimeout } from "./request-timeout.ts";
 import { Starts } from "./starts.ts";
-
-/** The default recovery timeout exceeds the clients' own timeouts by the margin, and is at least the minimum. */
-const RECOVERY_TIMEOUT = { marginMs: 15_000, minMs: 30_000, maxMs: 15 * 60_000 };
 
 /** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
 export class Work {
@@ -16,10 +13,9 @@ export class Work {
   readonly deliveries: Deliveries;
   readonly aggregate = new Aggregate();
   readonly starts = new Starts();
-  readonly leftBehind: LeftBehind;
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
-  readonly #requestTimeout = new RequestTimeout();
+  readonly requestTimeout = new RequestTimeout();
   #run: RunBeginEvent | undefined;
   #hasHadFault = false;
   /** The longest time that an input took to arrive before the first fault. */
@@ -28,7 +24,6 @@ export class Work {
   constructor(traffic: Traffic, deliveries: Deliveries) {
     this.traffic = traffic;
     this.deliveries = deliveries;
-    this.leftBehind = new LeftBehind(deliveries, this.starts);
   }
 
   get run(): RunBeginEvent {
@@ -62,28 +57,36 @@ export class Work {
     return this.hasSink ? this.deliveries.firstPending : this.inputCount;
   }
 
-  /** When the oldest input that has not arrived was accepted, or Infinity. */
-  get pendingSinceMs(): number {
-    return this.deliveries.acceptedMs[this.oldestPending] ?? Infinity;
+  get groupsWithLag(): string[] {
+    return [...this.traffic.lags.values()].flatMap(({ group, pending }) =>
+      pending > 0 ? group : [],
+    );
   }
 
-  /** How long the application may make no progress. */
+  /** The recovery timeout: how long the application may make no progress. */
   get timeoutMs(): number {
-    const { marginMs, minMs, maxMs } = RECOVERY_TIMEOUT;
-    const { run, traffic } = this;
-    const clientMs = Math.max(traffic.maxTimeoutMs, this.#requestTimeout.timeoutMs) + marginMs;
-    const ownMs = Math.max(
-      minMs,
-      clientMs,
-      2 * Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs),
-    );
-    return run.recoveryTimeoutMs ?? Math.min(ownMs, maxMs);
+    return this.timeoutCovering(this.requestTimeout.runningMs);
+  }
+
+  /** Returns the recovery timeout for a client that may wait this long for a response. */
+  timeoutCovering(requestTimeoutMs: number): number {
+    const clientMs = Math.max(this.traffic.maxTimeoutMs, requestTimeoutMs) + TIMES.retryMarginMs;
+    const baselineMs = 2 * Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs);
+    const neededMs = Math.max(TIMES.minRecoveryMs, clientMs, baselineMs);
+    return this.run.recoveryTimeoutMs ?? Math.min(neededMs, TIMES.maxRecoveryMs);
+  }
+
+  /** Returns the required inputs that have not arrived, oldest first. */
+  pendingInputs(): number[] {
+    const inputs: number[] = [];
+    for (let input = this.oldestPending; input < this.inputCount; input += 1)
+      if (this.deliveries.isPending(input)) inputs.push(input);
+    return inputs;
   }
 
   read(event: RunEvent): void {
-    const { deliveries, aggregate, starts, leftBehind } = this;
-    for (const reader of [aggregate, starts, leftBehind]) reader.read(event);
-    this.#requestTimeout.read(event);
+    const { deliveries, aggregate, starts, requestTimeout } = this;
+    for (const reader of [aggregate, starts, requestTimeout]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input")

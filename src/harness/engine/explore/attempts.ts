@@ -32,7 +32,8 @@ export class Attempts implements Strategy {
   #current: Attempt | null = null;
   readonly #liveness: Liveness;
   readonly #fatalExits = new FatalExits();
-  #isWaitingForRecovery = false;
+  /** The wait that ends a point. A command need not catch up. */
+  #lastGoal: "catch-up" | "recovery" = "catch-up";
 
   constructor(liveness: Liveness, take: (earlier: readonly Attempt[]) => SearchPoint | null) {
     this.#liveness = liveness;
@@ -41,6 +42,7 @@ export class Attempts implements Strategy {
 
   read(event: RunEvent): void {
     this.#fatalExits.read(event);
+    if (event.kind === "run-begin" && !event.isService) this.#lastGoal = "recovery";
     const attempt = this.#current;
     if (attempt === null) return;
     if (event.kind === "step-begin") attempt.startMs ??= event.timeMs;
@@ -73,10 +75,10 @@ export class Attempts implements Strategy {
   }
 
   #endsRecovery(event: RunEvent): boolean {
-    if (event.kind === "wait-begin")
-      this.#isWaitingForRecovery = event.goal !== "failover" && event.goal !== "input";
     // A block ends the trial, so that no later point inherits it. It leaves nothing unknown about its own point.
     if (event.kind === "given-up") return true;
-    return event.kind === "wait-end" && this.#isWaitingForRecovery && this.#liveness.hasRecovered;
+    const { goalName, lastStatus, lapseCount } = this.#liveness;
+    const isLastWait = event.kind === "wait-end" && goalName === this.#lastGoal;
+    return isLastWait && lastStatus.state === "recovered" && lapseCount === 0;
   }
 }

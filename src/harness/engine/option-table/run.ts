@@ -271,7 +271,7 @@ export const TIME_LIMIT_OPTIONS = {
     type: values.duration,
     flag: "--recovery-timeout <time>",
     help: "How long it may make no progress on a healthy cluster",
-    defaultHelp: "beyond its clients' timeouts, at least 30s",
+    defaultHelp: "90s, or more if its timeouts or delays need it",
     save: save.asIs,
   },
   commandTimeoutMs: {

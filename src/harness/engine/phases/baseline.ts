@@ -2,14 +2,11 @@
 // would mean anything, and `Deliveries.doubts` says why.
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
+import { TIMES } from "../../checks/times.ts";
 import type { LiveState } from "./monitor.ts";
 
-/** How long to watch an application that works, to learn which requests recur and how many outputs an input has. */
-const OBSERVATION_MS = 2_000;
-/** The number of inputs from which the latter is learned. A slow application is watched for longer, up to `maxMs`. */
-const SAMPLE = { inputCount: 5, maxMs: 6_000 };
-/** Without a sink, nothing shows what became of a probe, and each makes the option `check` less exact. */
-const RARE_PROBE_MS = 10_000;
+/** The number of inputs from which the baseline learns how many outputs an input has. */
+const SAMPLE_COUNT = 5;
 
 export interface BaselineDependencies {
   readonly state: Pick<LiveState, "traffic" | "nowMs" | "until">;
@@ -65,7 +62,7 @@ async function probeRarely(
   const topic = source?.topic ?? null;
   let probeMs = state.nowMs;
   await wait(() => {
-    if (state.nowMs > probeMs + RARE_PROBE_MS) {
+    if (state.nowMs > probeMs + TIMES.rareProbeMs) {
       probeMs = state.nowMs;
       void tracker.feedControl?.send([null]);
     }
@@ -74,9 +71,9 @@ async function probeRarely(
 }
 
 function hasSample({ sinks }: Deliveries, observedMs: number): boolean {
-  if (observedMs < OBSERVATION_MS) return false;
+  if (observedMs < TIMES.minSampleMs) return false;
   return (
-    observedMs >= SAMPLE.maxMs ||
-    sinks.every((sink) => sink.isAlternative || sink.settledInputs.length >= SAMPLE.inputCount)
+    observedMs >= TIMES.maxSampleMs ||
+    sinks.every((sink) => sink.isAlternative || sink.settledInputs.length >= SAMPLE_COUNT)
   );
 }

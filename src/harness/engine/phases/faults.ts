@@ -1,7 +1,7 @@
 // The second phase: the points of a strategy.
 import { ignore } from "../../../base/ignore.ts";
-import { sleep } from "../../../client/wait.ts";
 import type { LikelyFindings } from "../../checks/likely-findings.ts";
+import { TIMES } from "../../checks/times.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
@@ -15,8 +15,8 @@ import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 import { StepLog } from "./step-log.ts";
 
-/** How long a plan with `catchUp` first lets the application work. Most clients commit every 5 seconds. */
-const WARM_UP_MS = 6_500;
+/** The faults end after this many waits have run out. The run cannot pass by then, and each costs a whole timeout. */
+const MAX_LAPSE_COUNT = 3;
 
 export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
   readonly timeline: EventSink;
@@ -25,7 +25,7 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
   readonly strategy: Strategy;
   readonly likely: Pick<LikelyFindings, "current">;
   /** Resolves with whether the option `check` passes, if there is one. */
-  readonly waitForCheck?: (signal: AbortSignal) => Promise<boolean>;
+  readonly waitForCheck: (signal: AbortSignal) => Promise<boolean>;
 }
 
 /** Injects the faults of a run, and lets the application make progress between them. */
@@ -39,7 +39,7 @@ export class FaultPhase {
   readonly #player: PlanPlayer;
   readonly #stopped = new AbortController();
   readonly #log: StepLog;
-  /** The points that `arm` has taken from the strategy, and that wait for the baseline. */
+  /** The points that `arm` has taken from the strategy, and that `play` gets first. */
   #upcoming: readonly Point[] = [];
   /** The session of `holdWrites`. */
   #hold: TargetSession | null = null;
@@ -63,7 +63,7 @@ export class FaultPhase {
         writes: dependencies.state.traffic.processes,
         timeouts: () => ({
           ...dependencies.state.traffic.memberTimeouts,
-          recoveryMs: dependencies.recovery.timeoutMs,
+          recoveryMs: dependencies.recovery.liveness.timeoutMs,
         }),
         waitUntilServed: (request, downMs) =>
           dependencies.recovery.waitUntilServed(request, downMs, this.#stopped.signal),
@@ -100,7 +100,7 @@ export class FaultPhase {
 
   /** Whether the strategy has found new points since `play` ran out of them. */
   get hasMore(): boolean {
-    return this.#hasRunOut && this.#dependencies.strategy.hasLatePoints === true;
+    return this.#hasRunOut && (this.#dependencies.strategy.progress?.left ?? 0) > 0;
   }
 
   /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
@@ -114,7 +114,7 @@ export class FaultPhase {
     this.#upcoming = this.#takePoints();
     if (!this.#upcoming.some(isEarly)) return;
     await new Promise<void>((onArmed) => {
-      this.#armed = this.#begin(this.#takePoints(), onArmed);
+      this.#armed = this.#begin(this.#upcoming, onArmed);
       this.#armed.catch(ignore);
     });
   }
@@ -139,7 +139,7 @@ export class FaultPhase {
 
   /**
    * Plays until the strategy has no more points and the duration is over, or until `signal` aborts, or until the application
-   * does not recover from a fault. Rejects if a step fails. A later call goes on with the next point.
+   * does not work even after a restart. Rejects if a step fails. A later call goes on with the next point.
    */
   async play(signal: AbortSignal): Promise<void> {
     const { strategy, state } = this.#dependencies;
@@ -148,8 +148,12 @@ export class FaultPhase {
     this.#hasRunOut = false;
     if (this.#config.catchUp) await this.#warmUp(signal);
     do {
-      while (await this.#playNext(signal))
-        if (!(await this.#waitForRecovery(signal)) || (await this.#bails(signal))) return;
+      for (let points; !signal.aborted && (points = this.#takePoints()).length > 0;) {
+        if (this.#areIrreversible(points) && !(await this.#settle(signal))) return;
+        await this.#play(points);
+        if (!(await this.#waitFor("recovery", signal)) || !(await this.#mayGoOn(signal))) return;
+      }
+      await this.#releaseWrites();
     } while (!signal.aborted && (await strategy.waitForMore?.(until, endMs)) === true);
     await until((nowMs) => nowMs >= endMs);
     this.#hasRunOut = true;
@@ -167,22 +171,11 @@ export class FaultPhase {
     this.#log.plan(this.#dependencies.strategy.planned());
   }
 
-  /** Plays the next points, and resolves with whether there were any. */
-  async #playNext(signal: AbortSignal): Promise<boolean> {
-    if (signal.aborted) return false;
-    const playing = this.#armed ?? this.#beginNext(signal);
+  async #play(points: readonly Point[]): Promise<void> {
+    const playing = this.#armed ?? this.#begin(points, ignore);
     this.#armed = null;
     // The sessions of the points have queued up by now, so they take over the held writes.
     await Promise.all([playing, this.#releaseWrites()]);
-    return playing !== null;
-  }
-
-  #beginNext(signal: AbortSignal): Promise<void> | null {
-    const points = this.#takePoints();
-    if (points.length === 0) return null;
-    return points.some(({ steps }) => steps.some((step) => this.#mayBlock(step)))
-      ? this.#beginIfRight(points, signal)
-      : this.#begin(points, ignore);
   }
 
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {
@@ -194,30 +187,56 @@ export class FaultPhase {
     );
   }
 
-  #mayBlock(step: PlanStep): boolean {
-    return "scenario" in step && this.#config.scenarios.get(step.scenario)?.mayBlock === true;
+  /** Such a step may block the application for good, so the harm of all earlier ones must be known first. */
+  #areIrreversible(points: readonly Point[]): boolean {
+    const { scenarios, situation } = this.#config;
+    const isIrreversible = (step: PlanStep): boolean =>
+      "scenario" in step && scenarios.get(step.scenario)?.stage === "irreversible";
+    return (
+      situation.isService && !this.isArmed && points.some(({ steps }) => steps.some(isIrreversible))
+    );
   }
 
-  /** A block may end the run at once, and makes inputs uncertain, so the harm of earlier faults must be known first. */
-  async #beginIfRight(points: readonly Point[], signal: AbortSignal): Promise<void> {
-    const { recovery, waitForCheck } = this.#dependencies;
-    await recovery.waitForLeftBehind(signal);
-    if ((await waitForCheck?.(signal)) !== false) await this.#begin(points, ignore);
+  /** Ends a stage: waits for all input so far. The feed goes on, because a batch may need more input to be written. */
+  async #settle(signal: AbortSignal): Promise<boolean> {
+    const mayGoOn = await this.#waitFor("catch-up", signal);
+    return mayGoOn && (await this.#dependencies.waitForCheck(signal)) && !signal.aborted;
   }
 
-  /** The option `bail`: waits for the inputs that were left behind, and resolves with whether the faults end here. */
-  async #bails(signal: AbortSignal): Promise<boolean> {
-    const { recovery, likely, timeline } = this.#dependencies;
-    if (!this.#config.bails) return false;
-    await recovery.waitForLeftBehind(signal, ({ mayBeExcused }) => !mayBeExcused);
-    if (likely.current === null) return false;
-    timeline.append({ kind: "obstacle", code: "bailed" });
-    return true;
+  /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
+  async #waitFor(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
+    const [{ recovery }, { bails, catchUp }] = [this.#dependencies, this.#config];
+    const { liveness } = recovery;
+    // A wait within the step may have run out already.
+    const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
+    if (bails && works && liveness.lapseCount > 0) return this.#bail();
+    if (liveness.lapseCount >= (bails || catchUp ? 1 : MAX_LAPSE_COUNT)) return false;
+    return works || (await recovery.restart(signal));
+  }
+
+  /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
+  async #mayGoOn(signal: AbortSignal): Promise<boolean> {
+    const [{ likely, waitForCheck }, { bails, catchUp, situation }] = [
+      this.#dependencies,
+      this.#config,
+    ];
+    const suspicion = bails ? likely.current?.kind : undefined;
+    // An output cannot be taken back, but a missing input may still arrive.
+    if (suspicion !== undefined && suspicion !== "missing") return this.#bail();
+    if (suspicion === "missing" || catchUp) return await this.#settle(signal);
+    // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
+    return situation.survivesKill || (await waitForCheck(signal));
+  }
+
+  #bail(): false {
+    this.#dependencies.timeline.append({ kind: "obstacle", code: "bailed" });
+    return false;
   }
 
   #takePoints(): readonly Point[] {
     const { strategy, recovery } = this.#dependencies;
-    const points = this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.timeoutMs);
+    const points =
+      this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.liveness.timeoutMs);
     this.#upcoming = [];
     return points;
   }
@@ -228,8 +247,8 @@ export class FaultPhase {
    */
   async #warmUp(signal: AbortSignal): Promise<void> {
     const { state } = this.#dependencies;
-    const endMs = state.nowMs + WARM_UP_MS;
-    const isEmpty = this.#upcoming.length === 0 && this.#armed === null;
+    const endMs = state.nowMs + TIMES.usualFirstCommitMs;
+    const isEmpty = this.#upcoming.length === 0;
     await state.until(
       (nowMs) =>
         isEmpty
@@ -243,18 +262,6 @@ export class FaultPhase {
     const session = this.#hold;
     this.#hold = null;
     await session?.close();
-  }
-
-  /** Resolves with whether the next fault may follow. */
-  async #waitForRecovery(signal: AbortSignal): Promise<boolean> {
-    const { state, strategy, recovery, waitForCheck } = this.#dependencies;
-    const [{ catchUp, situation }, startMs] = [this.#config, state.nowMs];
-    if (!(await recovery.waitAfterFault(catchUp, signal))) return false;
-    // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
-    const mustPass = catchUp || !situation.survivesKill;
-    if (mustPass && (await waitForCheck?.(signal)) === false) return false;
-    await sleep(strategy.pauseMsAfter?.(state.nowMs - startMs) ?? 0, signal);
-    return true;
   }
 
   #onResult(result: ScenarioResult): void {

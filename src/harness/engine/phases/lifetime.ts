@@ -1,5 +1,6 @@
 // The start and the end of a trial. Between them, the phases treat a service and a command alike.
 import { SystemClock, type Timer } from "../../../base/clock.ts";
+import { TIMES } from "../../checks/times.ts";
 import { isFaultStep } from "../../faults/plan.ts";
 import type { TargetSession } from "../../faults/target.ts";
 import { formatSeconds } from "../../report/text.ts";
@@ -9,8 +10,6 @@ import { type BaselineDependencies, waitForBaseline } from "./baseline.ts";
 import type { FaultPhase } from "./faults.ts";
 import type { LiveState } from "./monitor.ts";
 
-/** How long a command must have fetched without writing to count as a consumer. */
-const CONSUMER_ONLY_MS = 1_500;
 const FIRST_WRITE_POLL_MS = 200;
 /** How long a command may run on after the last fault before a warning says why the run is waiting. */
 const WARNING_DELAY_MS = 5_000;
@@ -26,6 +25,8 @@ export interface Lifetime {
   ): Promise<boolean>;
   /** The words that complete "waiting for" after the last fault. */
   readonly end: string;
+  /** Whether new traffic during that wait gets faults too. The input of a service cannot start twice. */
+  readonly canResumeFaults: boolean;
   /** Schedules a warning for the case that the end takes long. */
   warnOfLateEnd?(): Timer | undefined;
 }
@@ -52,6 +53,7 @@ function service({ state, tracker, faults }: LifetimeDependencies): Lifetime {
       return await waitForBaseline({ ...wait, state, tracker, deadlineMs });
     },
     end: "the last records",
+    canResumeFaults: false,
   };
 }
 
@@ -62,7 +64,7 @@ function command(
 ): Lifetime {
   let writes: Pick<TargetSession, "next"> | undefined;
   const isConsumer = (): boolean =>
-    state.nowMs > Math.min(...state.traffic.firstFetchesMs.values()) + CONSUMER_ONLY_MS;
+    state.nowMs > Math.min(...state.traffic.firstFetchesMs.values()) + TIMES.consumerOnlyMs;
   return {
     async prepare() {
       await faults.arm(() => true);
@@ -81,6 +83,7 @@ function command(
       return true;
     },
     end: "the command to exit",
+    canResumeFaults: true,
     // A service that is not described as one looks like a run that hangs.
     warnOfLateEnd() {
       if (application.repeats) return undefined;

@@ -13,6 +13,14 @@ import { type Lifetime, lifetimeOf } from "./lifetime.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 
+const GOAL_WORDS = {
+  recovery: "the application to work again",
+  input: "the application to get past that input",
+  failover: "a request to the new leader",
+  "catch-up": "all input so far",
+  check: "--check to pass",
+};
+
 const clock = new SystemClock();
 
 export interface PhaseDependencies {
@@ -23,15 +31,14 @@ export interface PhaseDependencies {
   readonly recovery: Recovery;
   /** Runs the option `setup`, and resolves with whether it has succeeded. */
   readonly setUp: (run: SetupRun) => Promise<boolean>;
-  /** Resolves with the reasons why the cluster is not healthy. */
-  readonly clusterProblems: () => Promise<readonly string[]>;
   readonly enter: (phase: RunPhase) => void;
   readonly notify: (sentence: string) => void;
 }
 
 /** Takes an application through the baseline, the faults and the recovery. It leaves the application running. */
 export class Phases {
-  #subject = "the application to start";
+  /** The condition that the baseline awaits. */
+  #subject: string | null = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;
   readonly #lifetime: Lifetime;
@@ -42,10 +49,13 @@ export class Phases {
     this.#lifetime = lifetimeOf(dependencies, config);
   }
 
-  /** The event for which the baseline or the recovery is waiting, or last waited. */
-  get waitingFor(): string {
-    const { leftMs } = this.#dependencies.recovery;
-    return this.#subject + (leftMs === undefined ? "" : ` (${formatSeconds(leftMs)} left)`);
+  /** The words that complete "waiting for", with the time that is left. Null if the run does not wait. */
+  get waitingFor(): string | null {
+    const { recovery, state } = this.#dependencies;
+    const { wait, goalName } = recovery.liveness;
+    if (wait === null) return this.#subject;
+    const subject = goalName === "end" ? this.#lifetime.end : GOAL_WORDS[goalName];
+    return `${subject} (${formatSeconds(Math.max(0, wait.deadlineMs - state.nowMs))} left)`;
   }
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
@@ -60,10 +70,10 @@ export class Phases {
     enter("baseline");
     try {
       try {
-        if (!(await this.#start(signal))) return;
+        if (!(await this.#start(signal).finally(() => (this.#subject = null)))) return;
         do await this.#injectFaults(signal);
         while (!signal.aborted && (await this.#waitForEnd(signal)));
-        if (recovery.hasRecovered || recovery.hasGivenUp) await this.#waitForCheck(signal);
+        if (recovery.liveness.hasRecovered || recovery.hasGivenUp) await this.#waitForCheck(signal);
       } finally {
         await faults.stop();
       }
@@ -99,9 +109,7 @@ export class Phases {
   }
 
   async #waitForCheck(signal: AbortSignal): Promise<boolean> {
-    if (signal.aborted) return true;
-    if (this.#dependencies.tracker.check !== undefined) this.#subject = "--check to pass";
-    return await waitForCheck(this.#dependencies, signal);
+    return signal.aborted || (await waitForCheck(this.#dependencies, signal));
   }
 
   async #injectFaults(signal: AbortSignal): Promise<void> {
@@ -111,37 +119,20 @@ export class Phases {
     try {
       await faults.play(signal);
     } finally {
-      // Rule `blocked` decides about the exits at an invalid input, which may go on until the application is stopped.
-      application.isUnderFaults = recovery.mayBeBlocked;
+      // The exits at an invalid input may go on until the application is stopped, and the last wait labels them.
+      application.isUnderFaults = recovery.liveness.deliveries.irregular.all.length > 0;
     }
   }
 
-  /**
-   * Stops the input, and lets the application finish. Resolves with whether the faults go on: after a stall that has
-   * ended meanwhile (rule `slow-is-not-stalled`), or if new traffic calls for more.
-   */
+  /** Stops the input, and lets the application finish. Resolves with whether its new traffic calls for more faults. */
   async #waitForEnd(signal: AbortSignal): Promise<boolean> {
-    const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
-    const wasStalled = recovery.isStalled;
-    const hasMore = (): boolean => (wasStalled ? recovery.hasRecovered : faults.hasMore);
-    this.#subject = this.#lifetime.end;
+    const { application, tracker, faults, recovery, enter } = this.#dependencies;
+    const isCalledOff = (): boolean => this.#lifetime.canResumeFaults && faults.hasMore;
     enter("recovery");
     application.stopRepeating();
-    // Further faults would need the input again, and neither a feed nor a driver can start twice.
-    if (wasStalled) tracker.pauseFeed(true);
-    else await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
+    await Promise.all([tracker.stopFeed(), application.stopDrivers()]);
     const warning = this.#lifetime.warnOfLateEnd?.();
-    const hasRunOut = await recovery.waitForEnd(hasMore, signal).finally(() => warning?.cancel());
-    if (hasMore()) {
-      tracker.pauseFeed(false);
-      return !signal.aborted;
-    }
-    // The application is not to blame for a lack of progress if a node has failed by itself.
-    if (hasRunOut)
-      state.append({
-        kind: "cluster-health",
-        problems: await this.#dependencies.clusterProblems(),
-      });
-    return false;
+    await recovery.waitFor("end", signal, { isCalledOff }).finally(() => warning?.cancel());
+    return isCalledOff() && !signal.aborted;
   }
 }

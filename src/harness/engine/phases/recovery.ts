@@ -1,101 +1,72 @@
 import { ignore } from "../../../base/ignore.ts";
-import type { Stragglers } from "../../checks/liveness/left-behind.ts";
 import type { Liveness } from "../../checks/liveness/liveness.ts";
 import type { Block, WaitStatus } from "../../checks/liveness/types.ts";
 import { type HeldRequest, TRIGGER_APIS } from "../../faults/target.ts";
 import type { WaitGoal } from "../../timeline/run-events.ts";
 import type { LiveState } from "./monitor.ts";
 
+/** The things that an operator does about an application that makes no progress. */
+export interface Operator {
+  /** Resolves with the reasons why the cluster is not healthy. */
+  clusterProblems(): Promise<readonly string[]>;
+  restart(): Promise<void>;
+  /** Tries to get a blocked application past its input, and resolves with whether that was possible. */
+  skip(block: Block): Promise<boolean>;
+}
+
 interface WaitHooks {
   readonly onBegin?: () => void;
   readonly isCalledOff?: () => boolean;
 }
 
-/** Waits for the application for as long as the liveness check says. It records each wait, and decides nothing. */
+/** Waits for the application for as long as the liveness check says, and records each wait. */
 export class Recovery {
+  readonly liveness: Liveness;
   readonly #state: LiveState;
-  readonly #liveness: Liveness;
-  readonly #skip: (block: Block) => Promise<boolean>;
+  readonly #operator: Operator;
   #lastWait: Promise<unknown> = Promise.resolve();
 
-  /** `skip` tries to get a blocked application past its input. */
-  constructor(
-    state: LiveState,
-    liveness: Liveness,
-    skip: (block: Block) => Promise<boolean> = () => Promise.resolve(false),
-  ) {
-    this.#skip = skip;
+  constructor(state: LiveState, liveness: Liveness, operator: Operator) {
+    this.liveness = liveness;
     this.#state = state;
-    this.#liveness = liveness;
-  }
-
-  /** How long the application may make no progress. */
-  get timeoutMs(): number {
-    return this.#liveness.timeoutMs;
-  }
-
-  /** During the last wait for a service, the time until it runs out. */
-  get leftMs(): number | undefined {
-    const { drainEndMs } = this.#liveness;
-    return drainEndMs === undefined ? undefined : Math.max(0, drainEndMs - this.#state.nowMs);
-  }
-
-  /** The inputs that have arrived or were left behind. They are updated before any later reader of the timeline gets an event. */
-  get sinks(): Pick<Liveness, "deliveries" | "leftBehind"> {
-    return this.#liveness;
-  }
-
-  /** Whether the application has stalled after the last fault. */
-  get isStalled(): boolean {
-    return this.#liveness.isStalled;
-  }
-
-  /** Whether the application has recovered from every fault, so that another may follow. */
-  get hasRecovered(): boolean {
-    return this.#liveness.hasRecovered;
+    this.#operator = operator;
   }
 
   /** Whether the run ends because the application is blocked. */
   get hasGivenUp(): boolean {
-    return this.#liveness.deliveries.irregular.givenUpAt !== null;
+    return this.liveness.deliveries.irregular.givenUpAt !== null;
   }
 
-  /** Whether the application has not got past an invalid or unusual input, so far or for good. */
-  get mayBeBlocked(): boolean {
-    return this.hasGivenUp || this.#liveness.deliveries.irregular.unpassed !== undefined;
+  /** Waits on a healthy cluster, and resolves with whether the application works. */
+  async waitFor(
+    goal: "recovery" | "catch-up" | "end",
+    signal: AbortSignal,
+    hooks?: WaitHooks,
+  ): Promise<boolean> {
+    const status = await this.#wait({ goal }, signal, hooks);
+    if (status.state === "blocked") this.#giveUp(status.block);
+    if (status.state !== "recovered" && status.state !== "called-off")
+      this.#state.append({
+        kind: "cluster-health",
+        problems: await this.#operator.clusterProblems(),
+      });
+    return this.liveness.hasRecovered;
+  }
+
+  /** Restarts a stalled application, so that its stall hides no other harm. Resolves with whether it works again. */
+  async restart(signal: AbortSignal): Promise<boolean> {
+    if (!this.liveness.isStalled || signal.aborted) return false;
+    await this.#operator.restart();
+    return await this.waitFor("recovery", signal);
   }
 
   /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
   async waitUntilServed(held: HeldRequest, downMs: number, signal: AbortSignal): Promise<boolean> {
     const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
     const request = { api, topic, partition, groups, transactionalIds, isAcksAll };
-    const goal = {
-      goal: "failover",
-      downNode,
-      downMs,
-      server: TRIGGER_APIS[api],
-      ...request,
-    } as const;
-    const status = await this.#wait(goal, signal);
+    const failover = { downNode, downMs, server: TRIGGER_APIS[api], ...request };
+    const status = await this.#wait({ goal: "failover", ...failover }, signal);
     return status.state === "recovered" && status.isIdle !== true;
-  }
-
-  /**
-   * After a fault, waits until the application works again and, with `catchUp`, until all earlier input has arrived.
-   * Resolves with whether the next fault may follow. Otherwise it would hit the same retry, or cure a deadlock.
-   */
-  async waitAfterFault(catchUp: boolean, signal: AbortSignal): Promise<boolean> {
-    await this.#wait({ goal: catchUp ? "catch-up" : "recovery" }, signal);
-    return this.hasRecovered;
-  }
-
-  /** Waits until the inputs that faults have left behind have arrived, or have had their time. `matters` selects among them. */
-  async waitForLeftBehind(
-    signal: AbortSignal,
-    matters: (stragglers: Stragglers) => boolean = () => true,
-  ): Promise<void> {
-    const isCalledOff = (): boolean => !this.#liveness.leftBehind.awaited.some(matters);
-    if (!isCalledOff()) await this.#wait({ goal: "left-behind" }, signal, { isCalledOff });
   }
 
   /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */
@@ -107,21 +78,12 @@ export class Recovery {
       if (status.state !== "blocked") return outcomes;
       const { block } = status;
       // An application that keeps its own offsets returns to the input, however often its group is moved.
-      if (signal.aborted || skipped.includes(block.input) || !(await this.#skip(block))) {
+      if (signal.aborted || skipped.includes(block.input) || !(await this.#operator.skip(block))) {
         this.#giveUp(block);
         return [...outcomes, "given-up"];
       }
       skipped.push(block.input);
     }
-  }
-
-  /**
-   * After the last fault, waits until the application has done its work, or until `isCalledOff`. Resolves with whether
-   * this or an earlier wait has run out of time.
-   */
-  async waitForEnd(isCalledOff: () => boolean, signal: AbortSignal): Promise<boolean> {
-    const { state } = await this.#wait({ goal: "end" }, signal, { isCalledOff });
-    return state !== "waiting" && (state !== "recovered" || !this.hasRecovered);
   }
 
   /** Waits until the option `check` passes, and resolves with whether it has. */
@@ -130,13 +92,7 @@ export class Recovery {
     return state === "recovered";
   }
 
-  /** Whether the application had passed the option `check`, and does not now. */
-  get isCheckPending(): boolean {
-    const { hasPassed, isRight } = this.#liveness.aggregate;
-    return hasPassed && !isRight;
-  }
-
-  /** A timeline has one wait at a time, so those that a user's scenario begins together take turns. */
+  /** A timeline has one wait at a time, so those that a user's scenario begins together are queued. */
   #wait(goal: WaitGoal, signal: AbortSignal, hooks: WaitHooks = {}): Promise<WaitStatus> {
     const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, hooks));
     this.#lastWait = wait.catch(ignore);
@@ -148,19 +104,17 @@ export class Recovery {
     signal: AbortSignal,
     { onBegin, isCalledOff }: WaitHooks,
   ): Promise<WaitStatus> {
-    const [state, liveness, callMs] = [this.#state, this.#liveness, this.#state.nowMs];
+    const [state, { liveness }, callMs] = [this.#state, this, this.#state.nowMs];
+    const isOver = (): boolean => liveness.wait?.isOverAt(state.nowMs) === true;
+    const mayEnd = (): boolean => isOver() || signal.aborted || isCalledOff?.() === true;
     // The inputs and arrivals from before the wait must precede it on the timeline.
     await state.until(() => state.deliveryPollMs >= callMs, signal);
     state.append({ kind: "wait-begin", ...goal });
     onBegin?.();
-    await state.until(
-      (nowMs) => liveness.statusAt(nowMs).state !== "waiting" || isCalledOff?.() === true,
-      signal,
-    );
-    state.append({ kind: "wait-end" });
-    const status = liveness.lastStatus;
-    if (status.state === "blocked" && goal.goal !== "input") this.#giveUp(status.block);
-    return status;
+    // Another event may come between the end of `until` and the next line.
+    while (!mayEnd()) await state.until(mayEnd, signal);
+    state.append({ kind: "wait-end", ...(!isOver() && { isCalledOff: true }) });
+    return liveness.lastStatus;
   }
 
   #giveUp({ input }: Block): void {

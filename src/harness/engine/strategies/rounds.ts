@@ -24,8 +24,6 @@ import { expectsFirstCommit, type Point, type Strategy, type Until } from "./str
 const UNOBSERVED_PAUSE_MS = 400;
 /** The range of the pauses in later rounds, which fill a duration and vary the moments of the faults. */
 const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
-/** The max time for which a slow recovery extends the pause after it. */
-const MAX_EXTRA_PAUSE_MS = 10_000;
 
 /** A point of a round, which is one scenario with its aim. */
 type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
@@ -57,7 +55,7 @@ export class Rounds implements Strategy {
   #selected: Selected[];
   readonly #random: SeededRandom;
   readonly #traffic: Traffic;
-  /** The scenarios of a set that change the cluster for good, until the rounds end. */
+  /** The scenarios of a set that cannot be undone, until the rounds end. */
   readonly #last: Selected[];
   #order: readonly Selected[];
   /** For the sources whose traffic has ceased, its last time. Waiting for them again is of no use. */
@@ -88,7 +86,7 @@ export class Rounds implements Strategy {
     this.#traffic = traffic;
     this.#config = config;
     this.#last = selected.filter(
-      ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).isLast === true,
+      ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).stage === "irreversible",
     );
     this.#selected = selected.filter((each) => !this.#last.includes(each));
     this.#order = this.#selected;
@@ -98,10 +96,6 @@ export class Rounds implements Strategy {
   /** The number of points that this round has begun, and the number that it has left for the traffic so far. */
   get progress(): { readonly begun: number; readonly left: number } {
     return { begun: this.#begun.size, left: this.#open().length };
-  }
-
-  get hasLatePoints(): boolean {
-    return this.#recurringAtEnd === null && this.#open().length > 0;
   }
 
   read(event: RunEvent): void {
@@ -179,11 +173,6 @@ export class Rounds implements Strategy {
     return this.#nowMs < endMs || this.#beginLast();
   }
 
-  /** A client that backs off further after each fault would otherwise get ever less done. */
-  pauseMsAfter(recoveryMs: number): number {
-    return this.#count === 0 ? 0 : Math.min(recoveryMs, MAX_EXTRA_PAUSE_MS);
-  }
-
   /** Every step of a plan must hit, and its first scenario may have to wait for the application to start. */
   replayOf(played: readonly PlanStep[], isExcused: (step: PlanStep) => boolean): PlanStep[] {
     const steps = withoutSteps(played, isExcused);
@@ -231,7 +220,7 @@ export class Rounds implements Strategy {
   #withdrawLast(): void {
     this.#selected = this.#selected.filter(
       ({ name, isNamed }) =>
-        isNamed || this.#scenarioOf(name).isLast !== true || this.#latest.has(name),
+        isNamed || this.#scenarioOf(name).stage !== "irreversible" || this.#latest.has(name),
     );
   }
 

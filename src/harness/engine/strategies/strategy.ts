@@ -1,11 +1,9 @@
+import { TIMES } from "../../checks/times.ts";
 import type { Traffic } from "../../checks/traffic.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { StepIdentity } from "../../timeline/run-events.ts";
 import type { EventReader } from "../../timeline/writer.ts";
-
-/** How long a group may take to commit for the first time. Kafka Streams commits every 30 seconds. */
-const FIRST_COMMIT_MS = 35_000;
 
 /** Waits until a condition holds or the trial ends. */
 export type Until = (condition: (nowMs: number) => boolean) => Promise<unknown>;
@@ -34,10 +32,6 @@ export interface Strategy extends EventReader {
   next(recoveryTimeoutMs: number): readonly Point[];
   /** Called when `next` has no points. Resolves with whether to call it again. The run's duration is over at `endMs`. */
   waitForMore?(until: Until, endMs: number): Promise<boolean>;
-  /** Whether the run should return to the faults, although `waitForMore` has ended them. */
-  readonly hasLatePoints?: boolean;
-  /** Returns how long to leave the application alone after a recovery that took `recoveryMs`. Default: 0. */
-  pauseMsAfter?(recoveryMs: number): number;
   /** The number of steps that have begun, and of those that are left. Default: as counted in `named`. */
   readonly progress?: { readonly begun: number; readonly left: number };
   /** Returns the plan that repeats the played steps with the same verdict. Default: those steps. */
@@ -46,7 +40,7 @@ export interface Strategy extends EventReader {
 
 /** Whether a group has not committed yet, and may still do so. */
 export function expectsFirstCommit({ uncommittedGroups }: Traffic, nowMs: number): boolean {
-  return uncommittedGroups.some(({ firstMs }) => nowMs < firstMs + FIRST_COMMIT_MS);
+  return uncommittedGroups.some(({ firstMs }) => nowMs < firstMs + TIMES.maxFirstCommitMs);
 }
 
 /** Returns the steps of a point, each with its identity on the timeline. */

@@ -45,6 +45,7 @@ export const APPLICATION_RESTART: Scenario = {
   estimatedMs: HOLD_MS + 4_000,
   apis: [...WRITES, ...FETCHES],
   needs: ["application"],
+  stage: "restarting",
   isDefault: forServices,
   appliesTo: forServices,
   async play(run, first) {
@@ -65,6 +66,7 @@ export const APPLICATION_CRASH: Scenario = {
   estimatedMs: HOLD_MS + 4_000,
   apis: [...WRITES, ...COMMITS, ...FETCHES],
   needs: ["requests", "application"],
+  stage: "restarting",
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: forServices,
@@ -87,6 +89,7 @@ export const APPLICATION_CRASH_BEFORE_COMMIT: Scenario = {
   estimatedMs: 5_000,
   apis: COMMITS,
   needs: ["requests", "application"],
+  stage: "restarting",
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: forServices,
@@ -106,6 +109,7 @@ export const APPLICATION_CRASH_AFTER_EARLY_COMMIT: Scenario = {
   estimatedMs: WATCH_MS,
   apis: COMMITS,
   needs: ["application"],
+  stage: "restarting",
   isDefault: hasUnheldOutput,
   isExplored: hasUnheldOutput,
   appliesTo: isPipeline,
@@ -126,6 +130,7 @@ export const APPLICATION_FREEZE: Scenario = {
   estimatedMs: 8_000,
   apis: ["OffsetCommit", "TxnOffsetCommit", ...HEARTBEATS],
   needs: ["admin", "application"],
+  stage: "restarting",
   isDefault: ({ instanceCount }) => instanceCount > 1,
   appliesTo: forServices,
   async play(run, request) {
@@ -141,6 +146,7 @@ export const APPLICATION_SCALE: Scenario = {
   estimatedMs: 9_000,
   apis: [...WRITES, ...FETCHES],
   needs: ["admin", "application"],
+  stage: "restarting",
   isDefault: ({ instanceCount }) => instanceCount > 1,
   appliesTo: forServices,
   async play(run, request) {

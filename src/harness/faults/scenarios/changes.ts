@@ -47,7 +47,7 @@ export const ADDED_INPUT_PARTITION: Scenario = {
   apis: FETCHES,
   needs: ["requests", "admin"],
   isDefault: ({ hasTopicFeed }) => hasTopicFeed,
-  isLast: true,
+  stage: "irreversible",
   async play(run, first) {
     const { topic } = (await fetchOfInput(run, first)) ?? first;
     const overview = await run.overview();

@@ -98,6 +98,7 @@ function onSchemaRegistry(predicate: string, fault: DependencyFault): Dependency
     estimatedMs: REGISTRY_FAULT_MS + 2 * RECOVERY_MS,
     apis: [],
     needs: ["application"],
+    stage: "restarting",
     // It is correct to exit, which loses the input that cannot be delivered again.
     isExplored: isKillable,
     appliesTo: forServices,
@@ -127,6 +128,7 @@ function hang(clause: string, meanwhile?: HangFault["meanwhile"]): DependencySce
     meanwhile === undefined || (meanwhile === "application-restart" ? isService : hasTopicFeed);
   return {
     ...scenarioOf(`One call hangs for twelve seconds, ${clause}.`, anyProtocol(fault)),
+    stage: meanwhile === undefined ? "ordinary" : "restarting",
     appliesTo: (situation) => situation.hasDependencies && applies(situation),
   };
 }

@@ -47,6 +47,7 @@ export const COORDINATOR_FAILOVER: Scenario = {
 export const REBALANCE_STORM: Scenario = {
   description: "The consumer group rebalances twice in a row.",
   estimatedMs: 7_000,
+  stage: "restarting",
   apis: HEARTBEATS,
   needs: ["admin"],
   // A pipeline gets revocation instead.
@@ -63,6 +64,7 @@ export const REVOCATION: Scenario = {
   description:
     "The group rebalances two to four times, until its output has been held once. If a commit passes the output, it is discarded as the instance is killed.",
   estimatedMs: 12_000,
+  stage: "restarting",
   apis: HEARTBEATS,
   needs: ["admin", "application"],
   isDefault: isPipeline,

@@ -38,6 +38,7 @@ export const BACKLOG: Scenario = {
   ...INPUT_SCENARIO,
   description: "Bursts of input come, and more piles up while an instance is down.",
   estimatedMs: 9_000,
+  stage: "restarting",
   isDefault: isFed,
   appliesTo: isFed,
   play: withFeed((run, feed, first) => playBacklog(run, feed, first, SHORT_PILE)),
@@ -47,6 +48,7 @@ export const LONG_BACKLOG: Scenario = {
   ...INPUT_SCENARIO,
   description: "Input for at least 20 seconds of work piles up while an instance is down.",
   estimatedMs: 35_000,
+  stage: "restarting",
   appliesTo: isFed,
   play: withFeed((run, feed, first) => playBacklog(run, feed, first, LONG_PILE)),
 };
@@ -73,6 +75,7 @@ export const ABORTED_INPUT_RESTART: Scenario = {
   ...ABORTED_INPUT,
   description: "Input is aborted while an instance is down, so that it resumes at those records.",
   estimatedMs: 6_000,
+  stage: "restarting",
   isDefault: false,
   play: withFeed((run, feed, first) =>
     run.restartApplication(first, () => sendTransactions(run, feed, spread("aborted"))),
@@ -99,6 +102,7 @@ export const REPEATED_INPUT_RESTART: Scenario = {
   ...REPEATED_INPUT,
   description: "Some inputs are sent again after an instance has restarted.",
   estimatedMs: 6_000,
+  stage: "restarting",
   isDefault: false,
   play: withFeed(async (run, feed, first) => {
     const earlier = await sendOrdinary(feed, SPREAD_COUNT);

@@ -69,8 +69,7 @@ function scenarioOf(
     apis: [...WRITES, ...FETCHES],
     needs: ["application"],
     isOnInput: true,
-    mayBlock: true,
-    isLast: true,
+    stage: "irreversible",
     appliesTo: canFeed,
     async play(run) {
       const { feed } = run;

@@ -136,7 +136,7 @@ export class SimTrial {
     const timeline = this.#timeline;
     this.#poll();
     timeline.append({ kind: "wait-begin", ...goal });
-    while (this.#views.liveness.statusAt(timeline.nowMs()).state === "waiting")
+    while (this.#views.liveness.wait?.isOverAt(timeline.nowMs()) === false)
       await this.#world.sleep(POLL_INTERVAL_MS);
     timeline.append({ kind: "wait-end" });
   }

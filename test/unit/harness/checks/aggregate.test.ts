@@ -9,7 +9,7 @@ type Answer = readonly [code: number | null, line?: string];
 const RIGHT = (): Answer => [0];
 const WRONG = (): Answer => [1, "expected 2, found 1"];
 
-/** A run with a feed and a check, but no sink. Its recovery timeout is 30 seconds. */
+/** A run with a feed and a check, but no sink. Its recovery timeout is 90 seconds. */
 class CheckedRun extends ScriptedRun {
   constructor(baseline: (second: number) => Answer = RIGHT) {
     super({ source: null });
@@ -78,10 +78,10 @@ describe("checked-aggregate", () => {
     expect((await new CheckedRun().recover(WRONG).audit({ afterStop: [0] })).codes).toEqual([]);
   });
 
-  test("a check that never passes gets the start timeout, and is a doubt", async () => {
+  test("a check that never passes is a doubt", async () => {
     const run = new CheckedRun(WRONG);
     const { codes, doubts } = await run.audit();
-    expect([run.waitedMs, codes]).toEqual([61_000, ["check-unusable"]]);
+    expect([run.waitedMs, codes]).toEqual([92_000, ["check-unusable"]]);
     expect(doubts[0]?.reason).toContain("expected 2, found 1");
   });
 
@@ -101,8 +101,10 @@ describe("checked-aggregate", () => {
   });
 
   test("a slow baseline prolongs the last wait", async () => {
-    const flushing = (second: number): Answer => (second < 50 ? WRONG() : RIGHT());
-    expect((await new CheckedRun(flushing).recover(flushing).audit()).codes).toEqual([]);
+    const flushing = (second: number): Answer => (second < 80 ? WRONG() : RIGHT());
+    expect(
+      (await new CheckedRun(flushing).recover((second) => flushing(second / 1.5)).audit()).codes,
+    ).toEqual([]);
   });
 
   test("a failing check is no harm in a run that was interrupted", async () => {

@@ -74,14 +74,21 @@ class IrregularRun extends PipelineRun {
 }
 
 describe("blocked", () => {
-  test("four exits at a record are a block, and three are not", () => {
-    const looping = new IrregularRun();
-    expect(looping.waitForInput(() => looping.crash())).toMatchObject({
-      block: { input: looping.irregular, sign: "exits" },
+  test.for<[string, (run: IrregularRun) => void]>([
+    ["exits", (run) => run.crash()],
+    ["left-group", (run) => run.send("LeaveGroup", { group: "billing" })],
+  ])("has the sign %s, but only after the recovery timeout", ([sign, act]) => {
+    const [stuck, going] = [new IrregularRun(), new IrregularRun()];
+    expect(stuck.waitForInput(() => act(stuck))).toMatchObject({
+      block: { input: stuck.irregular, sign },
     });
-    expect(looping.waitedMs).toBe(4_000);
+    expect(going.waitForInput(() => act(going), 6).state).toBe("recovered");
+  });
+
+  test("a later stage that keeps exiting is blocked, although the first has got past the record", () => {
     const run = new IrregularRun();
-    expect(run.waitForInput((second) => second <= 3 && run.crash(), 5).state).toBe("recovered");
+    run.write([run.before, run.after]);
+    expect(run.waitForInput(() => run.crash()).state).toBe("blocked");
   });
 
   test("exits between which the partition advances are no crash loop", () => {
@@ -91,26 +98,6 @@ describe("blocked", () => {
       if (second === 3) run.write([run.before]);
     };
     expect(run.waitForInput(crashAndAdvance, 7).state).toBe("recovered");
-  });
-
-  test.for([
-    ["are no crash loop while a partition delivers in order", 0, "recovered"],
-    ["are a crash loop if an input stays behind, as in a later stage", 1, "blocked"],
-  ] as const)("exits after the partition has got past the record %s", ([, stuckCount, state]) => {
-    const run = new IrregularRun();
-    run.write([run.before, run.after]);
-    // The application does not get to this partition, which shows nothing.
-    run.feed(2);
-    const backlog = run.feed(1, 1, 1, 1, 1, 1, 1).slice(stuckCount);
-    const crashAndAdvance = (second: number) => {
-      if (second <= 5) run.crash();
-      run.write(backlog.splice(0, 1));
-    };
-    const status = run.waitForInput((second) => {
-      crashAndAdvance(second);
-      if (second === 7) run.write(run.feed(2));
-    }, 7);
-    expect(status.state).toBe(state);
   });
 
   test("the exits that the run has requested are no crash loop", () => {
@@ -142,37 +129,6 @@ describe("blocked", () => {
   test("no progress is a block only after the recovery timeout", () => {
     expect(new IrregularRun().waitForInput()).toMatchObject({ block: { sign: "no-progress" } });
     expect(new IrregularRun().waitForInput(undefined, 5).state).toBe("recovered");
-  });
-
-  test.for([
-    ["that stays out of its group is blocked", [], "blocked"],
-    ["that joins its group again is not", ["JoinGroup"], "waiting"],
-  ] as const)("a process %s", ([, apis, state]) => {
-    const run = new IrregularRun();
-    run.append({ kind: "wait-begin", goal: "input" });
-    for (const api of ["LeaveGroup", ...apis]) run.send(api, { group: "billing" });
-    run.tick(11);
-    run.write([run.before]);
-    expect(run.liveness.statusAt(run.nowMs).state).toBe(state);
-  });
-
-  test.for([
-    ["a group that was left before the step", ["LeaveGroup"], []],
-    ["the usual absence of a consumer", ["LeaveGroup", "JoinGroup"], ["LeaveGroup"]],
-  ] as const)("%s is no block", ([, before, after]) => {
-    const run = new PipelineRun();
-    run.write(run.feed(0));
-    run.endBaseline();
-    for (const api of before) {
-      run.send(api, { group: "billing" });
-      run.tick(15);
-    }
-    run.append({ kind: "step-begin", names: ["invalid-input"] });
-    for (const api of after) run.send(api, { group: "billing" });
-    run.tick(15);
-    run.feedVariant("empty", 0);
-    run.append({ kind: "wait-begin", goal: "input" });
-    expect(run.liveness.statusAt(run.nowMs).state).toBe("waiting");
   });
 
   test("a stall after the application has got past the record is still a stall", () => {

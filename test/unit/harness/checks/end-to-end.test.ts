@@ -361,40 +361,27 @@ describe("stalled", () => {
     );
     expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
     const { message, cause, fault } = report.findings[1]!;
-    expect(message).toContain('"worker#2" made no progress for 31 s');
+    expect(message).toContain('"worker#2" made no progress for 91 s');
     expect(cause).toContain("Heartbeat, which failed with NOT_COORDINATOR");
     expect(fault?.kind).toBe("move-coordinator");
   });
 
-  test.for([
-    {
-      seconds: 46,
-      headline: /^Every accepted record arrived.*application paused$/,
-      message: "took 46 s",
-    },
-    { seconds: Infinity, headline: /^application stalled$/, message: "with work pending" },
-  ])(
-    "counts no record as pending that has arrived after $seconds seconds with a dead node",
-    async ({ seconds, headline, message }) => {
-      const run = new ScriptedRun({}, 1_100);
-      const request = {
-        api: "Fetch",
-        server: "leader",
-        topic: "orders",
-        partition: 0,
-        isAcksAll: false,
-      };
-      run.accept(0);
-      run.wait(
-        { goal: "failover", downNode: 2, groups: [], transactionalIds: [], ...request },
-        (second) => (second === seconds ? run.send("Fetch") : undefined),
-      );
-      run.wait("end", () => run.deliver());
-      const report = await pipeline().audit(delivered([0, 1, 2, 3], { runEvents: run.events }));
-      expect(conclusionOf(report).headline).toMatch(headline);
-      expect(report.findings[0]!.message).toContain(message);
-    },
-  );
+  test("counts no record as pending that has arrived since a dead node came back", async () => {
+    const run = new ScriptedRun({}, 1_100);
+    const request = {
+      api: "Fetch",
+      server: "leader",
+      topic: "orders",
+      partition: 0,
+      isAcksAll: false,
+    };
+    run.accept(0);
+    run.wait({ goal: "failover", downNode: 2, groups: [], transactionalIds: [], ...request });
+    run.wait("end", () => run.deliver());
+    const report = await pipeline().audit(delivered([0, 1, 2, 3], { runEvents: run.events }));
+    expect(conclusionOf(report).headline).toBe("application stalled");
+    expect(report.findings[0]!.message).toContain("with work pending");
+  });
 
   test.for<[string, number[], string[]]>([
     ["takes the ids that wait there", [0, 1, 3], ["error stalled 1 103"]],

@@ -39,12 +39,6 @@ describe("fatal-exit", () => {
     expect(isExplained(2, [BEGIN, line, CRASH])).toBe(false);
   });
 
-  test("a wait for older input does not show that an id has left the memory", () => {
-    const line = { kind: "input", id: "1", partition: 0 } as const;
-    const wait = { kind: "wait-begin", goal: "left-behind" } as const;
-    expect(isExplained(2, [WAIT, line, wait, BEGIN, FATAL, CRASH])).toBe(true);
-  });
-
   test("an id that a group has committed past was not only in memory", async () => {
     const script = new Script();
     script.send(["101", "102", "103", "104"]);

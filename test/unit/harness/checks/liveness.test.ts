@@ -8,7 +8,7 @@ const RECOVERED = { state: "recovered" };
 const HELD = { stalls: [], doubts: [], hasRecoveryEnded: true };
 const UNDESCRIBED = { source: null };
 
-/** A pipeline that has worked on three partitions, at the end of a fault. Its recovery timeout is 30 seconds. */
+/** A pipeline that has worked on three partitions, at the end of a fault. Its recovery timeout is 90 seconds. */
 function pipeline(description: RunChanges = {}): ScriptedRun {
   const run = new ScriptedRun(description);
   run.append({ kind: "process-start", process: "application" });
@@ -25,7 +25,7 @@ function work(run: ScriptedRun, filter?: (partition: number, input: number) => b
   run.deliver(filter);
 }
 
-describe("recover-each-partition", () => {
+describe("one-wait: between steps, the wait", () => {
   test("needs input from after the fault, from each partition", () => {
     const run = pipeline();
     run.accept(0, 1, 2);
@@ -66,12 +66,11 @@ describe("recover-each-partition", () => {
       run.accept(0, 1, ...(second > 10 ? [2] : []));
       run.deliver((partition) => partition < 2, { repeatCount: 2 });
     });
-    // No further fault follows, so no rebalance can cure it.
-    expect([run.liveness.hasRecovered, run.waitedMs]).toEqual([false, 42_000]);
+    expect([run.liveness.hasRecovered, run.waitedMs]).toEqual([false, 102_000]);
     run.wait("end");
     expect(run.waitedMs).toBeLessThan(10_000);
     expect(run.finish()).toMatchObject({
-      stalls: [{ pending: "inputs", count: 32, topic: "orders", group: "billing" }],
+      stalls: [{ pending: "inputs", count: 92, topic: "orders", group: "billing" }],
       doubts: [],
     });
   });
@@ -157,7 +156,7 @@ describe("recover-each-partition", () => {
     run.wait("recovery", () => run.accept(0, 1, 2));
     run.wait("end");
     run.deliver();
-    expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code: "output-held-back" }] });
+    expect(run.finish()).toMatchObject({ stalls: [{ pending: "inputs" }], doubts: [] });
   });
 
   test("a gateway that rejects all input has not recovered because an older id arrives", () => {
@@ -174,11 +173,9 @@ describe("recover-each-partition", () => {
     run.restart();
     run.append({ kind: "input-error", error: "HTTP 401" });
     const status = run.wait("recovery");
-    if (status.state !== "unknown" || status.doubt.code !== "not-restarted")
+    if (status.state !== "unknown" || status.doubt.code !== "input-rejected")
       throw new Error(`Unexpected status: ${JSON.stringify(status)}`);
-    expect(LIVENESS_WORDS["not-restarted"](status.doubt).remedy).toMatch(
-      /HTTP 401.*setup is not repeated/,
-    );
+    expect(LIVENESS_WORDS["input-rejected"](status.doubt).remedy).toMatch(/setup is not repeated/);
   });
 
   test("without a sink, an application that fetches again has not recovered while it rejects the feed's token", () => {
@@ -191,7 +188,7 @@ describe("recover-each-partition", () => {
   });
 });
 
-describe("slow-is-not-stalled", () => {
+describe("one-wait: the clock", () => {
   /** Restarts a pipeline, which works again after `seconds`. */
   function restart(run: ScriptedRun, seconds: number) {
     run.restart();
@@ -201,113 +198,70 @@ describe("slow-is-not-stalled", () => {
     });
   }
 
-  test("a restart gets the start timeout, and then twice the longest start", () => {
+  test("outlasts a circuit breaker that stays open for a minute", () => {
     const run = pipeline();
-    expect([restart(run, 35), restart(run, 65), restart(run, 125)]).toEqual([
-      RECOVERED,
-      RECOVERED,
-      RECOVERED,
-    ]);
-    run.wait("end");
-    expect(run.finish()).toMatchObject({ ...HELD, pauses: [] });
+    expect(run.wait("recovery", (second) => work(run, () => second > 65))).toEqual(RECOVERED);
   });
 
   test.for([
-    { seconds: 160, expected: { ...HELD, pauses: [] } },
-    { seconds: Infinity, expected: { stalls: [{ pending: "inputs" }] } },
-  ])(
-    "a restart that fetches at once, and delivers after $seconds seconds, gets twice the time to the first output",
-    ({ seconds, expected }) => {
-      const run = new ScriptedRun();
-      run.append({ kind: "process-start", process: "application" });
-      run.sendSteadily("Fetch");
-      run.tick(85);
-      work(run);
-      run.append({ kind: "step-begin", names: ["application-restart"] });
-      run.restart();
-      run.send("Fetch");
-      run.wait("recovery", (second) => work(run, () => second >= seconds));
-      expect(run.waitedMs).toBe(Math.min(seconds, 181) * 1_000);
-      run.wait("end");
-      expect(run.finish()).toMatchObject(expected);
+    [null, 135_000],
+    [5_000, 5_000],
+  ] as const)(
+    "with a session of two minutes and the option %s runs for %i ms",
+    ([recoveryTimeoutMs, timeoutMs]) => {
+      const run = pipeline({ recoveryTimeoutMs });
+      run.send("JoinGroup", { group: "billing", timeoutMs: 120_000 });
+      expect(run.liveness.timeoutMs).toBe(timeoutMs);
     },
   );
+
+  test("stands still during a start that the run has caused", () => {
+    const run = pipeline();
+    run.restart();
+    const { state } = run.wait("recovery", (second) => {
+      if (second === 40) run.send("Fetch");
+      run.accept(0);
+    });
+    expect([state, run.waitedMs]).toEqual(["stalled", 131_000]);
+  });
+
+  test("runs during a crash loop, although each start repeats some output", () => {
+    const run = pipeline();
+    const { state } = run.wait("recovery", () => {
+      run.append({ kind: "process-exit", process: "application", ownCode: 1 });
+      run.append({ kind: "process-start", process: "application" });
+      run.accept(0);
+      run.deliver(() => false, { repeatCount: 1 });
+    });
+    expect([state, run.waitedMs]).toEqual(["stalled", 92_000]);
+  });
+
+  test("shows nothing if the wait is called off", () => {
+    const run = pipeline();
+    run.accept(0);
+    run.append({ kind: "wait-begin", goal: "end" });
+    run.append({ kind: "wait-end", isCalledOff: true });
+    expect(run.finish()).toMatchObject({ stalls: [], hasRecoveryEnded: false });
+  });
 
   test("running out of time to start is inconclusive", () => {
     const run = pipeline();
     restart(run, Infinity);
-    expect(run.waitedMs).toBe(61_000);
+    expect(run.waitedMs).toBe(151_000);
     run.wait("end");
     expect(run.finish()).toMatchObject({
       stalls: [],
-      doubts: [{ code: "not-restarted" }],
+      doubts: [{ code: "not-started" }],
       hasRecoveryEnded: false,
     });
-  });
-
-  test("a process that exits by itself gets the time to start again", () => {
-    const run = pipeline();
-    const status = run.wait("recovery", (second) => {
-      if (second === 25) run.restart();
-      work(run, () => second >= 75);
-    });
-    expect(status).toEqual(RECOVERED);
-  });
-
-  test("a crash loop is a stall", () => {
-    const run = pipeline();
-    const status = run.wait("recovery", () => {
-      run.restart();
-      run.accept(0);
-    });
-    expect(status.state).toBe("stalled");
-  });
-
-  test.for([
-    { seconds: 50, expected: { stalls: [], pauses: [{}] } },
-    { seconds: Infinity, expected: { stalls: [{ pending: "inputs" }], pauses: [] } },
-  ])(
-    "a client that retries for $seconds seconds gets longer, but not for ever",
-    ({ seconds, expected }) => {
-      const run = pipeline();
-      run.wait("recovery", (second) => {
-        run.send("Produce", { errors: ["NOT_LEADER_OR_FOLLOWER"] });
-        work(run, () => second >= seconds);
-      });
-      expect(run.waitedMs).toBe(Math.min(seconds, 62) * 1_000);
-      run.wait("end");
-      expect(run.finish()).toMatchObject(expected);
-    },
-  );
-
-  test.for([
-    ["accepts is no retry", null, "none", 32_000],
-    ["closes without a response is a retry", null, "unknown", 62_000],
-    ["rejects is a retry", "down", "none", 62_000],
-  ] as const)("a connection that a database %s", ([, fault, effect, waitedMs]) => {
-    const run = pipeline();
-    const call = { endpoint: "db", protocol: "postgresql", operation: "connect" } as const;
-    const rest = { inputs: [], clientPort: 40_001, status: null, fault, effect };
-    run.wait("recovery", () => {
-      run.append({ kind: "dependency-call", startMs: run.nowMs, ...call, ...rest });
-      run.accept(0);
-    });
-    expect(run.waitedMs).toBe(waitedMs);
-  });
-
-  test("a stall that ends before the application is stopped was a pause", () => {
-    const run = pipeline();
-    expect(run.wait("recovery", () => run.accept(0, 1, 2)).state).toBe("stalled");
-    run.wait("end", () => run.deliver());
-    expect(run.finish()).toMatchObject({ ...HELD, pauses: [{}] });
   });
 
   test("an application that flushes rarely gets twice the delay that it had without faults", () => {
     const run = new ScriptedRun();
     run.accept(0);
-    run.tick(40);
+    run.tick(50);
     run.deliver();
-    expect(run.liveness.timeoutMs).toBe(80_000);
+    expect(run.liveness.timeoutMs).toBe(100_000);
   });
 
   test("a slow consumer gets as long as it makes progress", () => {
@@ -322,7 +276,7 @@ describe("slow-is-not-stalled", () => {
     run.accept(0);
     run.wait("recovery", (second) =>
       second < 100
-        ? run.deliver(() => false, { repeatCount: second % 5 === 0 ? 1 : 0 })
+        ? run.deliver(() => false, { repeatCount: second % 40 === 0 ? 1 : 0 })
         : work(run),
     );
     expect([run.liveness.lastStatus, run.waitedMs]).toEqual([RECOVERED, 100_000]);
@@ -337,12 +291,12 @@ describe("slow-is-not-stalled", () => {
       return run;
     }
 
-    test("counts as a minute if no client waits for a response", () => {
+    test("does not count if no client waits for a response", () => {
       const run = patient();
       run.send("Produce", { fault: "drop-response", errors: null });
       run.send("Produce", { ...IGNORED, acks: 0 });
       run.accept(0);
-      expect([run.wait("end").state, run.waitedMs]).toEqual(["overdue", 76_000]);
+      expect([run.wait("end").state, run.waitedMs]).toEqual(["overdue", 91_000]);
     });
 
     test.for(["Produce", "Metadata"])("counts in full if a %s request is ignored", (api) => {
@@ -358,12 +312,12 @@ describe("slow-is-not-stalled", () => {
       run.tick(100);
       expect(run.liveness.timeoutMs).toBe(615_000);
       run.append(response!);
-      expect(run.liveness.timeoutMs).toBe(175_000);
+      expect(run.liveness.timeoutMs).toBe(90_000);
     });
 
     test.for([
-      ["application", 75_000],
-      ["the application", 75_000],
+      ["application", 90_000],
+      ["the application", 90_000],
       ["other", 615_000],
     ] as const)("after an exit, for a request of %s, gives %i ms", ([process, timeoutMs]) => {
       const run = patient();
@@ -383,7 +337,6 @@ describe("slow-is-not-stalled", () => {
         work(run, () => second > 602);
       });
       expect(status).toEqual(RECOVERED);
-      expect(run.finish().pauses).toEqual([]);
     });
 
     test("counts in full while the node of a request is down", () => {
@@ -392,7 +345,7 @@ describe("slow-is-not-stalled", () => {
       const goal = { downNode: 2, groups: [], transactionalIds: [], isAcksAll: true, ...request };
       const retry = (second: number) => second === 600 && run.send("Produce");
       expect(run.wait({ goal: "failover", ...goal }, retry)).toEqual(RECOVERED);
-      expect(run.liveness.timeoutMs).toBe(75_000);
+      expect(run.liveness.timeoutMs).toBe(90_000);
     });
   });
 });
@@ -447,7 +400,7 @@ describe("while a node stays down", () => {
       run.send("Produce", options);
     });
     run.wait("recovery", () => work(run));
-    expect(run.liveness.hasRecovered).toBe(false);
+    expect(run.liveness.hasRecovered).toBe(true);
     run.wait("end");
     expect(run.finish()).toMatchObject({
       stalls: [{ pending: "inputs", downNode: 2 }],
@@ -459,7 +412,7 @@ describe("while a node stays down", () => {
     const run = pipeline();
     expect([run.wait(WRITE, () => work(run)), run.waitedMs]).toEqual([
       { ...RECOVERED, isIdle: true },
-      31_000,
+      91_000,
     ]);
   });
 
@@ -486,28 +439,25 @@ describe("while a node stays down", () => {
   });
 
   test.for([
-    { seconds: 46, expected: { stalls: [], pauses: [{ downNode: 2 }] } },
+    { seconds: 46, expected: { stalls: [] } },
     {
       seconds: Infinity,
-      expected: { stalls: [{ pending: "records", group: "billing", downNode: 2 }], pauses: [] },
+      expected: { stalls: [{ pending: "records", group: "billing", downNode: 2 }] },
     },
-  ])(
-    "slow-is-not-stalled: a consumer leaves a dead coordinator after $seconds seconds",
-    ({ seconds, expected }) => {
-      const run = pipeline();
-      run.send("JoinGroup", { group: "billing", timeoutMs: 30_000 });
-      run.lags.set("billing", { pending: 156, committed: 3 });
-      run.wait(COMMIT, (second) => {
-        work(run);
-        if (second === seconds) run.send("OffsetCommit", { group: "billing" });
-      });
-      expect(run.finish()).toMatchObject(expected);
-    },
-  );
+  ])("a consumer leaves a dead coordinator after $seconds seconds", ({ seconds, expected }) => {
+    const run = pipeline();
+    run.send("JoinGroup", { group: "billing", timeoutMs: 30_000 });
+    run.lags.set("billing", { pending: 156, committed: 3 });
+    run.wait(COMMIT, (second) => {
+      work(run);
+      if (second === seconds) run.send("OffsetCommit", { group: "billing" });
+    });
+    expect(run.finish()).toMatchObject(expected);
+  });
 
   test("a producer without a sink that never writes to the partition again is in doubt", () => {
     expect(new ScriptedRun(UNDESCRIBED).wait(WRITE)).toMatchObject({
-      doubt: { code: "no-failover-write", partition: "invoices-0" },
+      doubt: { code: "no-progress", downNode: 2 },
     });
   });
 });
@@ -538,7 +488,7 @@ describe("without a sink", () => {
   });
 
   test("a producer is only in doubt if it falls silent with nothing known to be pending", () => {
-    expect(steady("Produce").wait("recovery")).toMatchObject({ doubt: { code: "silent-writer" } });
+    expect(steady("Produce").wait("recovery")).toMatchObject({ doubt: { code: "no-progress" } });
   });
 
   test("a command that falls silent may have finished", () => {
@@ -594,7 +544,7 @@ describe("at the end, an input that has not arrived", () => {
     run.wait("end", (second) =>
       run.lags.set("heartbeats", { pending: 30, committed: 10 * second }),
     );
-    expect(run.waitedMs).toBeLessThan(60_000);
+    expect(run.waitedMs).toBeLessThan(100_000);
   });
 
   test("is a stall if the group commits the same offsets back and forth", () => {
@@ -607,14 +557,15 @@ describe("at the end, an input that has not arrived", () => {
 
   test.for<[string, RunFact]>([
     [
-      "recovery-unobserved",
+      "sink-unreadable",
       { kind: "sink-read", sink: "sink", arrived: [], arrivalCount: 3, error: "The query failed." },
     ],
-    ["cluster-unhealthy", { kind: "cluster-health", problems: ["Node 2 is down."] }],
+    ["run-broke", { kind: "cluster-health", problems: ["Node 2 is down."] }],
   ])("is only the doubt %s if the application may not be to blame", ([code, fact]) => {
     const run = withGap(1);
-    run.append(fact);
+    if (fact.kind === "sink-read") run.append(fact);
     run.wait("end");
+    run.append(fact);
     expect(run.finish()).toMatchObject({ stalls: [], doubts: [{ code }], hasRecoveryEnded: false });
   });
 
@@ -625,17 +576,19 @@ describe("at the end, an input that has not arrived", () => {
   });
 
   test.for([
-    { pending: 0, stalls: [], maxMs: 10_000 },
-    { pending: 1, stalls: [{ group: "billing" }], maxMs: 35_000 },
+    { arrives: false, stalls: [] },
+    { arrives: true, stalls: [{ count: 1 }] },
   ])(
-    "gets no second timeout after a catch-up, unless its group has a lag ($pending)",
-    ({ pending, stalls, maxMs }) => {
-      const run = withGap(pending);
+    "harm-stays: gets no second timeout after a stage, and is a stall if a restart delivers it ($arrives)",
+    ({ arrives, stalls }) => {
+      const run = withGap(0);
       expect(run.wait("catch-up", () => work(run, (_, input) => input !== 3)).state).toBe(
         "overdue",
       );
+      run.restart();
+      run.deliver(() => arrives);
       run.wait("end");
-      expect(run.waitedMs).toBeLessThan(maxMs);
+      expect(run.waitedMs).toBe(0);
       expect(run.finish()).toMatchObject({ ...HELD, stalls });
     },
   );
@@ -646,7 +599,7 @@ describe("at the end, an input that has not arrived", () => {
     run.wait("recovery");
     run.accept(1);
     run.wait("end", (second) => run.deliver(() => second === 20));
-    expect([run.pending.size, run.finish().doubts]).toMatchObject([0, [{ code: "silent-writer" }]]);
+    expect([run.pending.size, run.finish().doubts]).toMatchObject([0, [{ code: "no-progress" }]]);
   });
 });
 

@@ -27,7 +27,7 @@ describe("selectScenarios", () => {
     const pipeline = { isService: true, survivesKill: true, hasFeed: true, sink: "topic" } as const;
     const names = namesOf(pipeline, "default");
     expect(names[0]).toBe("application-crash");
-    expect(names.indexOf("backlog") + 1).toBe(names.indexOf("lost-ack"));
+    expect(names.indexOf("backlog")).toBeLessThan(names.indexOf("aborted-transaction"));
     expect(namesOf(pipeline, "lost-ack", "backlog")).toEqual(["lost-ack", "backlog"]);
   });
 

@@ -170,7 +170,7 @@ export class ScriptedRun {
     const beginMs = this.nowMs;
     this.append({ kind: "wait-begin", ...(typeof goal === "string" ? { goal } : goal) });
     this.onTick = () => onSecond((this.nowMs - beginMs) / 1_000);
-    while (this.liveness.statusAt(this.nowMs).state === "waiting") {
+    while (this.liveness.wait?.isOverAt(this.nowMs) === false) {
       if (this.nowMs > beginMs + MAX_TICK_COUNT * 1_000) throw new Error("The wait does not end.");
       this.tick();
     }

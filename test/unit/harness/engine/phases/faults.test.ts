@@ -29,7 +29,8 @@ async function savedTopicsAfter(topics: readonly string[], isPlanned: boolean) {
     application: null,
     timeline: { append: ignore },
     state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
-    recovery: { waitAfterFault: () => Promise.resolve(true) },
+    recovery: { liveness: { hasRecovered: true }, waitFor: () => true },
+    waitForCheck: () => true,
     onNext: ignore,
     onResult: ignore,
   } as unknown as FaultPhaseDependencies;
@@ -45,69 +46,3 @@ test.for<[string, string[], boolean, string[]]>([
 ])("the plan for a replay %s", async ([, topics, isPlanned, saved]) => {
   expect(await savedTopicsAfter(topics, isPlanned)).toEqual(saved);
 });
-
-test.for([
-  [true, ["invalid-input"]],
-  [false, []],
-] as const)("invalid input follows only a check that passes: %s", async ([passes, names]) => {
-  const config = configOf({ command: ["app"], feed: "topic:orders", check: "true" });
-  const begun: string[] = [];
-  const points: Point[] = [{ id: "invalid-input", steps: [{ scenario: "invalid-input" }] }];
-  const dependencies = {
-    strategy: Object.assign(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
-      next: () => points.splice(0),
-    }),
-    target: new FakeTarget([]),
-    application: null,
-    timeline: { append: ignore },
-    state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
-    recovery: { waitAfterFault: () => Promise.resolve(true), waitForLeftBehind: ignore },
-    waitForCheck: () => Promise.resolve(passes),
-    onNext: (next: readonly string[]) => begun.push(...next),
-    onResult: ignore,
-  } as unknown as FaultPhaseDependencies;
-  await new FaultPhase(dependencies, { ...config, durationMs: 0 }).play(
-    new AbortController().signal,
-  );
-  expect(begun).toEqual(names);
-});
-
-test.for([
-  ["bailed", false, ["lost-ack"]],
-  ["bailed", true, ["lost-ack", "leader-move"]],
-  [null, false, ["lost-ack", "leader-move"]],
-] as const)(
-  "bail: %s, and the input that was left behind arrives: %s",
-  async ([code, arrives, names]) => {
-    const config = configOf({ command: ["app"], service: true, bail: code === "bailed" });
-    const codes: string[] = [];
-    const begun: string[] = [];
-    const points = ["lost-ack", "leader-move"].map((id): Point => ({
-      id,
-      steps: [{ scenario: id }],
-    }));
-    const likely: { current: object | null } = { current: {} };
-    const dependencies = {
-      strategy: Object.defineProperties(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
-        next: { value: () => points.splice(0, 1) },
-        hasLatePoints: { get: () => points.length > 0 },
-      }),
-      target: new FakeTarget([]),
-      application: null,
-      timeline: { append: (fact: { code?: string }) => fact.code && codes.push(fact.code) },
-      state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
-      likely,
-      recovery: {
-        waitAfterFault: () => Promise.resolve(true),
-        waitForLeftBehind: () => arrives && (likely.current = null),
-      },
-      onNext: (next: readonly string[]) => begun.push(...next),
-      onResult: ignore,
-    } as unknown as FaultPhaseDependencies;
-    const faults = new FaultPhase(dependencies, { ...config, durationMs: 0 });
-    await faults.play(new AbortController().signal);
-    // With more to play, the run of a command would return to the faults.
-    expect([begun, faults.hasMore]).toEqual([names, false]);
-    expect(codes).toEqual(names.length === 1 ? [code] : []);
-  },
-);

@@ -4,10 +4,17 @@ import type { HeldRequest } from "../../../../../src/harness/faults/target.ts";
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
-function recoveryOf(skip?: () => Promise<boolean>) {
+function recoveryOf(skip = () => Promise.resolve(false)) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
   state.append = (fact) => run.views.read({ ...fact, timeMs: state.nowMs });
-  return { state, recovery: new Recovery(state, run.liveness, skip) };
+  return {
+    state,
+    recovery: new Recovery(state, run.liveness, {
+      skip,
+      restart: () => Promise.resolve(),
+      clusterProblems: () => Promise.resolve([]),
+    }),
+  };
 }
 
 test("the waits that a scenario begins together take turns", async () => {
@@ -31,15 +38,4 @@ test("a group is moved only once past an input to which the application returns"
   state.append({ kind: "input", id: "1", partition: 0, variant: "empty" });
   state.onTick = () => state.append({ kind: "process-exit", process: "application", ownCode: 1 });
   expect(await recovery.unblock(new AbortController().signal)).toEqual(["skipped", "given-up"]);
-});
-
-test("the time that is left of the last wait counts down to its end", async () => {
-  const { state, recovery } = recoveryOf();
-  const leftMs: (number | undefined)[] = [];
-  state.append({ kind: "input", id: "1", partition: 0 });
-  state.onTick = () => void leftMs.push(recovery.leftMs);
-  await recovery.waitForEnd(() => false, new AbortController().signal);
-  const counted = leftMs.filter((each) => each !== undefined);
-  expect(counted[0]).toBeGreaterThan(recovery.timeoutMs / 2);
-  expect([counted.at(-1), recovery.leftMs]).toEqual([0, undefined]);
 });

@@ -379,13 +379,3 @@ test("a later round ends with the duration", async () => {
   send("Produce", { count: 2 });
   expect([next(), await endRound()]).toEqual([[], false]);
 });
-
-test.for([true, false])(
-  "new traffic resumes the faults, except for a service: %s",
-  async (service) => {
-    const { rounds, send, endRound } = setUp("lost-ack", { service });
-    expect([await endRound(), rounds.hasLatePoints]).toEqual([false, false]);
-    send("Produce");
-    expect(rounds.hasLatePoints).toBe(!service);
-  },
-);

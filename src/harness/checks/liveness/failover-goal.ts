@@ -1,8 +1,8 @@
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { FailoverGoal, RunEvent } from "../../timeline/run-events.ts";
-import { RETRY_TIMEOUT_FACTOR } from "./deadline.ts";
-import { stallOfGroup, stallOfInputs } from "./diagnosis.ts";
-import type { Pause, Stall, WaitStatus } from "./types.ts";
+import { IDLE, noProgress, stallOfGroup, stallOfInputs } from "./labels.ts";
+import type { Silence, Stall, WaitStatus } from "./types.ts";
+import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 
 /** The errors with which a broker says that it does not serve a partition, group or transactional id. */
@@ -14,16 +14,15 @@ const MISDIRECTED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A wait, while a node stays down, until its successor serves a request like the one that the node held. Output alone
- * would not show that, because the partitions of the other nodes keep supplying it.
+ * The goal while a node stays down: its successor serves a request like the one that the node held. Output is no
+ * progress, because the partitions of the other nodes keep supplying it.
  */
-export class FailoverWait {
-  readonly pauses: Pause[] = [];
+export class SuccessorGoal implements Goal {
+  isMet: boolean;
+  readonly timeoutMs: number;
   readonly #work: Work;
   readonly #goal: FailoverGoal;
   readonly #beginMs: number;
-  readonly #timeoutMs: number;
-  #isServed: boolean;
   /** The inputs with lower numbers were accepted before the wait. */
   readonly #firstNewInput: number;
   /** The oldest input that is waiting, and when the application last came closer to it. */
@@ -38,22 +37,20 @@ export class FailoverWait {
     this.#beginMs = beginMs;
     // A client may leave a failed commit to its next regular one.
     const gapMs = goal.groups.length > 0 ? (work.traffic.intervalOf([goal.api])?.maxGapMs ?? 0) : 0;
-    this.#timeoutMs = work.timeoutMs + gapMs;
+    this.timeoutMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
     this.#firstNewInput = work.inputCount;
     this.#movedMs = beginMs;
     // The retry may have come before the wait. It is the last of its kind if each transaction has a new id, as in Flink.
-    this.#isServed = goal.transactionalIds
+    this.isMet = goal.transactionalIds
       .flatMap((id) => work.traffic.lastInTransaction(goal.api, id) ?? [])
       .some((request) => this.#isAwaited(request));
     this.#findOldestWaiting();
   }
 
-  read(event: RunEvent): void {
+  read(event: RunEvent): boolean {
     const { timeMs } = event;
-    if (event.kind === "request" && !this.#isServed && this.#isAwaited(event.request)) {
-      this.#isServed = true;
-      if (timeMs > this.#beginMs + this.#timeoutMs) this.pauses.push(this.#pauseUntil(timeMs));
-    } else if (event.kind === "group-lag") {
+    if (event.kind === "request") this.isMet ||= this.#isAwaited(event.request);
+    else if (event.kind === "group-lag") {
       const { group, pending, committed } = event;
       if (pending === 0) this.#lagging.delete(group);
       else if (this.#lagging.get(group)?.committed !== committed)
@@ -62,29 +59,16 @@ export class FailoverWait {
     if (this.#work.deliveries.justArrived.some((input) => input <= this.#oldestWaiting))
       this.#movedMs = timeMs;
     this.#findOldestWaiting();
+    return false;
   }
 
-  /** The time after which the request is late. */
-  get dueMs(): number {
-    return this.#beginMs + this.#timeoutMs;
-  }
-
-  statusAt(nowMs: number): WaitStatus {
-    if (this.#isServed) return { state: "recovered" };
-    const [waitedMs, timeoutMs] = [nowMs - this.#beginMs, this.#timeoutMs];
-    if (nowMs <= this.dueMs) return { state: "waiting" };
-    const stalls = this.#stalls(this.#pauseUntil(nowMs), nowMs - timeoutMs / 2);
-    const { topic, partition, isAcksAll, downNode } = this.#goal;
-    // An application whose work goes on need not send such a request again.
-    if (stalls.length === 0 && (this.#work.hasSink || !isAcksAll))
-      return { state: "recovered", isIdle: true };
-    // No broker sees a client's attempts to reach the dead node, so it counts as retrying (rule `slow-is-not-stalled`).
-    if (waitedMs <= RETRY_TIMEOUT_FACTOR * timeoutMs) return { state: "waiting" };
+  label(silence: Silence): WaitStatus {
+    const [work, { isAcksAll, downNode }] = [this.#work, this.#goal];
+    if (!work.run.isService) return IDLE;
+    const stalls = this.#stalls({ ...silence, downNode }, (this.#beginMs + silence.endMs) / 2);
     if (stalls.length > 0) return { state: "stalled", stalls };
-    return {
-      state: "unknown",
-      doubt: { code: "no-failover-write", partition: `${topic}-${partition}`, downNode },
-    };
+    // An application whose work goes on need not send such a request again.
+    return work.hasSink || !isAcksAll ? IDLE : noProgress(work, { ...silence, downNode });
   }
 
   /** An input from before the wait that the application has gone past may be lost, and says nothing about this node. */
@@ -96,22 +80,17 @@ export class FailoverWait {
     this.#oldestWaiting = input;
   }
 
-  #pauseUntil(endMs: number): Pause {
-    return { lastProgressMs: this.#beginMs, endMs, downNode: this.#goal.downNode };
-  }
-
   /** Returns the work that has not moved since `stuckMs`. */
-  #stalls(pause: Pause, stuckMs: number): Stall[] {
+  #stalls(silence: Silence, stuckMs: number): Stall[] {
     const [work, { groups, topic }] = [this.#work, this.#goal];
     const acceptedMs = work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
     const isInputStuck = Math.max(this.#movedMs, acceptedMs) <= stuckMs;
-    if (isInputStuck && work.deliveries.sinkError === null)
-      return [stallOfInputs(work, pause, null)];
+    if (isInputStuck) return [stallOfInputs(work, silence, work.pendingInputs(), null)];
     const isAffected = (group: string): boolean =>
       groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;
     return [...this.#lagging]
       .filter(([group, { sinceMs }]) => sinceMs <= stuckMs && isAffected(group))
-      .map(([group]) => stallOfGroup(work, pause, group));
+      .map(([group]) => stallOfGroup(work, silence, group));
   }
 
   #isAwaited(request: RequestLogEntry): boolean {

@@ -4,6 +4,7 @@ import {
   LikelyFindings,
 } from "../../../../src/harness/checks/likely-findings.ts";
 import type { AuditOptions } from "../../../../src/harness/checks/types.ts";
+import { describeLikelyFinding } from "../../../../src/harness/report/findings.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
 
 const FAILED_CALL = {
@@ -11,7 +12,7 @@ const FAILED_CALL = {
   endpoint: "payments",
   protocol: "http",
   operation: "POST",
-  inputs: [],
+  inputs: [1],
   clientPort: 40_001,
   startMs: 0,
   status: "503",
@@ -19,7 +20,7 @@ const FAILED_CALL = {
   effect: "none",
 } as const;
 
-/** A pipeline on one partition whose recovery timeout is 30 seconds. It delivers all input but that in `held`. */
+/** A pipeline on one partition. It delivers all input but that in `held`. */
 class Pipeline extends ScriptedRun {
   readonly held = new Set<number>();
   readonly likely: (LikelyFinding | null)[] = [];
@@ -59,110 +60,7 @@ class Pipeline extends ScriptedRun {
     meanwhile();
     this.wait("recovery", this.work);
   }
-
-  /** Returns the seconds that the drain takes. */
-  drain(): number {
-    expect(this.wait("end").state).toBe("overdue");
-    return this.waitedMs / 1_000;
-  }
 }
-
-describe("left-behind", () => {
-  function drainAfter(then: (run: Pipeline) => void): number {
-    const run = new Pipeline();
-    run.lose();
-    run.workFor(20);
-    then(run);
-    return run.drain();
-  }
-
-  test("the time in which the application has worked counts toward the timeout", () => {
-    expect(drainAfter(() => undefined)).toBe(11);
-    expect(drainAfter((run) => run.workFor(20))).toBe(4);
-  });
-
-  test.for<[string, (run: Pipeline) => void]>([
-    [
-      "a start",
-      (run) => {
-        run.restart();
-        run.send("Fetch");
-      },
-    ],
-    [
-      "an outage",
-      (run) => {
-        run.tick(5);
-        run.work();
-      },
-    ],
-    ["another input that is left behind", (run) => run.lose("dependency-error")],
-    ["a failed call, which may have been a retry,", (run) => run.append(FAILED_CALL)],
-    ["an input that no recovery has followed", (run) => run.accept(0)],
-  ])("%s gives it the whole timeout again", ([, then]) => {
-    expect(drainAfter(then)).toBe(31);
-  });
-
-  test("so does the arrival of one of them", () => {
-    const run = new Pipeline();
-    run.lose();
-    run.lose();
-    run.workFor(20);
-    run.held.delete(1);
-    run.work();
-    expect(run.drain()).toBe(31);
-  });
-
-  test("the arrival of one gives the others the timeout again, even after it has run out", () => {
-    const run = new Pipeline();
-    run.lose();
-    run.lose();
-    run.wait({ goal: "left-behind" }, run.work);
-    run.held.delete(1);
-    run.work();
-    expect(run.drain()).toBe(31);
-  });
-
-  test("a wait for them does not settle the input that has come since the recovery began", () => {
-    const run = new Pipeline();
-    run.lose();
-    run.held.clear();
-    run.wait({ goal: "left-behind" }, run.work);
-    run.append({ kind: "input", id: "9", partition: 0, variant: "empty" });
-    expect(run.liveness.deliveries.irregular.all).toMatchObject([{ firstUnsettled: 2 }]);
-  });
-
-  test("a group that lags gets the whole timeout", () => {
-    const run = new Pipeline();
-    run.lose();
-    run.workFor(40);
-    run.lags.set("billing", { pending: 1, committed: 1 });
-    run.tick();
-    run.wait("end");
-    expect(run.waitedMs).toBeGreaterThan(30_000);
-  });
-
-  test("a wait between two faults ends when they arrive", () => {
-    const run = new Pipeline();
-    run.lose();
-    const status = run.wait({ goal: "left-behind" }, (second) => {
-      if (second === 25) run.held.clear();
-      run.work();
-    });
-    expect([status.state, run.waitedMs]).toEqual(["recovered", 25_000]);
-  });
-
-  test("after such a wait has run out, faults may follow, and the drain does not wait again", () => {
-    const run = new Pipeline();
-    run.lose();
-    expect(run.wait({ goal: "left-behind" }, run.work).state).toBe("overdue");
-    expect([run.waitedMs, run.liveness.hasRecovered]).toEqual([31_000, true]);
-    run.restart();
-    run.send("Fetch");
-    expect(run.drain()).toBe(4);
-    expect(run.finish()).toMatchObject({ stalls: [], doubts: [], hasRecoveryEnded: true });
-  });
-});
 
 describe("a likely finding", () => {
   test("names the scenario once, and is taken back if the input arrives", () => {
@@ -174,7 +72,19 @@ describe("a likely finding", () => {
     run.workFor(10);
     run.held.clear();
     run.work();
-    expect(run.likely).toEqual([{ kind: "missing", count: 1, steps: ["application-crash"] }, null]);
+    expect(run.likely).toMatchObject([
+      { kind: "missing", count: 1, steps: ["application-crash"] },
+      null,
+    ]);
+  });
+
+  test("has the trace of its first record, and says how long the run will wait", () => {
+    const run = new Pipeline();
+    run.lose("dependency-error", () => run.append(FAILED_CALL));
+    run.workFor(3);
+    expect(describeLikelyFinding(run.likely[0]!)).toMatch(
+      /Input 1 .* payments got 503.* 90 s .*--recovery-timeout/,
+    );
   });
 
   test("comes later once such an input has arrived late", () => {
@@ -200,7 +110,7 @@ describe("a likely finding", () => {
 
   test("is no record that may be dropped for its size", () => {
     const run = new Pipeline();
-    run.lose("record-too-large", () => run.send("Produce", { errors: ["MESSAGE_TOO_LARGE"] }));
+    run.lose("record-too-large", () => run.append({ kind: "inputs-too-large", inputs: [1] }));
     run.workFor(10);
     expect(run.likely).toEqual([]);
   });

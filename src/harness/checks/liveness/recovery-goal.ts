@@ -1,0 +1,144 @@
+import type { RunEvent } from "../../timeline/run-events.ts";
+import { TIMES } from "../times.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
+import { Backlog } from "./backlog.ts";
+import { IDLE, labelInputs, labelStoppedGroups, noProgress, stallOfWrite } from "./labels.ts";
+import type { Silence, WaitStatus } from "./types.ts";
+import type { Goal } from "./wait.ts";
+import type { Work } from "./work.ts";
+
+/**
+ * The goal between two steps: new input comes through each partition. Earlier input is progress, but need not arrive
+ * yet, so a retry topic's delay is not paid after each step. Without a feed and a sink, the requests must show it too.
+ */
+export class RecoveryGoal implements Goal {
+  readonly backlog: Backlog;
+  readonly timeoutMs: number | undefined;
+  readonly #work: Work;
+  readonly #beginMs: number;
+  readonly #oldPartitions: ReadonlySet<number>;
+  readonly #oldOutputCount: number;
+  /** The partitions that have got new input, and whether any of it has arrived. */
+  readonly #hasDelivered = new Map<number, boolean>();
+
+  constructor(work: Work, beginMs: number) {
+    this.backlog = new Backlog(work, beginMs);
+    this.timeoutMs = work.run.isService ? undefined : TIMES.silentCommandMs;
+    this.#work = work;
+    this.#beginMs = beginMs;
+    this.#oldPartitions = new Set(work.partitions);
+    this.#oldOutputCount = work.deliveries.arrivalCount;
+  }
+
+  /** A partition may be stuck before it has anything pending, so the feed gets the time to test each. */
+  get isMet(): boolean {
+    const isTested = [...this.#oldPartitions].every((each) => this.#hasDelivered.has(each));
+    return this.#worksAgain && (isTested || !this.#work.isFed);
+  }
+
+  /** The partitions that have got new input, of which none has arrived. */
+  get stuckPartitions(): number[] {
+    if (!this.#work.hasSink) return [];
+    return [...this.#hasDelivered].flatMap(([partition, isThrough]) =>
+      isThrough ? [] : partition,
+    );
+  }
+
+  read(event: RunEvent): boolean {
+    const { deliveries, inputCount } = this.#work;
+    let isProgress = this.backlog.read(event);
+    // An old input with a late acknowledgement makes those before it old too.
+    if (event.kind === "input" && isProgress) this.#hasDelivered.clear();
+    else if (event.kind === "input") isProgress = this.#advance(inputCount - 1, false);
+    for (const input of deliveries.justArrived)
+      if (input >= this.backlog.firstNewInput && this.#advance(input, true)) isProgress = true;
+    return isProgress;
+  }
+
+  label(silence: Silence): WaitStatus {
+    const [work, stuck] = [this.#work, this.stuckPartitions];
+    // A command never stalls, because it may have nothing more to send.
+    if (this.#worksAgain || !work.run.isService) return IDLE;
+    const groups = work.hasFeed ? work.groupsWithLag : this.backlog.laggingGroups;
+    const inputs = work
+      .pendingInputs()
+      .filter((input) => stuck.includes(work.deliveries.partitionOf(input)));
+    if (inputs.length > 0) return labelInputs(work, silence, { inputs, groups, isStuck: true });
+    const stalls = this.#silentWriters
+      .filter((process) => hasFailedWrite(process) && process.writes.isSteady)
+      .map((process) => stallOfWrite(silence, process));
+    if (stalls.length > 0) return { state: "stalled", stalls };
+    return labelStoppedGroups(work, silence, groups) ?? this.#doubt(silence);
+  }
+
+  #doubt(silence: Silence): WaitStatus {
+    const work = this.#work;
+    if (!this.#lacksInput) return noProgress(work, silence, this.#silentWriters[0]?.name);
+    const [waitedMs, error] = [silence.endMs - silence.lastProgressMs, work.deliveries.inputError];
+    return { state: "unknown", doubt: { code: "input-rejected", waitedMs, error } };
+  }
+
+  /** Notes that a new input was accepted or has arrived. The first of each is progress on the old partitions. */
+  #advance(input: number, hasArrived: boolean): boolean {
+    const partition = this.#work.deliveries.partitionOf(input);
+    const known = this.#hasDelivered.get(partition);
+    if (known === true || known === hasArrived) return false;
+    this.#hasDelivered.set(partition, hasArrived);
+    return this.#oldPartitions.has(partition);
+  }
+
+  get #worksAgain(): boolean {
+    const { isFed, hasSink, deliveries, oldestPending, inputCount } = this.#work;
+    if (this.stuckPartitions.length > 0 || this.#lacksInput) return false;
+    if (isFed) return true;
+    // Without a sink, only a commit shows that the application has got past an invalid or unusual input.
+    if (!hasSink && deliveries.irregular.unpassed !== undefined) return false;
+    if (oldestPending < inputCount && deliveries.arrivalCount === this.#oldOutputCount)
+      return false;
+    return this.#haveConsumersResumed && this.#silentWriters.length === 0;
+  }
+
+  /** The cluster accepts the input of a topic whatever state the application is in, so only a sink makes that a test. */
+  get #lacksInput(): boolean {
+    const { hasFeed, hasSink, inputTopic } = this.#work;
+    return hasFeed && (hasSink || inputTopic === null) && this.#hasDelivered.size === 0;
+  }
+
+  /** Output may come from a consumer's buffer. A Fetch shows that it has reconnected, and so does a slow one's commit. */
+  get #haveConsumersResumed(): boolean {
+    const { processes } = this.#work.traffic;
+    const consumers = [...processes.values()].filter(({ fetches }) => fetches.isSteady);
+    return (
+      consumers.length === 0 ||
+      consumers.some(({ fetches }) => fetches.lastMs >= this.#beginMs) ||
+      this.backlog.hasNewCommit
+    );
+  }
+
+  /** The processes that wrote steadily or whose last write failed, and that have not written since. */
+  get #silentWriters(): ProcessTraffic[] {
+    if (this.#work.isFed) return [];
+    return [...this.#work.traffic.processes.values()].filter(
+      (process) =>
+        process.name !== UNKNOWN_PROCESS &&
+        process.writes.lastMs < this.#beginMs &&
+        // A pipeline without input has nothing to write.
+        ((hasFailedWrite(process) && !this.#isRelieved(process)) ||
+          (process.writes.isSteady && process.fetches.count === 0)),
+    );
+  }
+
+  /** Whether a process has lost its partitions since its last write, and another member of its group writes instead. */
+  #isRelieved(process: ProcessTraffic): boolean {
+    if (process.assignedMs <= (process.lastWrite?.timestampMs ?? 0)) return false;
+    return [...this.#work.traffic.groups.values()].some(
+      ({ processes }) =>
+        processes.has(process) &&
+        [...processes].some(({ writes }) => writes.lastMs >= this.#beginMs),
+    );
+  }
+}
+
+function hasFailedWrite({ lastWrite, writes }: ProcessTraffic): boolean {
+  return lastWrite !== null && lastWrite.timestampMs > writes.lastMs;
+}

@@ -1,0 +1,118 @@
+import { expect, test } from "vitest";
+import { ignore } from "../../../../../src/base/ignore.ts";
+import { LikelyFindings } from "../../../../../src/harness/checks/likely-findings.ts";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
+import {
+  FaultPhase,
+  type FaultPhaseDependencies,
+} from "../../../../../src/harness/engine/phases/faults.ts";
+import { Recovery } from "../../../../../src/harness/engine/phases/recovery.ts";
+import { FixedPlan } from "../../../../../src/harness/engine/strategies/fixed-plan.ts";
+import { scenariosOf } from "../../../../../src/harness/engine/strategies/rounds.ts";
+import { ScriptedRun } from "../../checks/support/scripted-run.ts";
+import { FakeTarget } from "../../faults/fake-target.ts";
+import { ScriptedState } from "./support.ts";
+
+const OPTIONS = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };
+const PLAN = [...Array<string>(20).fill("lost-ack"), "invalid-input"];
+
+/** Plays the plan against a pipeline. Each step delays one input by `delayMs`, and the first `stallCount` stall it. */
+async function play({
+  delayMs = 0,
+  stallCount = 0,
+  restartHelps = true,
+  checkPasses = true,
+  bail = false,
+}) {
+  const [state, run] = [new ScriptedState(), new ScriptedRun()];
+  const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
+  const likely = new LikelyFindings(liveness, {}, ignore);
+  const dueMs = new Map<number, number>();
+  let [stepCount, isStalled] = [0, false];
+  const append = run.append.bind(run);
+  state.append = run.append = (fact) => {
+    append(fact);
+    likely.read(run.events.at(-1)!);
+  };
+  state.onTick = () => {
+    run.nowMs = state.nowMs;
+    run.accept(0);
+    run.deliver((_, input) => !isStalled && run.nowMs >= (dueMs.get(input) ?? 0));
+  };
+  state.tick();
+  const recovery = new Recovery(state, liveness, {
+    restart: () => Promise.resolve(void (isStalled = !restartHelps)),
+    skip: () => Promise.resolve(false),
+    clusterProblems: () => Promise.resolve([]),
+  });
+  const dependencies = {
+    ...{ state, timeline: state, recovery, likely, application: null, onResult: ignore },
+    strategy: new FixedPlan(
+      PLAN.map((scenario) => ({ scenario, pauseMs: 0 })),
+      1_000,
+    ),
+    target: new FakeTarget([]),
+    waitForCheck: () => Promise.resolve(checkPasses),
+    onNext([name]: string[]) {
+      isStalled = ++stepCount <= stallCount;
+      if (name === "lost-ack") dueMs.set(liveness.deliveries.ids.length, run.nowMs + delayMs);
+      run.accept(0);
+    },
+  } as unknown as FaultPhaseDependencies;
+  await new FaultPhase(dependencies, { ...configOf({ ...OPTIONS, bail }), durationMs: 0 }).play(
+    signal,
+  );
+  await recovery.waitFor("end", signal);
+  return { stepCount, seconds: (state.nowMs - startMs) / 1_000, ...run.finish() };
+}
+
+test.for([
+  { bail: false, waitCount: 1 },
+  { bail: true, waitCount: 2 },
+])(
+  "one-wait: a retry after a minute is awaited $waitCount times with bail=$bail",
+  async ({ bail, waitCount }) => {
+    const result = await play({ delayMs: 60_000, bail });
+    expect(result).toMatchObject({ stepCount: PLAN.length, stalls: [], doubts: [] });
+    expect(Math.floor(result.seconds / 60)).toBe(waitCount);
+  },
+);
+
+test.for([false, true])(
+  "one-wait: lost input costs one timeout, and bail=%s decides whether steps follow",
+  async (bail) => {
+    const { stepCount, seconds, hasRecoveryEnded } = await play({ delayMs: Infinity, bail });
+    expect([stepCount < PLAN.length, Math.floor(seconds / 90), hasRecoveryEnded]).toEqual([
+      bail,
+      1,
+      true,
+    ]);
+  },
+);
+
+test.for([
+  ["the steps go on after a restart", { stallCount: 1 }, PLAN.length, 1],
+  ["they end if the restart does not help", { stallCount: 1, restartHelps: false }, 1, 1],
+  ["they end at the third stall", { stallCount: Infinity }, 3, 3],
+  ["with bail, they end at the first", { stallCount: 1, bail: true }, 1, 1],
+] as const)("harm-stays: each stall is reported, and %s", async ([, options, steps, count]) => {
+  const { stepCount, stalls, doubts } = await play(options);
+  expect([stepCount, stalls.length, doubts]).toEqual([steps, count, []]);
+});
+
+test("an irreversible step follows only a check that passes", async () => {
+  expect((await play({ checkPasses: false })).stepCount).toBe(PLAN.length - 1);
+});
+
+test("a set has its restarts and rebalances first", () => {
+  const names = scenariosOf(["default"], configOf(OPTIONS)).map(({ name }) => name);
+  const order = [
+    "application-crash",
+    "revocation",
+    "backlog",
+    "aborted-transaction",
+    "lost-ack",
+    "invalid-input",
+  ];
+  expect(names.filter((name) => order.includes(name))).toEqual(order);
+});
