@@ -50,6 +50,7 @@ const [consoleFiles, ...bundles] = await Promise.all([
   bundleConsole(),
   bundleBroker(),
   bundlePrograms(),
+  bundleForwarder(),
   bundleLibrary(),
 ]);
 const bundledPackages = packageFoldersOf([
@@ -96,6 +97,16 @@ function bundlePrograms() {
         "const __dirname = import.meta.dirname;",
       ].join("\n"),
     },
+  });
+}
+
+/** Builds a script that loads no other file, because a container gets it as the argument of `node -e`. */
+function bundleForwarder() {
+  return build({
+    ...common,
+    entryPoints: ["src/harness/application/compose/forwarder-main.ts"],
+    outfile: "dist/bin/forwarder.cjs",
+    format: "iife",
   });
 }
 

@@ -181,17 +181,15 @@ function likelyFindingsOf(
 
 /** Creates the application, and what surrounds it: its input, its output and its dependencies. */
 function applicationPartsOf(cluster: TrialCluster, outputs: TrialOutputs) {
-  const [{ timeline }, clientPortOf] = [outputs, cluster.stack?.clientPortOf];
+  const { timeline } = outputs;
   const dependencies: Dependencies = new Dependencies(cluster.config.dependencies, {
     timeline,
-    clientPortOf,
     inputs: () => tracker,
   });
   const schemaRegistry: SchemaRegistryRelay = new SchemaRegistryRelay(
     cluster.config.schemaRegistry,
     {
       timeline,
-      clientPortOf,
       clusterUrl: cluster.owned.cluster.schemaRegistryUrl,
       instanceAt: (clientPort) => withDraining(application.control, tracker).instanceAt(clientPort),
     },

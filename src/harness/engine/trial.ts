@@ -121,6 +121,7 @@ async function observe(
   const { faults, tracker, recovery, announcer, dependencies, schemaRegistry } = parts;
   try {
     const ending = await exercise(cluster, parts, context);
+    stack?.checkIsConnected();
     await directory?.save(
       { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps: faults.played },
       stack?.variables,

@@ -1,5 +1,6 @@
 import { once } from "node:events";
-import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type Server, Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { Address } from "../../base/address.ts";
 import { type Clock, SystemClock, type Timer } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
@@ -72,17 +73,22 @@ export class TcpRelay {
     { host, port }: Address,
     routeOf: (client: Socket, connection: RelayedConnection) => Promise<Route | null>,
   ): Promise<number> {
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
-      const connection = new Connection(this.#clock, client);
-      this.#connections.add(connection);
-      void connection.closed.then(() => this.#connections.delete(connection));
-      void routeOf(client, connection).then((route) => connection.follow(route));
-    });
+    const server = createServer({ allowHalfOpen: true, noDelay: true }, (client) =>
+      this.accept(client, (connection) => routeOf(client, connection)),
+    );
     await once(server.listen(port, host), "listening");
     // A failed accept affects only that connection, which its client opens again.
     this.#servers.push(server.on("error", ignore));
     // A server that listens on a TCP port has an AddressInfo.
     return (server.address() as AddressInfo).port;
+  }
+
+  /** Forwards a connection that was accepted elsewhere, such as a channel of a tunnel. */
+  accept(client: Duplex, routeOf: (connection: RelayedConnection) => Promise<Route | null>): void {
+    const connection = new Connection(this.#clock, client);
+    this.#connections.add(connection);
+    void connection.closed.then(() => this.#connections.delete(connection));
+    void routeOf(connection).then((route) => connection.follow(route));
   }
 
   /** Call it when the faults of a route have changed. They are in force on return. */
@@ -108,13 +114,13 @@ class Connection implements RelayedConnection {
   readonly requests: Direction;
   readonly responses: Direction;
   readonly closed: Promise<void>;
-  readonly #client: Socket;
+  readonly #client: Duplex;
   #onClosed: () => void = ignore;
   #route: Route | null = null;
   /** Null until the relay dials. */
   #upstream: Socket | null = null;
 
-  constructor(clock: Clock, client: Socket) {
+  constructor(clock: Clock, client: Duplex) {
     this.#client = client;
     this.closed = new Promise((resolve) => (this.#onClosed = resolve));
     this.requests = new Direction(clock, () => this.#route?.requestFault?.());
@@ -200,8 +206,8 @@ class Direction implements Stream {
   readonly #fault: () => TcpFault | undefined;
   readonly #held: { readonly item: Segment; readonly receivedMs: number }[] = [];
   #heldBytes = 0;
-  #source: Socket | null = null;
-  #destination: Socket | null = null;
+  #source: Duplex | null = null;
+  #destination: Duplex | null = null;
   #receive = (segment: Segment): void => this.push(segment);
   #timer: Timer | undefined;
 
@@ -210,14 +216,14 @@ class Direction implements Stream {
     this.#fault = fault;
   }
 
-  readFrom(source: Socket): void {
+  readFrom(source: Duplex): void {
     this.#source = source;
     source.on("data", (chunk: Buffer) => this.#receive(chunk));
     source.on("end", () => this.#receive("end")).on("error", () => this.#receive("reset"));
   }
 
   /** Begins to deliver or, with null, stops. */
-  writeTo(destination: Socket | null): void {
+  writeTo(destination: Duplex | null): void {
     this.#destination = destination;
     destination?.on("drain", () => this.deliver()).on("close", () => this.deliver());
     this.deliver();
@@ -254,7 +260,7 @@ class Direction implements Stream {
     else this.#source?.resume();
   }
 
-  #deliverDue(destination: Socket, latencyMs: number): void {
+  #deliverDue(destination: Duplex, latencyMs: number): void {
     for (let next = this.#held[0]; next !== undefined; next = this.#held[0]) {
       const { item, receivedMs } = next;
       const waitMs = receivedMs + latencyMs - this.#clock.nowMs();
@@ -273,8 +279,8 @@ class Direction implements Stream {
   }
 }
 
-/** Node cannot reset a socket that is sending its FIN. */
-function reset(socket: Socket): void {
-  if (socket.writable) socket.resetAndDestroy();
-  else socket.destroy();
+/** Aborts a connection. Node cannot reset a socket that is sending its FIN. */
+export function reset(connection: Duplex): void {
+  if (connection instanceof Socket && connection.writable) connection.resetAndDestroy();
+  else connection.destroy();
 }

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { networkInterfaces } from "node:os";
 import { join, resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, inject, type TestContext } from "vitest";
@@ -12,6 +13,7 @@ import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { contentsOf, kindsOf, reportIn, test } from "../run/support.ts";
+import { isolatedDocker } from "./isolated-docker.ts";
 import { providePostgresImage } from "./postgres-image.ts";
 
 const EXAMPLE = resolve("examples/compose/compose.yaml");
@@ -26,21 +28,19 @@ const shop = (line: string): Promise<string> =>
 /** Starts `holdfast run` in a folder, with its temporary files there too. */
 function startRun(folder: string, options: object, env: Record<string, string> = {}): CliProcess {
   writeFileSync(join(folder, "holdfast.yaml"), JSON.stringify(options));
-  return new CliProcess("run --verbose", { folder, env: { SHOP, TMPDIR: folder, ...env } });
+  const PATH = env["PATH"] ?? isolatedDocker(folder).PATH;
+  return new CliProcess("run --verbose", { folder, env: { SHOP, TMPDIR: folder, PATH, ...env } });
 }
 
-/** Returns the variables with which one command of `docker` runs a shell script instead. */
-function replaceDockerCommand(folder: string, command: string, script: string): { PATH: string } {
-  const { PATH } = process.env;
-  const text = `#!/bin/sh\ncase "$*" in "${command} "*) ${script} ;; *) PATH='${PATH}' exec docker "$@" ;; esac\n`;
-  writeFileSync(join(folder, "docker"), text, { mode: 0o755 });
-  return { PATH: `${folder}:${PATH}` };
+function projectOf({ stderr }: CliProcess): string {
+  const [project] = /holdfast-[0-9a-f]{12}/.exec(stderr) ?? [];
+  if (project === undefined) throw new Error(`The run has named no project:\n${stderr}`);
+  return project;
 }
 
 /** Lists the engine's objects and the temporary files that belong to a run. */
-async function remainsOf({ stderr }: CliProcess, folder: string): Promise<string[]> {
-  const [project] = /holdfast-[0-9a-f]{12}/.exec(stderr) ?? [];
-  if (project === undefined) throw new Error(`The run has named no project:\n${stderr}`);
+async function remainsOf(run: CliProcess, folder: string): Promise<string[]> {
+  const project = projectOf(run);
   const lists = await Promise.all(["ps -a", "network ls", "volume ls", "images"].map(docker));
   return [
     ...lists.flatMap((list) => list.split("\n")).filter((line) => line.includes(project)),
@@ -365,7 +365,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     },
   );
 
-  test("does not start if another program has Kafka's port, which it may have published", async ({
+  test("does not start if another program has the port at which a process expects Kafka", async ({
     folder,
     onTestFinished,
   }) => {
@@ -373,31 +373,74 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     await once(server, "listening");
     onTestFinished(() => void server.close());
     const { port } = server.address() as AddressInfo;
-    const services = { worker: { environment: { BROKERS: `events:${port}` } } };
+    const services = { broker: { ports: [`${port}:9092`] } };
     writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services }));
-    const run = startRun(folder, { ...OPTIONS, compose: [SHOP_FILE, "more.yaml"] });
+    const run = startRun(folder, {
+      ...OPTIONS,
+      compose: [SHOP_FILE, "more.yaml"],
+      processes: { idle: { command: ["sleep", "600"] } },
+    });
     expect((await run.exited).code).toBe(2);
     expect(run.stderr).toContain(`Cannot stand in for Kafka on port ${port}`);
     await expectNoTrace(run, folder);
   });
 
-  test("does not start on an engine whose gateway is not an address of this machine", async ({
-    folder,
-  }) => {
-    const network = [{ IPAM: { Config: [{ Subnet: "203.0.113.0/24" }] }, Containers: {} }];
-    const env = replaceDockerCommand(
-      folder,
-      "network inspect",
-      `echo '${JSON.stringify(network)}'`,
-    );
-    const run = startRun(folder, OPTIONS, env);
-    expect((await run.exited).code).toBe(2);
-    expect(run.stderr).toContain("The Docker engine is remote, rootless");
+  test("does not start without the forwarder's image", async ({ folder }) => {
+    const run = startRun(folder, OPTIONS, { HOLDFAST_FORWARDER_IMAGE: "127.0.0.1:1/absent" });
+    expect((await run.exited).code).toBe(1);
+    expect(run.stderr).toMatch(/the image 127.0.0.1:1\/absent .* set HOLDFAST_FORWARDER_IMAGE/);
     await expectNoTrace(run, folder);
   });
 
+  test("the forwarder is the only link to this machine, and its exit is not blamed on the application", async ({
+    folder,
+  }) => {
+    const run = startRun(folder, { ...OPTIONS, duration: "1h" });
+    await run.waitFor(/done \d+/);
+    const project = projectOf(run);
+    const network = await docker(`network inspect --format {{.Id}} ${project}_holdfast`);
+    const ownAddresses = networkInterfaces()[`br-${network.slice(0, 12)}`] ?? [];
+    expect(ownAddresses.filter(({ family }) => family === "IPv4")).toEqual([]);
+    expect(await docker(`port ${project}_forwarder`)).toBe("");
+
+    await docker(`kill ${project}_forwarder`);
+    expect((await run.exited).code, run.stdout + run.stderr).toBe(1);
+    expect(run.stderr).toContain("connects the project to Holdfast has exited");
+    await expectNoTrace(run, folder);
+  });
+
+  test("fails if the application swallows the errors of its store", async ({ folder }) => {
+    const [port = 0] = await freePorts(1);
+    const services = {
+      worker: { environment: { STORE: "http://ledger/" }, depends_on: ["ledger"] },
+      ledger: {
+        image: "node:24-bookworm-slim",
+        init: true,
+        command: "node /ledger.mjs",
+        volumes: [`${resolve("test/e2e/docker/shop/ledger.js")}:/ledger.mjs:ro`],
+        healthcheck: { test: "bash -c '</dev/tcp/127.0.0.1/80'", interval: "1s", retries: 60 },
+        ports: [`127.0.0.1:${port}:80`],
+      },
+    };
+    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services }));
+    const { code, stdout, stderr } = await startRun(folder, {
+      ...OPTIONS,
+      compose: [SHOP_FILE, "more.yaml"],
+      // The relay has to find the new container.
+      reset: "docker compose up --wait --force-recreate --remove-orphans ledger",
+      expect: `http://127.0.0.1:${port}/`,
+      faults: "dependency-down",
+    }).exited;
+    expect(code, stdout + stderr).toBe(3);
+    const { findings, dependencies } = reportIn(join(folder, "holdfast-report"));
+    const missing = findings.filter(({ kind }) => kind === "missing");
+    expect(dependencies?.broken).toEqual(["ledger"]);
+    expect(missing).not.toEqual([]);
+    for (const { trace } of missing) expect(stdout).toContain(`dropped ${trace.record}\n`);
+  });
+
   test("does not pass if the engine cannot pause a container", async ({ folder }) => {
-    const env = replaceDockerCommand(folder, "pause", "echo no freezer >&2; exit 1");
+    const env = isolatedDocker(folder, { pause: "echo no freezer >&2; exit 1" });
     const options = { ...OPTIONS, faults: "application-crash" };
     const { code, stdout, stderr } = await startRun(folder, options, env).exited;
     expect(code, stdout + stderr).toBe(4);

@@ -9,6 +9,7 @@ import { holdfast } from "../../support/cli.ts";
 import { freePorts } from "../../support/ports.ts";
 import { reportIn, test } from "../run/support.ts";
 import { buildConnectImage } from "./connect-image.ts";
+import { isolatedDocker } from "./isolated-docker.ts";
 import { providePostgresImage } from "./postgres-image.ts";
 
 const PORTS = ["5432", "8080", "8083", "9092"];
@@ -45,7 +46,7 @@ async function ordersUntil(end: Promise<unknown>, port: number | undefined): Pro
 /** Resolves with the report of a run, and with the committed orders that were not shipped. */
 async function runShop(folder: string, line: string, outbox: string) {
   const port = await copyProject(folder);
-  const running = holdfast(line, { folder, env: { OUTBOX: outbox } });
+  const running = holdfast(line, { folder, env: { OUTBOX: outbox, ...isolatedDocker(folder) } });
   const orders = await ordersUntil(running, port);
   const { code, stdout, stderr } = await running;
   expect(code, stdout + stderr).toBeOneOf([0, 3]);

@@ -1,129 +1,108 @@
 import { type Address, addressText } from "../../../base/address.ts";
-import { checkPortIsFree } from "../../targets/nodes/ports.ts";
+import type { Entrance } from "../../wire/dependency/relays.ts";
 import { parseLocation } from "../dependencies/location.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
+import type { Forwarder } from "./forwarder.ts";
+import type { Relay } from "./relay.ts";
 import type { Detour, Server } from "./servers.ts";
-import type { HostRoute } from "./network.ts";
-
-/** The variable of a webhook is set before its relay listens, so that cannot have a port that the system chooses. */
-const FIRST_WEBHOOK_PORT = 18_080;
-const MAX_PORT_ATTEMPTS = 100;
 
 export interface DetourOptions {
-  readonly route: HostRoute;
+  readonly forwarder: Pick<Forwarder, "host" | "has" | "listen" | "expose">;
+  readonly relay: Relay;
   readonly servers: readonly Server[];
   /** The dependencies that the options name. The containers can call only the webhooks among them. */
   readonly named: readonly DependencySpec[];
   readonly schemaRegistry: SchemaRegistrySpec;
-  /** Returns the IP address of a service's container, if it runs. */
-  readonly addressOf: (service: string) => string | undefined;
+}
+
+/** The two ways to one port of a server: through its relay, or directly. */
+export interface ServerRoute {
+  readonly service: string;
+  readonly entrance: Entrance;
+  readonly upstream: Address;
+  readonly protocol: "tcp" | undefined;
 }
 
 /** The relays of a Compose project, and how its application reaches them. */
 export interface Detours extends Detour {
+  readonly routes: readonly ServerRoute[];
   /** The URL at which the containers reach the run's schema registry. */
   readonly schemaRegistryUrl: string;
   readonly dependencies: readonly DependencySpec[];
   readonly schemaRegistry: SchemaRegistrySpec;
-  /** The services that the application calls directly, because something else has one of their ports. */
+  /** The services that the application calls directly, because another service has one of their ports. */
   readonly blocked: readonly { readonly service: string; readonly port: number }[];
 }
 
-/** Assigns the ports of the run's address on the project's network. A server gets all of its ports, or no relay. */
-export async function detoursOf({
-  route,
-  servers,
-  named,
-  schemaRegistry,
-  addressOf,
-}: DetourOptions): Promise<Detours> {
-  const taken = new Set<number>();
-  const listenAt = (port: number): Address => ({ host: route.listenHost, port });
-  const isFree = async (port: number): Promise<boolean> =>
-    !taken.has(port) &&
-    checkPortIsFree(route.listenHost, port).then(
-      () => true,
-      () => false,
-    );
-  const relayed: Server[] = [];
+/** Opens a port of the forwarder for each relay. A server gets all of its ports, or no relay. */
+export async function openDetours(options: DetourOptions): Promise<Detours> {
+  const { forwarder, named } = options;
+  const servers: Server[] = [];
+  const routes: ServerRoute[] = [];
   const blocked: Detours["blocked"][number][] = [];
-  for (const server of servers) {
-    const { service, ports } = server;
-    const port = await findAsync(ports, async (each) => !(await isFree(each)));
-    if (port !== undefined) blocked.push({ service, port });
-    else {
-      relayed.push(server);
-      for (const each of ports) taken.add(each);
+  const dependencies: DependencySpec[] = [];
+  for (const server of options.servers) {
+    const { service, ports, requiresTls } = server;
+    const port = ports.find((each) => forwarder.has(each));
+    if (port !== undefined) {
+      blocked.push({ service, port });
+      continue;
     }
+    const own = await Promise.all(ports.map((each) => openRoute(server, each, options)));
+    servers.push(server);
+    routes.push(...own);
+    dependencies.push({ kind: "compose", name: service, requiresTls, routes: own });
   }
-  const dependencies = relayed.map((server) => dependencyOf(server, listenAt, addressOf));
   const variables: Record<string, string> = {};
-  const candidates = Array.from(
-    { length: MAX_PORT_ATTEMPTS },
-    (_, index) => FIRST_WEBHOOK_PORT + index,
-  );
-  const takePort = async (): Promise<number> => {
-    const port = (await findAsync(candidates, isFree)) ?? FIRST_WEBHOOK_PORT;
-    taken.add(port);
-    return port;
-  };
   dependencies.push(...named.filter(({ kind }) => kind !== "webhook"));
   for (const webhook of named.filter(({ kind }) => kind === "webhook")) {
-    const port = await takePort();
-    dependencies.push({ ...webhook, listen: listenAt(port) });
-    variables[webhook.name] = `http://${addressText({ host: route.advertisedHost, port })}`;
+    const entrance = await openEntrance(0, options);
+    dependencies.push({ ...webhook, entrance });
+    variables[webhook.name] = `http://${addressText(entrance.address)}`;
   }
+  const registry = await openSchemaRegistry(options);
   return {
-    servers: relayed,
-    address: route.address,
+    servers,
+    routes,
+    address: forwarder.host,
     variables,
     dependencies,
     blocked,
-    ...(await schemaRegistryDetourOf(schemaRegistry, route, takePort)),
+    ...registry,
   };
 }
 
-function dependencyOf(
-  { service, ports, opaquePorts, requiresTls }: Server,
-  listenAt: (port: number) => Address,
-  addressOf: DetourOptions["addressOf"],
-): DependencySpec {
+async function openRoute(
+  { service, opaquePorts }: Server,
+  port: number,
+  options: DetourOptions,
+): Promise<ServerRoute> {
   return {
-    kind: "compose",
-    name: service,
-    requiresTls,
-    routes: ports.map((port) => ({
-      listen: listenAt(port),
-      protocol: opaquePorts.includes(port) ? "tcp" : undefined,
-      upstream: () => {
-        const host = addressOf(service);
-        // Nothing listens on port 0, so the connection fails as it would without the relay.
-        return host === undefined ? listenAt(0) : { host, port };
-      },
-    })),
+    service,
+    entrance: await openEntrance(port, options),
+    // The name still leads to the server after a reset command has replaced its container.
+    upstream: await options.forwarder.expose({ host: service, port }),
+    protocol: opaquePorts.includes(port) ? "tcp" : undefined,
   };
 }
 
-async function schemaRegistryDetourOf(
-  spec: SchemaRegistrySpec,
-  { listenHost, advertisedHost }: HostRoute,
-  takePort: () => Promise<number>,
+async function openSchemaRegistry(
+  options: DetourOptions,
 ): Promise<Pick<Detours, "schemaRegistry" | "schemaRegistryUrl">> {
+  const { schemaRegistry } = options;
   // The cluster has not started yet, but the URL of its registry has nothing besides its address.
-  const { url = "http://localhost", listen } = spec;
-  if (listen === null) return { schemaRegistry: spec, schemaRegistryUrl: url };
-  const port = listen.port === 0 ? await takePort() : listen.port;
+  const { url = "http://localhost", listen } = schemaRegistry;
+  if (listen === null) return { schemaRegistry, schemaRegistryUrl: url };
+  const entrance = await openEntrance(listen.port, options);
   return {
-    schemaRegistry: { ...spec, listen: { host: listenHost, port } },
-    schemaRegistryUrl: parseLocation(url).at({ host: advertisedHost, port }),
+    schemaRegistry: { ...schemaRegistry, entrance },
+    schemaRegistryUrl: parseLocation(url).at(entrance.address),
   };
 }
 
-async function findAsync<T>(
-  items: readonly T[],
-  test: (item: T) => Promise<boolean>,
-): Promise<T | undefined> {
-  for (const item of items) if (await test(item)) return item;
-  return undefined;
+async function openEntrance(port: number, { forwarder, relay }: DetourOptions): Promise<Entrance> {
+  const upstreams: Address[] = [];
+  const listener = relay.fromContainers(() => upstreams);
+  return { address: await forwarder.listen(port, listener), upstreams };
 }

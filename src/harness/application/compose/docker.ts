@@ -29,7 +29,7 @@ const container = z.object({
 export type ContainerInfo = z.infer<typeof container>;
 
 /**
- * Removes the containers, networks, volumes and images of the project `$1`, and the directory `$2`, when its input
+ * Removes the forwarder, containers, networks, volumes and images of the project `$1`, and the directory `$2`, when its input
  * ends. If the run was killed, the engine may still complete a request to create something, so it looks twice.
  */
 const REMOVAL_SCRIPT = `
@@ -37,6 +37,7 @@ trap "" INT TERM HUP PIPE
 label="label=com.docker.compose.project=$1"
 remove() { ids=$1; shift; [ -z "$ids" ] || docker "$@" $ids; }
 remove_all() {
+  remove "$(docker ps --all --quiet --filter "name=$1_forwarder")" rm --force --volumes &&
   remove "$(docker ps --all --quiet --filter "$label")" rm --force --volumes &&
   remove "$(docker network ls --quiet --filter "$label")" network rm &&
   remove "$(docker volume ls --quiet --filter "$label")" volume rm &&

@@ -1,70 +1,49 @@
-import type { Address } from "../../../base/address.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { Execution } from "../execution/execution.ts";
 import type { InstanceSpec } from "../processes/spec.ts";
-import { fixedPortsOf, type Project, type Service } from "./model.ts";
+import type { ServerRoute } from "./detours.ts";
+import { fixedPortsOf, type Project } from "./model.ts";
 import type { Relay } from "./relay.ts";
-import type { Server } from "./servers.ts";
 
-/** The address at which the engine publishes a port instead, if the run has that on 127.0.0.1. All of 127/8 is local on Linux. */
-const DIRECT_HOST = "127.0.0.2";
 const FIRST_UNPRIVILEGED_PORT = 1024;
 
-/** A port of this machine that leads to the port `target` of a service. */
+/** A port of this machine that leads to a server. */
 export interface PublishedPort {
-  readonly service: string;
   readonly port: number;
-  readonly target: number;
+  readonly route: ServerRoute;
 }
 
 /** Returns the ports of the servers that a process can reach at localhost, and that the run may have. */
 export function publishedPortsOf(
   { services }: Project,
-  servers: readonly Server[],
+  routes: readonly ServerRoute[],
 ): PublishedPort[] {
-  return servers.flatMap(({ service, ports }) =>
-    fixedPortsOf(services[service] ?? {})
+  return routes.flatMap((route) =>
+    fixedPortsOf(services[route.service] ?? {})
       .filter(
         ({ host, port }) => [LOOPBACK, "0.0.0.0"].includes(host) && port >= FIRST_UNPRIVILEGED_PORT,
       )
-      .filter(({ target }) => ports.includes(target))
-      .map(({ port, target }) => ({ service, port, target })),
+      .filter(({ target }) => target === route.entrance.address.port)
+      .map(({ port }) => ({ port, route })),
   );
 }
 
-/** Has the engine publish these ports at another address, which leaves 127.0.0.1 to the run. */
-export function withoutPortsOnLoopback(project: Project, moved: readonly PublishedPort[]): Project {
-  const services = Object.entries(project.services).map(([name, service]) => {
-    const ports = service.ports?.map((each) =>
-      (each.protocol ?? "tcp") === "tcp" &&
-      moved.some(({ port }) => port === Number(each.published))
-        ? { ...each, host_ip: DIRECT_HOST }
-        : each,
-    );
-    return [name, { ...service, ports }] as const;
-  });
-  return { ...project, services: Object.fromEntries(services) };
-}
-
 /**
- * Also publishes at `gateway` each port that `original` has on all addresses, and that the run has moved to a loopback
- * address. A container that calls it at `host.docker.internal` would otherwise be refused.
+ * Leaves these ports to the run. One that the project publishes on all addresses stays published at `gateway`, because a
+ * container may call it at `host.docker.internal`.
  */
-export function withMovedPortsAt(
-  gateway: string | null,
+export function withoutPorts(
   project: Project,
-  original: Project,
+  taken: readonly PublishedPort[],
+  gateway: string | null,
 ): Project {
-  if (gateway === null) return project;
-  const isOnAll = ({ host_ip: host = "0.0.0.0" }: NonNullable<Service["ports"]>[number]): boolean =>
-    host === "0.0.0.0";
   const services = Object.entries(project.services).map(([name, service]) => {
-    const before = original.services[name]?.ports ?? [];
-    const ports = service.ports?.flatMap((each, index) =>
-      !isOnAll(each) && isOnAll(before[index] ?? each)
-        ? [each, { ...each, host_ip: gateway }]
-        : [each],
-    );
+    const ports = service.ports?.flatMap((each) => {
+      const { protocol = "tcp", published, host_ip: host = "0.0.0.0" } = each;
+      if (protocol !== "tcp" || !taken.some(({ port }) => port === Number(published)))
+        return [each];
+      return host === "0.0.0.0" && gateway !== null ? [{ ...each, host_ip: gateway }] : [];
+    });
     return [name, { ...service, ports }] as const;
   });
   return { ...project, services: Object.fromEntries(services) };
@@ -111,14 +90,12 @@ export class HostProcesses {
   }
 
   /**
-   * Listens at a published port. The application's connections go to the server's relay at `relayHost`, and so get
+   * Listens at a published port. The application's connections go to the server's relay, and so get
    * faults. Those of sinks, drivers and the reset command go to the container.
    */
-  async listen({ port, target }: PublishedPort, relayHost: string): Promise<void> {
-    const upstreamOf = (client: string | null): Address =>
-      client !== null && this.#targets.has(client)
-        ? { host: relayHost, port: target }
-        : { host: DIRECT_HOST, port };
-    await this.#relay.forward({ host: LOOPBACK, port }, (client) => [upstreamOf(client)]);
+  async listen({ port, route }: PublishedPort): Promise<void> {
+    await this.#relay.listen(port, (client) =>
+      client !== null && this.#targets.has(client) ? route.entrance.upstreams : [route.upstream],
+    );
   }
 }

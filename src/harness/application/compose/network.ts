@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { must } from "../../../base/assert.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { checkPortIsFree, LOOPBACK } from "../../targets/nodes/ports.ts";
+import { checkPortIsFree } from "../../targets/nodes/ports.ts";
 import { docker } from "./docker.ts";
 
 const description = z.tuple([
@@ -13,36 +13,14 @@ const description = z.tuple([
   }),
 ]);
 
-/** The addresses at which containers reach the host. */
-export interface HostRoute {
-  /** The address on which to listen. */
-  readonly listenHost: string;
-  /** The value for `extra_hosts`. */
-  readonly address: string;
-  /** The host that the brokers advertise. */
-  readonly advertisedHost: string;
-}
-
-/** Docker Desktop runs the engine in a virtual machine, and forwards these names to the host's loopback interface. */
-const DESKTOP_ROUTE: HostRoute = {
-  listenHost: LOOPBACK,
-  address: "host-gateway",
-  advertisedHost: "host.docker.internal",
-};
-
-/**
- * The network on which the containers reach the brokers. On Linux its gateway is an address of this machine that
- * belongs to one run, so the run can have port 9092 there without exposing it to the LAN.
- */
+/** The network that joins all containers to the forwarder. The run itself sends no packet to it. */
 export class KafkaNetwork {
   readonly name: string;
-  readonly route: HostRoute;
   /** The ids of the containers by IP address. */
   #containers: Promise<ReadonlyMap<string, string>> | null = null;
 
-  private constructor(name: string, route: HostRoute) {
+  private constructor(name: string) {
     this.name = name;
-    this.route = route;
   }
 
   static async create(project: string): Promise<KafkaNetwork> {
@@ -55,19 +33,7 @@ export class KafkaNetwork {
         throw new ClusterError("START_FAILED", message, { cause });
       },
     );
-    const gateway = await gatewayOf(name);
-    const isLocal = await checkPortIsFree(gateway, 0).then(
-      () => true,
-      () => false,
-    );
-    if (!isLocal) await checkIsDesktop();
-    const route = { listenHost: gateway, address: gateway, advertisedHost: gateway };
-    return new KafkaNetwork(name, isLocal ? route : DESKTOP_ROUTE);
-  }
-
-  /** Whether this machine sees the containers' own addresses, so that it can tell them apart and connect to them. */
-  get showsClients(): boolean {
-    return this.route !== DESKTOP_ROUTE;
+    return new KafkaNetwork(name);
   }
 
   /** Resolves with the id of the container that has an IP address, or with null. Never rejects. */
@@ -93,9 +59,14 @@ export class KafkaNetwork {
   }
 }
 
-/** Resolves with the address for which `host-gateway` stands by default, or with null if the engine has no default network. */
+/**
+ * Resolves with the address of this machine for which `host-gateway` stands by default. It is null on Docker Desktop,
+ * where that name leads to the loopback interface, and if the engine has no default network.
+ */
 export function defaultGateway(): Promise<string | null> {
-  return gatewayOf("bridge").catch(() => null);
+  return gatewayOf("bridge")
+    .then((gateway) => checkPortIsFree(gateway, 0).then(() => gateway))
+    .catch(() => null);
 }
 
 async function gatewayOf(network: string): Promise<string> {
@@ -106,18 +77,6 @@ async function gatewayOf(network: string): Promise<string> {
   );
   // Some engines do not report the gateway, which is then the first address.
   return range.Gateway ?? range.Subnet.replace(/(\d+)\/\d+$/, (_, n) => `${Number(n) + 1}`);
-}
-
-/** On any other engine, `host-gateway` is not this machine's loopback interface, and may lead to a real Kafka. */
-async function checkIsDesktop(): Promise<void> {
-  // On macOS, every local engine runs in a virtual machine.
-  if (process.platform === "darwin") return;
-  if ((await docker(["info", "--format", "{{.OperatingSystem}}"])).includes("Docker Desktop"))
-    return;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    "The Docker engine is remote, rootless or outside this container, so its containers cannot reach the brokers. Run Holdfast on the machine of an engine that is not rootless.",
-  );
 }
 
 async function describe(name: string) {

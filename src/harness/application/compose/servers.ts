@@ -88,26 +88,30 @@ export function serversOf(
   return servers.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
 }
 
+/**
+ * Returns the ports at which the services name this machine, if Kafka is advertised under the same name. That name then
+ * resolves to the forwarder, which has to pass these ports on.
+ */
+export function hostPortsOf({ project, kafka }: ComposePlan): number[] {
+  return Object.values(project.services)
+    .flatMap(locationsIn)
+    .filter(
+      ({ address: { host } }) => host === "host.docker.internal" && kafka.hosts.includes(host),
+    )
+    .map(({ address }) => address.port);
+}
+
 /** Changes only the application's view of the servers. Jobs, health checks and `docker compose exec` stay direct. */
 export function withDetour(
   project: Project,
   roles: ComposePlan["roles"],
   { servers, address, variables }: Detour,
 ): Project {
-  const [hosts, relayPorts] = [
-    servers.flatMap((each) => each.hosts),
-    servers.flatMap((each) => each.ports),
-  ];
+  const hosts = servers.flatMap((each) => each.hosts);
   const services = Object.entries(project.services).map(([name, service]): [string, Service] => [
     name,
     {
       ...service,
-      // A port that is published on all addresses of this machine would take the relay's too.
-      ports: service.ports?.map((each) =>
-        relayPorts.includes(Number(each.published)) && (each.host_ip ?? "0.0.0.0") === "0.0.0.0"
-          ? { ...each, host_ip: "127.0.0.1" }
-          : each,
-      ),
       ...(roles.get(name) === "application" &&
         service.network_mode === undefined && {
           extra_hosts: extraHostsOf(service, hosts, address),

@@ -1,11 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
-import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Obstacle } from "../../timeline/run-events.ts";
-import { type Address, parseAddress } from "../../../base/address.ts";
+import { type Address, addressText, parseAddress } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
@@ -15,7 +14,7 @@ import type { ClusterSpec } from "../../control/api/types.ts";
 import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree, LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
-import { checkIsReachable } from "../dependencies/dependencies.ts";
+import { advertiseOn } from "../../wire/kafka/advertise.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import {
@@ -29,20 +28,22 @@ import {
 import { configEntriesOf } from "./config-directory.ts";
 import { ContainerExecution } from "./container.ts";
 import { originalOf, withCopies } from "./copies.ts";
-import { type Detours, detoursOf } from "./detours.ts";
+import { type Detours, openDetours } from "./detours.ts";
 import { type ContainerInfo, docker, inspect, scheduleRemoval } from "./docker.ts";
-import {
-  HostProcesses,
-  publishedPortsOf,
-  withMovedPortsAt,
-  withoutPortsOnLoopback,
-} from "./host.ts";
+import { Forwarder, type OnConnection } from "./forwarder.ts";
+import { HostProcesses, publishedPortsOf, withoutPorts } from "./host.ts";
 import { fixedPortsOf, type Project, projectSchema, replicasOf, repositoryOf } from "./model.ts";
 import { defaultGateway, KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
-import { Relay } from "./relay.ts";
+import { Relay, type Upstreams } from "./relay.ts";
 import { hasSchemaRegistry, isInstance } from "./roles.ts";
-import { checkRegistryOf, serversOf, withDetour, withSchemaRegistryAt } from "./servers.ts";
+import {
+  checkRegistryOf,
+  hostPortsOf,
+  serversOf,
+  withDetour,
+  withSchemaRegistryAt,
+} from "./servers.ts";
 import { Startup } from "./startup.ts";
 
 const MAX_REPLICATION_FACTOR = 3;
@@ -74,7 +75,10 @@ export class ComposeStack implements Deployment {
   readonly #name: string;
   readonly #original: Project;
   readonly #plan: ComposePlan;
-  readonly #relay: Relay = new Relay((client) => this.#nameOf(client));
+  readonly #relay: Relay = new Relay({
+    processAt: (clientPort, serverPort) => this.#host.nameAt(clientPort, serverPort),
+    containerAt: (host) => this.#nameAt(host),
+  });
   readonly #host = new HostProcesses(this.#relay);
   readonly #closed = new AbortController();
   /** The ids of each service's containers. */
@@ -85,8 +89,11 @@ export class ComposeStack implements Deployment {
   /** The contents of the project's `secrets`. */
   #secrets: readonly string[] = [];
   #detours: Detours | null = null;
-  /** The IP addresses of the containers that the application needs, by id, once they run. */
-  #addresses: ReadonlyMap<string, string> = new Map();
+  #forwarder: Forwarder | null = null;
+  /** Aborts if the forwarder exits, which ends the run. */
+  readonly #disconnected = new AbortController();
+  /** The addresses at which the containers reach the brokers, by node id. */
+  readonly #advertised = new Map<number, Address>();
   #network: KafkaNetwork | null = null;
   #startup: Startup | null = null;
   /** The services for which the processes have waited in vain. */
@@ -151,7 +158,7 @@ export class ComposeStack implements Deployment {
         : []),
       ...blocked.map(
         ({ service, port }) =>
-          `${service} gets no faults, because its relay cannot have port ${port}: another service or a program of this machine has it, or it needs root.`,
+          `${service} gets no faults, because another service also uses port ${port}. Give it a port of its own.`,
       ),
       ...this.#unready.map(
         (service) =>
@@ -215,32 +222,30 @@ export class ComposeStack implements Deployment {
    * project implies. Call `close` in the end, even if this rejects.
    */
   async create(onProgress: (sentence: string) => void): Promise<StackConfig> {
-    const { application, spec, situation } = this.#config;
+    const { application, spec, situation, signal } = this.#config;
     const { project, kafka, roles } = this.#plan;
     onProgress(`Building and creating the containers of the Compose project ${this.#name}`);
     // Only the user can read this directory. The file in it has the values of all variables.
     const directory = await mkdtemp(join(tmpdir(), "holdfast-compose-"));
     this.#remove = scheduleRemoval(this.#name, directory);
     const network = (this.#network = await KafkaNetwork.create(this.#name));
-    if (application.processes.length > 0 && !network.showsClients) {
-      const message =
-        "On Docker Desktop, a process cannot reach the brokers at the address that the containers need. Make it a service of the Compose file.";
-      throw new ClusterError("INVALID_ARGUMENT", message);
-    }
-    const advertise = await this.#listen(network);
+    const forwarder = await this.#startForwarder(network);
+    await this.#openBootstrapPorts(forwarder);
     const file = (this.#file = join(directory, "compose.json"));
-    const route = { networkName: network.name, address: network.route.address };
+    const route = { networkName: network.name, address: forwarder.host };
     const complete = await withFiles(project, directory, { ...process.env, ...application.env });
     this.#secrets = await secretsOf(complete);
     const { dependencies, schemaRegistry } = await this.#createContainers(
       withKafkaAt(complete, kafka.hosts, route),
       network,
+      forwarder,
     );
     const replicas = Object.entries(project.services)
       .filter(([name]) => roles.get(name) === "application")
       .map(([, service]) => replicasOf(service));
     return {
       ...this.#config,
+      signal: AbortSignal.any([signal, this.#disconnected.signal]),
       // With these, `docker compose` in the options `reset` and `expect` acts on the run's containers.
       application: {
         ...application,
@@ -248,7 +253,7 @@ export class ComposeStack implements Deployment {
       },
       spec: {
         ...spec,
-        advertise,
+        advertise: await this.#openBrokerPorts(forwarder),
         config: { ...kafka.config, ...spec.config },
         topics: { ...kafka.topics, ...spec.topics },
       },
@@ -282,21 +287,20 @@ export class ComposeStack implements Deployment {
 
   /** Finds the containers that the application needs. Call it after the option `reset`, which may have replaced them. */
   async locateSupport(): Promise<void> {
-    const network = must(this.#network, "the containers have a network");
-    if (this.#config.application.reset !== null) {
-      const byService = await this.#list();
-      // The instances keep their containers.
-      this.#register([...byService].filter(([name]) => !isInstance(this.#plan.roles.get(name))));
-      network.forgetAddresses();
-    }
-    this.#addresses = await network.addresses();
+    if (this.#config.application.reset === null) return;
+    const byService = await this.#list();
+    // The instances keep their containers.
+    this.#register([...byService].filter(([name]) => !isInstance(this.#plan.roles.get(name))));
+    this.#network?.forgetAddresses();
   }
 
-  /** Returns the client port by which `clientAt` knows a connection to a dependency's relay. */
-  readonly clientPortOf = (client: Socket): number => this.#relay.clientPortOf(client);
-
-  clientAt(clientPort: number): Promise<string | null> {
+  clientAt(clientPort: number): string | null {
     return this.#relay.clientAt(clientPort);
+  }
+
+  /** Throws START_FAILED if the forwarder has exited. That is no fault of production, so the run gets no verdict. */
+  checkIsConnected(): void {
+    this.#disconnected.signal.throwIfAborted();
   }
 
   hasConnected(name: string): boolean {
@@ -327,6 +331,7 @@ export class ComposeStack implements Deployment {
   /** Removes everything that the run has created, and notifies if that fails. */
   async close(onWarning: (sentence: string) => void): Promise<void> {
     this.#closed.abort();
+    await this.#forwarder?.close();
     await this.#relay.close();
     await this.#lateStart;
     if ((await this.#remove?.()) !== false) return;
@@ -335,53 +340,85 @@ export class ComposeStack implements Deployment {
     );
   }
 
-  /** Opens the ports of the Kafka service, and one for each broker. Resolves with the addresses to advertise. */
-  async #listen({ route }: KafkaNetwork): Promise<Record<number, string>> {
-    const ids = brokerIdsOf(this.#config.spec);
-    const addressesOf = (nodeIds: readonly number[]) => (): Address[] =>
-      nodeIds.flatMap((id) => parseAddress(this.#cluster?.node(id).address ?? "") ?? []);
-    // If another program has the port on all addresses, it may be the user's real Kafka.
+  async #startForwarder({ name }: KafkaNetwork): Promise<Forwarder> {
+    this.#forwarder = await Forwarder.start(this.#name, name, this.#config.signal);
+    void this.#forwarder.exited.then((reason) => this.#onForwarderExit(reason));
+    return this.#forwarder;
+  }
+
+  #onForwarderExit(reason: string): void {
+    if (this.#closed.signal.aborted) return;
+    const message = `The container that connects the project to Holdfast has exited (${reason}). Check that Docker runs and has enough memory.`;
+    this.#disconnected.abort(new ClusterError("START_FAILED", message));
+  }
+
+  /** Opens the ports of the Kafka service, which lead to any broker. */
+  async #openBootstrapPorts(forwarder: Forwarder): Promise<void> {
+    const { application, spec } = this.#config;
     const { ports, publishedPorts } = this.#plan.kafka;
-    const addresses = [
-      ...ports.map((port) => ({ host: route.listenHost, port })),
-      ...(this.#config.application.processes.length > 0 ? publishedPorts : []).map((port) => ({
-        host: LOOPBACK,
-        port,
-      })),
-    ];
-    for (const { host, port } of addresses) {
+    const ids = brokerIdsOf(spec);
+    for (const port of ports) await forwarder.listen(port, this.#containerListenerOf(ids));
+    for (const port of application.processes.length > 0 ? publishedPorts : []) {
+      // If another program has the port on all addresses, it may be the user's real Kafka.
       await explaining(
-        this.#relay.listen({ host, port }, addressesOf(ids)),
-        (reason) => `Cannot stand in for Kafka on port ${port} (${reason}). ${PORT_REMEDY}`,
+        checkPortIsFree(LOOPBACK, port).then(() => this.#relay.listen(port, this.#toBrokers(ids))),
+        () => `Cannot stand in for Kafka on port ${port}, which is not free. ${PORT_REMEDY}`,
       );
     }
+  }
+
+  /** Opens a port for each broker on the project's network, and one on this machine. Resolves with the latter. */
+  async #openBrokerPorts(forwarder: Forwarder): Promise<Record<number, string>> {
     const advertise: Record<number, string> = {};
-    for (const id of ids) {
-      const port = await this.#relay.listen({ host: route.listenHost, port: 0 }, addressesOf([id]));
-      advertise[id] = `${route.advertisedHost}:${port}`;
+    for (const id of brokerIdsOf(this.#config.spec)) {
+      this.#advertised.set(id, await forwarder.listen(0, this.#containerListenerOf([id])));
+      advertise[id] = addressText(await this.#relay.listen(0, this.#toBrokers([id])));
     }
     return advertise;
   }
 
+  /** No address leads to a broker from both this machine and a container, so containers are given other ones. */
+  #containerListenerOf(nodeIds: readonly number[]): OnConnection {
+    return this.#relay.fromContainers(this.#toBrokers(nodeIds), (connection) =>
+      advertiseOn(connection, (id) => must(this.#advertised.get(id), "each broker has a port")),
+    );
+  }
+
+  #toBrokers(nodeIds: readonly number[]): Upstreams {
+    return this.#relay.toBrokers(() =>
+      nodeIds.flatMap((id) => parseAddress(this.#cluster?.node(id).address ?? "") ?? []),
+    );
+  }
+
   /** Only a container tells the ports that its image exposes, so those of the application are created twice. */
-  async #createContainers(project: Project, network: KafkaNetwork): Promise<Detours> {
+  async #createContainers(
+    project: Project,
+    network: KafkaNetwork,
+    forwarder: Forwarder,
+  ): Promise<Detours> {
     const { processes } = this.#config.application;
     const created = await this.#create(project);
     const exposedPortsOf = (service: string): string[] =>
       Object.keys(created.get(service)?.[0]?.Config.ExposedPorts ?? {});
-    const detours = (this.#detours = await detoursOf({
-      route: network.route,
-      servers: network.showsClients ? serversOf(this.#plan, exposedPortsOf, processes) : [],
+    const detours = (this.#detours = await openDetours({
+      forwarder,
+      relay: this.#relay,
+      servers: serversOf(this.#plan, exposedPortsOf, processes),
       named: this.#config.dependencies,
       schemaRegistry: this.#config.schemaRegistry,
-      addressOf: (service) =>
-        this.#addresses.get(this.#containers.find((each) => each.service === service)?.id ?? ""),
     }));
+    for (const port of hostPortsOf(this.#plan)) {
+      const listener = this.#relay.fromContainers(() => [{ host: LOOPBACK, port }]);
+      if (!forwarder.has(port)) await forwarder.listen(port, listener);
+    }
     const { roles } = this.#plan;
-    const published = processes.length > 0 ? publishedPortsOf(project, detours.servers) : [];
-    for (const each of published) await this.#host.listen(each, network.route.listenHost);
-    const moved = withoutPortsOnLoopback(withDetour(project, roles, detours), published);
-    const routed = withMovedPortsAt(await defaultGateway(), moved, project);
+    const published = processes.length > 0 ? publishedPortsOf(project, detours.routes) : [];
+    for (const each of published) await this.#host.listen(each);
+    const routed = withDetour(
+      withoutPorts(project, published, await defaultGateway()),
+      roles,
+      detours,
+    );
     const complete = withSchemaRegistryAt(routed, roles, detours.schemaRegistryUrl);
     this.#adopt(await this.#create(complete, "--no-build"), network);
     return detours;
@@ -485,22 +522,15 @@ export class ComposeStack implements Deployment {
   async #isListening(id: string, ports: readonly number[]): Promise<boolean> {
     const host = (await this.#network?.addresses())?.get(id);
     if (host === undefined) return false;
-    return Promise.any(ports.map((port) => checkIsReachable(id, { host, port }))).then(
+    const forwarder = must(this.#forwarder, "the containers have been created");
+    return Promise.any(ports.map((port) => forwarder.probe({ host, port }))).then(
       () => true,
       () => false,
     );
   }
 
-  async #nameOf({
-    remoteAddress: address = "",
-    remotePort = 0,
-    localAddress,
-    localPort = 0,
-  }: Socket): Promise<string | null> {
-    if (this.#network?.showsClients !== true)
-      return this.#instances.length === 1 ? (this.#instances[0]?.name ?? null) : null;
-    if (address === localAddress) return this.#host.nameAt(remotePort, localPort);
-    const id = await this.#network.containerAt(address);
+  async #nameAt(host: string): Promise<string | null> {
+    const id = await this.#network?.containerAt(host);
     return this.#containers.find((each) => each.id === id)?.name ?? null;
   }
 }

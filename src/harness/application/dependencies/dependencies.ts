@@ -8,11 +8,7 @@ import type { DependencyControl } from "../../faults/dependency.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { DependencyCallEvent, RunFact } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
-import {
-  type Dependency,
-  DependencyRelays,
-  type RelayOptions,
-} from "../../wire/dependency/relays.ts";
+import { type Dependency, DependencyRelays } from "../../wire/dependency/relays.ts";
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import { isOwnClient } from "../execution/own-clients.ts";
 import type { Program, Routes } from "../processes/spec.ts";
@@ -23,7 +19,7 @@ import { Webhook } from "./webhook.ts";
 
 const CONNECT_TIMEOUT_MS = 5_000;
 
-export interface DependenciesContext extends Pick<RelayOptions, "clientPortOf"> {
+export interface DependenciesContext {
   readonly timeline: Pick<TimelineWriter, "append" | "nowMs">;
   /** Not called before `open`. */
   readonly inputs: () => Pick<
@@ -51,7 +47,6 @@ export class Dependencies implements Routes {
       timeline: { append: (fact) => this.#record(fact) },
       inputsIn: (bytes) => context.inputs().inputsIn([bytes]),
       numberOf: (input) => context.inputs().numberOf(input),
-      clientPortOf: context.clientPortOf,
     });
     for (const { kind, name } of specs)
       if (kind === "webhook") this.#webhooks.set(name, new Webhook());
@@ -89,6 +84,7 @@ export class Dependencies implements Routes {
         protocol: protocol ?? undefined,
         requiresTls,
         listen,
+        entrance: spec.entrance,
         isBystander: bystandersAt(listen),
       });
       this.#addresses.set(name, { real, relay: { ...listen, port } });

@@ -6,7 +6,7 @@ import type { InstanceControl, SchemaRegistryControl } from "../../faults/applic
 import { type ActiveRule, type CallRule, SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import { LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { EventSink } from "../../timeline/writer.ts";
-import { DependencyRelays, type RelayOptions } from "../../wire/dependency/relays.ts";
+import { DependencyRelays, type Entrance } from "../../wire/dependency/relays.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import type { Environment, Program, Routes } from "../processes/spec.ts";
 import { bystandersAt, checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
@@ -36,6 +36,7 @@ export interface SchemaRegistrySpec {
   readonly url: string | undefined;
   /** The address of the relay. Null for HTTPS, whose certificate would not be valid for a relay. */
   readonly listen: Address | null;
+  readonly entrance?: Entrance;
   /** Whether programs get the usual variables, and not only the placeholder. */
   readonly setsVariables: boolean;
   /** Whether the feed registers schemas, whose ids the application must resolve. */
@@ -91,7 +92,7 @@ function namesOwnRegistry(env: Environment): boolean {
   );
 }
 
-export interface SchemaRegistryContext extends Pick<RelayOptions, "clientPortOf"> {
+export interface SchemaRegistryContext {
   readonly timeline: EventSink;
   /** The URL of the cluster's registry. */
   readonly clusterUrl: string;
@@ -124,7 +125,6 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
     this.#relays = new DependencyRelays({
       timeline: { append },
       inputsIn: () => [],
-      clientPortOf: context.clientPortOf,
     });
   }
 
@@ -134,18 +134,19 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
 
   /** Rejects with INVALID_ARGUMENT if the registry cannot be reached, or a fixed port is in use. */
   async open(): Promise<void> {
-    const [{ address: upstream }, address] = [this.#location, this.#spec.listen];
+    const [{ address: upstream }, { listen, entrance }] = [this.#location, this.#spec];
     await checkIsReachable(SCHEMA_REGISTRY, upstream);
-    if (address === null) return;
+    if (listen === null) return;
     const relay = {
       name: SCHEMA_REGISTRY,
       upstream,
       protocol: "http",
-      listen: address,
-      isBystander: bystandersAt(address),
+      listen,
+      entrance,
+      isBystander: bystandersAt(listen),
     } as const;
     const port = await openRelay(this.#relays, relay, SCHEMA_REGISTRY, "--schema-registry-port");
-    this.#address = { ...address, port };
+    this.#address = { ...listen, port };
   }
 
   direct(program: Program): Program {

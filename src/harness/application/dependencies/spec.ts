@@ -11,16 +11,16 @@ import { type Location, parseLocation, requiresTls } from "./location.ts";
 const NAME = /^[A-Za-z_][\w.-]*$/;
 
 /** A server besides Kafka that the application calls. Its `kind` says how the application learns its address. */
-export type DependencySpec = Pick<Dependency, "name" | "listen" | "requiresTls"> &
+export type DependencySpec = Pick<Dependency, "name" | "listen" | "entrance" | "requiresTls"> &
   (
     | { readonly kind: "variable"; readonly location: Location }
     | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
     /** The run itself is the server, and sets the variable. */
     | { readonly kind: "webhook" }
-    /** Its host names resolve to the relay, which listens on each of its ports. */
+    /** Its host names resolve to the forwarder, which has an entrance for each of its ports. */
     | {
         readonly kind: "compose";
-        readonly routes: readonly Pick<Dependency, "listen" | "upstream" | "protocol">[];
+        readonly routes: readonly Pick<Dependency, "entrance" | "upstream" | "protocol">[];
       }
   );
 

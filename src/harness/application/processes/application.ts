@@ -174,7 +174,7 @@ export class Application {
     clientPort: number,
     connection: ConnectionFacts = {},
   ): Promise<{ name: string; isDriver: boolean } | null> {
-    const bystander = await this.#bystanderAt(clientPort);
+    const bystander = this.#bystanderAt(clientPort);
     if (bystander !== null) return { name: bystander, isDriver: true };
     const instance = await this.#ownerOf(clientPort, connection);
     instance?.addPort(clientPort);
@@ -361,15 +361,15 @@ export class Application {
   }
 
   /** Returns the name of a client that is no instance, such as a schema registry. Like a driver, it gets no faults. */
-  async #bystanderAt(port: number): Promise<string | null> {
-    const name = (await this.#dependencies.deployment?.clientAt(port)) ?? null;
+  #bystanderAt(port: number): string | null {
+    const name = this.#dependencies.deployment?.clientAt(port) ?? null;
     return this.#instances.some(({ spec }) => spec.name === name) ? null : name;
   }
 
   /** Without a deployment, a single instance is taken for the owner of every connection, unless the client `mayBeOther`. */
   async #ownerOf(port: number, { mayBeOther, seenMs }: ConnectionFacts): Promise<Instance | null> {
     const { deployment } = this.#dependencies;
-    const name = (await deployment?.clientAt(port)) ?? null;
+    const name = deployment?.clientAt(port) ?? null;
     if (name !== null) return this.#instances.find(({ spec }) => spec.name === name) ?? null;
     const isOnlyClient =
       deployment === undefined && this.#instances.length === 1 && mayBeOther !== true;
@@ -394,7 +394,7 @@ export class Application {
     const targets = this.#targets.filter(
       ({ spec }) => program === undefined || programOf(spec.name) === program,
     );
-    if (port !== null && (await this.#bystanderAt(port)) !== null) return null;
+    if (port !== null && this.#bystanderAt(port) !== null) return null;
     // The system reuses ports, and a fault must not hit the previous owner.
     if (port !== null) this.#owners.delete(port);
     // A plan's first step may come before the application has started.

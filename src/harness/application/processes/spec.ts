@@ -84,8 +84,8 @@ export interface InstanceSpec {
 export interface Deployment {
   /** Returns all instances of the application: its own, and these processes of this machine. */
   instancesWith(processes: readonly InstanceSpec[]): readonly InstanceSpec[];
-  /** Resolves with the name of the client behind a connection, or null if it is unknown. It need not be an instance. */
-  clientAt(clientPort: number): Promise<string | null>;
+  /** Returns the name of the client behind a connection, or null if it is unknown. It need not be an instance. */
+  clientAt(clientPort: number): string | null;
   /** Whether the client of this name has ever connected to a broker. */
   hasConnected(name: string): boolean;
 }

@@ -57,8 +57,8 @@ export interface Call {
 /** A framer's connection. Calls end in the order in which they began. */
 export interface Link {
   readonly upstream: Address;
-  /** The port to which the client has connected. */
-  readonly relayPort: number;
+  /** The ports under which a client may know the relay. */
+  readonly relayPorts: readonly number[];
   inputsIn(bytes: Buffer): readonly number[];
   /** Whether this call would get a fault. It would not while that of the call in flight is in force. */
   isTargeted(request: Request): boolean;

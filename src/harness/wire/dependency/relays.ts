@@ -1,4 +1,3 @@
-import type { Socket } from "node:net";
 import type { Address } from "../../../base/address.ts";
 import { type Clock, SystemClock } from "../../../base/clock.ts";
 import type {
@@ -28,15 +27,12 @@ export interface RelayOptions {
   readonly inputsIn: (bytes: Buffer) => readonly number[];
   /** Returns the current number of an input, if an earlier result of `inputsIn` can be provisional. */
   readonly numberOf?: ((input: number) => number) | undefined;
-  /** Returns the number by which the run finds the client of a connection. Default: the client's port. */
-  readonly clientPortOf?: ((client: Socket) => number) | undefined;
   readonly clock?: Clock | undefined;
 }
 
 export interface Dependency {
   readonly name: string;
-  /** A function is called for each connection. */
-  readonly upstream: Address | (() => Address);
+  readonly upstream: Address;
   /** Default: the first bytes of each connection decide. */
   readonly protocol?: DependencyProtocol | undefined;
   /** Whether its clients insist on TLS for PostgreSQL. Reading that protocol would decline it, so it is relayed as TCP. */
@@ -45,6 +41,14 @@ export interface Dependency {
   readonly listen?: Address | undefined;
   /** Whether a client is not the application, so that its calls get no faults and are not recorded. It must not reject. */
   readonly isBystander?: ((clientPort: number) => Promise<boolean>) | undefined;
+  readonly entrance?: Entrance | undefined;
+}
+
+/** A port on another network, such as a Compose project's, through which clients reach a relay. */
+export interface Entrance {
+  readonly address: Address;
+  /** Where its connections go. The relay adds its own address once it listens. */
+  readonly upstreams: Address[];
 }
 
 /** The relays in front of the application's dependencies. They record its calls, and give them their faults. */
@@ -68,23 +72,24 @@ export class DependencyRelays implements DependencyControl {
   }
 
   /** Starts a relay, and resolves with its port. A dependency with several ports has a relay for each. */
-  listen(dependency: Dependency): Promise<number> {
-    const { name, upstream, isBystander, listen = { host: "127.0.0.1", port: 0 } } = dependency;
+  async listen(dependency: Dependency): Promise<number> {
+    const { name, upstream, isBystander, entrance } = dependency;
+    const { listen = { host: "127.0.0.1", port: 0 } } = dependency;
     const endpoint = this.#endpointOf(dependency);
     this.#learn(
       name,
       candidatesOf(dependency).find((each) => each.name === dependency.protocol) ?? TCP,
     );
-    return this.#relay.listen(listen, async (client, connection) => {
+    const port = await this.#relay.listen(listen, async (client, connection) => {
       const addresses = {
-        clientPort: this.#options.clientPortOf?.(client) ?? client.remotePort ?? 0,
-        relayPort: client.localPort ?? 0,
-        upstream: typeof upstream === "function" ? upstream() : upstream,
+        clientPort: client.remotePort ?? 0,
+        relayPorts: [client.localPort ?? [], entrance?.address.port ?? []].flat(),
+        upstream,
       };
       // A session must see the first bytes. The connection reads on once it has its route.
       client.pause();
       if (this.#hasEnded || (await isBystander?.(addresses.clientPort)) === true)
-        return { upstreams: [addresses.upstream] };
+        return { upstreams: [upstream] };
       const session = new Session(endpoint, connection, addresses);
       this.#sessions.set(session, name);
       void connection.closed.then(() => {
@@ -95,6 +100,8 @@ export class DependencyRelays implements DependencyControl {
       if (rule !== undefined) session.reject(rule, this.#protocols.get(name) ?? TCP);
       return session.route;
     });
+    entrance?.upstreams.push({ ...listen, port });
+    return port;
   }
 
   list(): { readonly name: string; readonly protocol: DependencyProtocol }[] {

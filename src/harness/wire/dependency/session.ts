@@ -29,7 +29,7 @@ export interface Endpoint {
 /** The ends of a session's connection. */
 export interface Addresses {
   readonly clientPort: number;
-  readonly relayPort: number;
+  readonly relayPorts: readonly number[];
   readonly upstream: Address;
 }
 
@@ -47,7 +47,7 @@ interface OpenCall extends Call {
 /** One connection to a dependency. Its framer finds the calls, and the session gives them their faults. */
 export class Session implements Link {
   readonly upstream: Address;
-  readonly relayPort: number;
+  readonly relayPorts: readonly number[];
   readonly route: Route;
   readonly #clientPort: number;
   readonly #endpoint: Endpoint;
@@ -71,7 +71,7 @@ export class Session implements Link {
     this.#endpoint = endpoint;
     this.#connection = connection;
     this.#clientPort = addresses.clientPort;
-    this.relayPort = addresses.relayPort;
+    this.relayPorts = addresses.relayPorts;
     this.upstream = addresses.upstream;
     this.route = {
       upstreams: [this.upstream],

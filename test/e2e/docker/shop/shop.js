@@ -19,9 +19,18 @@ if (task === "create") {
   consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.exit(1));
   await consumer.subscribe({ topic: "orders", fromBeginning: true });
   await consumer.run({
-    eachMessage: async ({ partition, message }) => console.log(`done ${message.key} ${partition}`),
+    eachMessage: async ({ partition, message }) => {
+      if (process.env.STORE) await store(message.key);
+      console.log(`done ${message.key} ${partition}`);
+    },
   });
 } else {
   console.error(`unknown task ${task}`);
   process.exit(7);
+}
+
+/** The bug: a failed call is only logged, so the offset is committed. */
+async function store(id) {
+  const response = await fetch(process.env.STORE, { method: "POST", body: id }).catch(() => null);
+  if (!response?.ok) console.log(`dropped id ${id}`);
 }

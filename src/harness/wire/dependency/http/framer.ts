@@ -122,9 +122,9 @@ class HttpFramer implements Framer {
    * `Host`, so that the URLs which it builds lead to the relay. So does a request whose AWS signature covers it.
    */
   #upstreamHost(headers: Head["headers"]): string | undefined {
-    const { upstream, relayPort } = this.#link;
+    const { upstream, relayPorts } = this.#link;
     const hasName = isIP(upstream.host) === 0 && upstream.host !== "localhost";
-    const namesRelay = headers.get("host")?.endsWith(`:${relayPort}`) === true;
+    const namesRelay = relayPorts.some((port) => headers.get("host")?.endsWith(`:${port}`));
     const isSigned = headers.get("authorization")?.startsWith("AWS4") === true;
     if (!hasName || !namesRelay || isSigned) return undefined;
     return upstream.port === 80 ? upstream.host : addressText(upstream);

@@ -3,8 +3,6 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { Relay } from "../../../../../src/harness/application/compose/relay.ts";
-import { DependencyRelays } from "../../../../../src/harness/wire/dependency/relays.ts";
-import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";
 
 const host = "127.0.0.1";
@@ -24,35 +22,17 @@ async function startBroker(name: string) {
 }
 
 async function startRelay(brokers: readonly { host: string; port: number }[]) {
-  const relay = new Relay(({ remoteAddress }) => Promise.resolve(`at ${remoteAddress}`));
+  const relay = new Relay({
+    processAt: () => Promise.resolve("worker"),
+    containerAt: () => Promise.resolve(null),
+  });
   onTestFinished(() => relay.close());
-  return { relay, port: await relay.listen({ host, port: 0 }, () => brokers) };
+  const { port } = await relay.listen(
+    0,
+    relay.toBrokers(() => brokers),
+  );
+  return { relay, port };
 }
-
-// Only Linux has all of 127/8.
-test.runIf(process.platform === "linux")(
-  "tells apart two containers and a process that call a dependency from the same port",
-  async () => {
-    const { relay } = await startRelay([]);
-    const clientPorts: number[] = [];
-    const relays = new DependencyRelays({
-      timeline: { append: (fact) => "clientPort" in fact && clientPorts.push(fact.clientPort) },
-      inputsIn: () => [],
-      clientPortOf: (client) => relay.clientPortOf(client),
-    });
-    onTestFinished(() => relays.close());
-    const port = await relays.listen({ name: "db", upstream: await startBroker("db") });
-    const [localPort = 0] = await freePorts(1);
-    for (const [index, localAddress] of ["127.0.0.2", "127.0.0.3", host].entries()) {
-      await text(connect({ host, port, localAddress, localPort }).end("call"));
-      await until(() => clientPorts.length > index, "the call has been recorded");
-    }
-    const clients = await Promise.all(clientPorts.map((each) => relay.clientAt(each)));
-    expect(clients).toEqual(["at 127.0.0.2", "at 127.0.0.3", null]);
-    // A process is found among the sockets of this machine.
-    expect(clientPorts[2]).toBe(localPort);
-  },
-);
 
 test("takes the brokers in rotation, and skips one that is down", async () => {
   const { port } = await startRelay([DOWN, await startBroker("b"), await startBroker("c")]);
@@ -63,12 +43,12 @@ test("takes the brokers in rotation, and skips one that is down", async () => {
 
 test("knows the client behind the port that a broker sees, also after the connection has closed", async () => {
   const { relay, port } = await startRelay([await startBroker("b")]);
-  const [name, socket] = [`at ${host}`, connect(port, host)];
+  const [name, socket] = ["worker", connect(port, host)];
   await until(() => relay.openPortsOf(name).length > 0, "the connection is open");
   const [clientPort = 0] = relay.openPortsOf(name);
   expect(await text(socket.end("final bytes"))).toBe(`b ${clientPort} final bytes`);
   await until(() => relay.openPortsOf(name).length === 0, "the connection has closed");
-  expect(await relay.clientAt(clientPort)).toBe(name);
+  expect(relay.clientAt(clientPort)).toBe(name);
 });
 
 test("resets a connection that no broker accepts", async () => {

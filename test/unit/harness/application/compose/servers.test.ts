@@ -1,13 +1,16 @@
 import { expect, test } from "vitest";
-import { detoursOf } from "../../../../../src/harness/application/compose/detours.ts";
+import { openDetours } from "../../../../../src/harness/application/compose/detours.ts";
 import type { Project } from "../../../../../src/harness/application/compose/model.ts";
 import { planOf } from "../../../../../src/harness/application/compose/plan.ts";
+import { Relay } from "../../../../../src/harness/application/compose/relay.ts";
 import {
+  hostPortsOf,
+  type Server,
   serversOf,
   withDetour,
   withSchemaRegistryAt,
 } from "../../../../../src/harness/application/compose/servers.ts";
-import { freePorts } from "../../../../support/ports.ts";
+import { fakeForwarder } from "./fake-forwarder.ts";
 
 const services: Project["services"] = {
   kafka: { image: "apache/kafka:4.1.0" },
@@ -50,6 +53,16 @@ const plan = planOf(
 );
 const servers = serversOf(plan, (service) => EXPOSED[service] ?? []);
 
+const unknown = () => Promise.resolve(null);
+const detoursOf = (found: readonly Server[]) =>
+  openDetours({
+    forwarder: fakeForwarder(),
+    relay: new Relay({ processAt: unknown, containerAt: unknown }),
+    servers: found,
+    named: [],
+    schemaRegistry: { url: undefined, listen: null, setsVariables: true, holdsFeedSchemas: false },
+  });
+
 test("the servers are the services with known TCP ports, first those that the application names", () => {
   expect(servers).toEqual([
     { service: "db", hosts: ["db", "shop-db"], ports: [5432], opaquePorts: [5432] },
@@ -64,31 +77,27 @@ test("a database with a published port comes before a migration that has its ima
   expect(found.map(({ service }) => service)).toEqual(["db", "create"]);
 });
 
-test("only the application takes the detour, and a published port leaves the gateway to the relay", () => {
+test("only the application takes the detour", () => {
   const detour = {
     servers: servers.slice(0, 1),
     address: "172.20.0.1",
     variables: { PAY: "http://x" },
   };
-  const { app, db, migrate } = withDetour(plan.project, plan.roles, detour).services;
+  const { app, migrate } = withDetour(plan.project, plan.roles, detour).services;
   expect(app).toMatchObject({
     extra_hosts: ["db:172.20.0.1", "shop-db:172.20.0.1"],
     environment: { PAY: "http://x", API_PORT: "81" },
   });
   expect(migrate).toEqual(plan.project.services["migrate"]);
-  expect(db?.ports).toEqual([{ published: "5432", host_ip: "127.0.0.1" }, { published: "1" }]);
 });
 
 test("a server that cannot have all of its ports gets no relay", async () => {
-  const [port = 0, other = 0] = await freePorts(2);
+  const [port, other] = [80, 81];
   const first = { service: "a", hosts: ["a"], ports: [port], opaquePorts: [port] };
-  const detours = await detoursOf({
-    route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
-    servers: [first, { service: "b", hosts: ["b"], ports: [other, port], opaquePorts: [] }],
-    named: [],
-    schemaRegistry: { url: undefined, listen: null, setsVariables: true, holdsFeedSchemas: false },
-    addressOf: () => undefined,
-  });
+  const detours = await detoursOf([
+    first,
+    { service: "b", hosts: ["b"], ports: [other, port], opaquePorts: [] },
+  ]);
   expect(detours).toMatchObject({
     servers: [first],
     dependencies: [{ name: "a", routes: [{ protocol: "tcp" }] }],
@@ -97,16 +106,11 @@ test("a server that cannot have all of its ports gets no relay", async () => {
 });
 
 test("PGSSLMODE in a container of the application reaches the relays", async () => {
-  const [port = 0] = await freePorts(1);
   const app = { image: "shop", environment: { PGHOST: "db", PGSSLMODE: "require" } };
   const project = { ...plan.project, services: { ...plan.project.services, app } };
-  const { dependencies } = await detoursOf({
-    route: { listenHost: "127.0.0.1", address: "127.0.0.1", advertisedHost: "127.0.0.1" },
-    servers: serversOf({ ...plan, project }, (name) => (name === "db" ? [`${port}/tcp`] : [])),
-    named: [],
-    schemaRegistry: { url: undefined, listen: null, setsVariables: true, holdsFeedSchemas: false },
-    addressOf: () => undefined,
-  });
+  const { dependencies } = await detoursOf(
+    serversOf({ ...plan, project }, (name) => (name === "db" ? ["5432/tcp"] : [])),
+  );
   expect(dependencies).toMatchObject([{ name: "db", requiresTls: true }]);
 });
 
@@ -131,4 +135,12 @@ test("the application gets the run's schema registry, and its variables unless t
   const own = { image: "confluentinc/cp-schema-registry:8.0.0" };
   expect(routed({ own })["app"]?.environment).toEqual({ URL: "http://run" });
   expect(routed({ own })["own"]).toBe(own);
+});
+
+test("the forwarder passes on this machine's ports only if Kafka has taken its name", () => {
+  const app = { environment: { DB: "postgres://host.docker.internal/shop", API: "api:81" } };
+  const portsWith = (hosts: string[]) =>
+    hostPortsOf({ ...plan, project: { services: { app } }, kafka: { ...plan.kafka, hosts } });
+  expect(portsWith(["kafka", "host.docker.internal"])).toEqual([5432]);
+  expect(portsWith(["kafka"])).toEqual([]);
 });

@@ -40,7 +40,12 @@ vi.mock("../../../../../src/harness/application/compose/docker.ts", async () => 
   };
 });
 
-test("a relay leads to the container that the reset command has put in the place of a server", async () => {
+vi.mock("../../../../../src/harness/application/compose/forwarder.ts", async () => {
+  const { fakeForwarder } = await import("./fake-forwarder.ts");
+  return { Forwarder: { start: () => Promise.resolve(fakeForwarder()) } };
+});
+
+test("a relay leads to the name of a server, whose container a reset command may replace", async () => {
   const [kafkaPort = 0, port = 0] = await freePorts(2);
   const brokers = `kafka:${kafkaPort}`;
   engine.exposedPort = port;
@@ -59,14 +64,10 @@ test("a relay leads to the container that the reset command has put in the place
   onTestFinished(() => stack.close(ignore));
   const { dependencies } = await stack.create(ignore);
 
-  engine.containers.delete("db-old");
-  engine.containers.set("db-run", "127.0.0.3/8").set("db-new", "127.0.0.4/8");
-  await stack.locateSupport();
-
   const upstreams = dependencies
     .flatMap((each) => (each.kind === "compose" ? each.routes : []))
-    .map(({ upstream }) => (typeof upstream === "function" ? upstream() : upstream));
-  expect(upstreams).toEqual([{ host: "127.0.0.4", port }]);
+    .map(({ upstream }) => upstream);
+  expect(upstreams).toEqual([{ host: "db", port }]);
   expect(stack.warnings.at(-1)).toMatch(/reaches db .* another port is refused: .*"expose"/);
 });
 

@@ -113,7 +113,7 @@ function open(protocol: Protocol) {
   const passed = { requests: "", responses: "" };
   const link: Link = {
     upstream: { host: "127.0.0.1", port: 1 },
-    relayPort: 2,
+    relayPorts: [2],
     inputsIn: () => [],
     isTargeted: () => false,
     isUnanswered: () => false,
