@@ -34,6 +34,11 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: `${container} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
     remedy: `Set "services: { ${service}: application }" in holdfast.yaml, or give it the role dependency or driver if it is not under test.`,
   }),
+  "listing-failed": ({ process, error }) => ({
+    reason: `The processes or connections of "${process}" could not be listed (${error}), so a fault may have missed it.`,
+    remedy:
+      "Check that ps and lsof work. A sandbox may forbid them, and on a busy machine they may time out.",
+  }),
   "container-not-started": ({ error }) => ({ reason: error, remedy: "Then run it again." }),
   "docker-failed": ({ command, container, error }) => ({
     reason: `"docker ${command}" failed for ${container} (${error}), so a fault may have had no effect.`,

@@ -158,6 +158,7 @@ export type Obstacle =
       readonly container: string;
       readonly service: string;
     }
+  | { readonly code: "listing-failed"; readonly process: string; readonly error: string }
   | { readonly code: "container-not-started"; readonly error: string }
   | {
       readonly code: "docker-failed";

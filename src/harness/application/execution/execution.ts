@@ -8,6 +8,8 @@ export interface ExecutionOptions {
   readonly stdin: "pipe" | "inherit" | "ignore";
   readonly onText?: (text: string, stream: Stream) => void;
   readonly onLine?: (text: string, stream: Stream) => void;
+  /** Called if its processes or their sockets cannot be listed, so that a signal may miss one. */
+  readonly onListingFailed?: (error: unknown) => void;
   /** Returns the client ports of the open connections that a relay has made for it. */
   readonly relayedPorts?: () => readonly number[];
 }

@@ -45,7 +45,8 @@ export class ProcessExecution implements Execution {
   /** Spawns the command. Call `close` in the end, even if it has exited. */
   constructor(options: ProcessExecutionOptions) {
     this.#options = options;
-    this.#tree = new ProcessTree({ ownsDaemons: options.ownsDaemons === true });
+    const { ownsDaemons = false, onListingFailed } = options;
+    this.#tree = new ProcessTree({ ownsDaemons, onListingFailed });
     this.exited = this.#spawn()
       .catch((error: unknown) => (error instanceof Error ? error : new Error(String(error))))
       .finally(() => (this.hasExited = true));
@@ -94,7 +95,11 @@ export class ProcessExecution implements Execution {
   }
 
   async sockets(): Promise<readonly TcpSocket[]> {
-    const sockets = await socketsOf(this.#tree.search().map(({ pid }) => pid));
+    const pids = this.#tree.search()?.map(({ pid }) => pid) ?? [];
+    const sockets = await socketsOf(pids).catch((error: unknown) => {
+      this.#options.onListingFailed?.(error);
+      return [];
+    });
     for (const port of this.#clientPortsOf(sockets)) this.seenPorts.add(port);
     return sockets;
   }
@@ -135,7 +140,7 @@ export class ProcessExecution implements Execution {
     this.requestStop("SIGKILL");
     const deadlineMs = clock.nowMs() + KILL_TIMEOUT_MS;
     await this.#waitUntil(
-      () => this.#tree.search().length === 0,
+      () => this.#tree.hasEnded(),
       () => deadlineMs,
     );
     const outcome = await this.exited;
@@ -157,7 +162,7 @@ export class ProcessExecution implements Execution {
   #hasEnded(): boolean {
     if (!this.hasExited) return false;
     const hadNoHandler = this.stopSignal !== null && this.#child?.signalCode === this.stopSignal;
-    return !hadNoHandler || this.#tree.search().length === 0;
+    return !hadNoHandler || this.#tree.hasEnded();
   }
 
   async #waitUntil(isDone: () => boolean, deadlineMs: () => number): Promise<boolean> {

@@ -23,7 +23,7 @@ export interface ProcessEntry {
 }
 
 /**
- * Returns the processes that may descend from this one, or none if they cannot be found out. Zombies are left out:
+ * Returns the processes that may descend from this one, and throws if ps fails. Zombies are left out:
  * without an init process, as in many containers, orphans stay zombies forever.
  */
 export function listProcesses(): ProcessEntry[] {
@@ -31,7 +31,7 @@ export function listProcesses(): ProcessEntry[] {
   const args = ["axeww", ...PS_COLUMNS.flatMap((column) => ["-o", `${column}=`])];
   const env = { ...process.env, LC_ALL: "C" };
   const options = { ...TOOL_LIMITS, env, encoding: "latin1", stdio: "pipe" } as const;
-  return parsePs(orElse(() => execFileSync(PS, args, options), ""));
+  return parsePs(execFileSync(PS, args, options));
 }
 
 /** Parses the output of ps, which has lines such as `812 811 811 S+ Tue Mar  3 09:30:00 2026 node app.js HOME=/`. */
@@ -52,14 +52,17 @@ export interface TcpSocket {
   readonly remote: Address | null;
 }
 
-/** Returns the TCP sockets of processes, or none if they cannot be found out. */
+/** Resolves with the TCP sockets of processes. Rejects if lsof fails. */
 export function socketsOf(pids: readonly number[]): Promise<TcpSocket[]> {
   if (pids.length === 0) return Promise.resolve([]);
   if (HAS_PROC) return Promise.resolve(socketsFromProc(pids));
-  const args = ["-nP", "-a", "-p", pids.join(","), "-iTCP", "-Fn"];
-  return new Promise((resolve) => {
-    // lsof also fails if it finds nothing.
-    execFile(LSOF, args, TOOL_LIMITS, (_error, stdout) => resolve(parseLsof(stdout)));
+  const args = ["-nPw", "-a", "-p", pids.join(","), "-iTCP", "-Fn"];
+  return new Promise((resolve, reject) => {
+    execFile(LSOF, args, TOOL_LIMITS, (error, stdout, stderr) => {
+      // lsof also exits with 1, but silently, if one of the processes has no socket.
+      if (error === null || (error.code === 1 && stderr === "")) resolve(parseLsof(stdout));
+      else reject(new Error(error.message, { cause: error }));
+    });
   });
 }
 

@@ -12,6 +12,12 @@ const MAX_FREEZE_PASS_COUNT = 20;
 
 const clock = new SystemClock();
 
+export interface ProcessTreeOptions {
+  /** Without it, a process that leaves both its group and its parent is no longer part of the tree. */
+  readonly ownsDaemons: boolean;
+  readonly onListingFailed?: ((error: unknown) => void) | undefined;
+}
+
 /**
  * A main process and all its descendants, which get signals as the processes of a container do (rule `real-faults`).
  * None of them outlives this process.
@@ -24,14 +30,15 @@ export class ProcessTree {
   /** The variables that the main process must start with. */
   readonly env: Readonly<Record<string, string>>;
   readonly #variable: string | null;
+  readonly #onListingFailed: ProcessTreeOptions["onListingFailed"];
   readonly #watchdog: Watchdog;
   /** The pid of the main process, and the id of its group. Null once the system may reuse it. */
   #id: number | null = null;
   #known = new Set<string>();
   #nextSearch: { cancel(): void } | null = null;
 
-  /** Without `ownsDaemons`, a process that leaves both its group and its parent is no longer part of the tree. */
-  constructor({ ownsDaemons }: { readonly ownsDaemons: boolean }) {
+  constructor({ ownsDaemons, onListingFailed }: ProcessTreeOptions) {
+    this.#onListingFailed = onListingFailed;
     this.#variable = ownsDaemons ? `HOLDFAST_TREE_${randomBytes(8).toString("hex")}` : null;
     this.env = this.#variable === null ? {} : { [this.#variable]: "1" };
     this.#watchdog = new Watchdog(null, this.#variable);
@@ -43,16 +50,31 @@ export class ProcessTree {
     this.#remember([]);
   }
 
-  /** Returns the processes that have not exited. One that was found by its parent follows that parent. */
-  search(): ProcessEntry[] {
-    const all = listProcesses();
+  /**
+   * Returns the processes that have not exited, or null if they cannot be listed. One that was found by its parent
+   * follows that parent.
+   */
+  search(): ProcessEntry[] | null {
+    if (this.#id !== null && !send(-this.#id, 0)) this.#id = null;
+    let all: ProcessEntry[];
+    try {
+      all = listProcesses();
+    } catch (error) {
+      this.#onListingFailed?.(error);
+      return null;
+    }
     const found = new Set(all.filter((each) => this.#isMember(each)));
     // A Set's iterator also visits the processes that the loop adds.
     for (const { pid } of found)
       for (const each of all) if (each.parentPid === pid) found.add(each);
-    if (this.#id !== null && !send(-this.#id, 0)) this.#id = null;
     this.#remember([...found]);
     return [...found];
+  }
+
+  /** Whether all processes have exited. If they cannot be listed, the main process's group decides. */
+  hasEnded(): boolean {
+    const found = this.search();
+    return found === null ? this.#id === null : found.length === 0;
   }
 
   /**
@@ -60,7 +82,7 @@ export class ProcessTree {
    * that it is running get it too.
    */
   terminate(): void {
-    const all = this.search();
+    const all = this.search() ?? [];
     if (this.#id === null) return;
     const pids = new Set([this.#id]);
     for (const pid of pids) {
@@ -81,7 +103,7 @@ export class ProcessTree {
     this.signalGroup("SIGSTOP");
     const frozen = new Set<number>();
     for (let pass = 0; pass < MAX_FREEZE_PASS_COUNT; pass++) {
-      const running = this.search().filter(({ pid }) => !frozen.has(pid));
+      const running = (this.search() ?? []).filter(({ pid }) => !frozen.has(pid));
       if (running.length === 0) break;
       for (const { pid } of running) {
         send(pid, "SIGSTOP");
@@ -92,7 +114,7 @@ export class ProcessTree {
   }
 
   unfreeze(): void {
-    for (const { pid } of this.search().toReversed()) send(pid, "SIGCONT");
+    for (const { pid } of this.search()?.toReversed() ?? []) send(pid, "SIGCONT");
     this.signalGroup("SIGCONT");
   }
 

@@ -1,4 +1,5 @@
 import { SystemClock } from "../../../base/clock.ts";
+import { messageOf } from "../../../client/errors.ts";
 import { sleep } from "../../../client/wait.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
@@ -36,6 +37,7 @@ export class Instance {
   readonly #dependencies: InstanceDependencies;
   readonly #stopped = new AbortController();
   #execution: Execution | null = null;
+  #hasListingFailed = false;
   #hasReadyLine = false;
   /** Set while a fault keeps the instance down or frozen. */
   #fault: { readonly ended: AbortController; isDown: boolean } | null = null;
@@ -186,11 +188,23 @@ export class Instance {
     return (this.#execution = launch({
       stdin,
       ...(onText && { onText }),
+      onListingFailed: (error) => this.#onListingFailed(error),
       onLine: (text, stream) => {
         this.#hasReadyLine ||= ready?.kind === "stdout" && ready.pattern.test(text);
         onLine?.(text, stream);
       },
     }));
+  }
+
+  #onListingFailed(cause: unknown): void {
+    if (this.#hasListingFailed) return;
+    this.#hasListingFailed = true;
+    this.#dependencies.timeline.append({
+      kind: "obstacle",
+      code: "listing-failed",
+      process: this.spec.name,
+      error: messageOf(cause).trim().replaceAll("\n", ": "),
+    });
   }
 
   async #close(execution: Execution, graceMs: number): Promise<void> {
