@@ -21,7 +21,7 @@ import { CheckCommand, type SentInput } from "./check-command.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
 import { claimFile, releaseFile } from "./common/file-claim.ts";
 import { RegistryClient } from "./common/registry-client.ts";
-import { reasonOf } from "./common/text.ts";
+import { digestOf, reasonOf } from "./common/text.ts";
 import { feedControlOf } from "./feeds/control.ts";
 import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
@@ -131,12 +131,7 @@ export class DeliveryTracker {
       spec.accepted?.open((id, partition) => {
         if (id !== "" && matcher.indexOf(id) === undefined) this.#accept(id, { partition });
       }) ?? null;
-    this.#sinks = spec.sinks.map((each) => {
-      const [{ name }, sink] = [each, each.open(dependencies, this.#schemas)];
-      const search = this.#withFailedInputs(matcher.inSink(each));
-      const watcher = new SinkWatcher({ timeline, name, sink, matcher: search, deliveries, clock });
-      return { name, sink, watcher };
-    });
+    this.#sinks = spec.sinks.map((each) => this.#openSink(each));
     this.#tooLarge = timeline.follow(
       new TooLargeRecorder({
         timeline,
@@ -300,6 +295,21 @@ export class DeliveryTracker {
 
   get #readableSinks() {
     return this.#sinks.filter(({ name }) => !this.#waitingSinks.includes(name));
+  }
+
+  #openSink(spec: DeliverySpec["sinks"][number]) {
+    const [{ name }, { timeline, clock }] = [spec, this.#dependencies];
+    const sink = spec.open(this.#dependencies, this.#schemas);
+    const watcher = new SinkWatcher({
+      timeline,
+      name,
+      sink,
+      matcher: this.#withFailedInputs(this.#matcher.inSink(spec)),
+      digestOf: (content) => digestOf(this.#matcher.withoutIdFields(content)),
+      deliveries: this.deliveries,
+      clock,
+    });
+    return { name, sink, watcher };
   }
 
   async #prepareSink({ name, sink }: { name: string; sink: Sink }): Promise<void> {

@@ -8,6 +8,9 @@ const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 /** A line, or the fields of a record or request, such as its key, its value and the values of its headers. */
 export type Content = string | readonly (string | Buffer | null)[];
 
+/** The position of the value among the fields of a record. */
+const VALUE_FIELD = 1;
+
 export function fieldsOf(content: Content): (string | Buffer)[] {
   return typeof content === "string" ? [content] : content.map((field) => field ?? "");
 }
@@ -80,10 +83,22 @@ export class IdMatcher {
     find: (record, ambiguous) => {
       const found = this.find(record, ambiguous);
       if (found.length < 2) return found;
-      const inValue = this.find(record.slice(1, 2));
+      const inValue = this.find(record.slice(VALUE_FIELD, VALUE_FIELD + 1));
       return inValue.every((index) => isSerial(this.#ids[index])) ? found : inValue;
     },
   };
+
+  /**
+   * Returns an output with a placeholder for each key or header that is an id. Such a field only names an input, so the same
+   * value under another input's id is a duplicate, and no further output.
+   */
+  withoutIdFields(content: Content): Content {
+    if (typeof content === "string") return content;
+    const isId = (text = ""): boolean => this.#indexes.has(text) && !isSerial(text);
+    return content.map((field, at) =>
+      at !== VALUE_FIELD && isId(field?.toString()) ? "{id}" : field,
+    );
+  }
 
   /** Returns the search for the outputs in a sink. */
   inSink({
@@ -109,7 +124,9 @@ export class IdMatcher {
     };
     return {
       find: (content) => {
-        const fields = isTopic ? fieldsOf(content).slice(1, 2) : fieldsOf(content);
+        const fields = isTopic
+          ? fieldsOf(content).slice(VALUE_FIELD, VALUE_FIELD + 1)
+          : fieldsOf(content);
         return [...new Set(fields.flatMap(textsIn))].flatMap((id) => this.indexOf(id) ?? []);
       },
     };

@@ -209,13 +209,11 @@ class MissingRecords {
   }
 
   add(index: number, lastSeen: LastSeen, place: Place, failOn: readonly FindingKind[]): void {
-    const { log, clientId, group, offset, timeMs, known, unnamedTopic } = place;
-    const { deliveries } = this.#arrivals;
-    const { ids } = deliveries;
+    const { log, clientId, group, offset, timeMs, unnamedTopic } = place;
+    const { ids } = this.#arrivals.deliveries;
     const lacking = this.#arrivals.sinksLacking(index);
-    const explanation =
-      known?.incident.explanation ?? explainNeighbour(deliveries, index, place.explain());
     const { status, reason } = this.#arrivals.statusOf(index);
+    const { known, explanation } = this.#explain(index, place, reason === "dual-write");
     // Only the ledger shows that an input had left the memory for a topic on the way, where a group has committed past it.
     const wasInKafka = reason === "in-memory" && lastSeen === "committed";
     const severity = status === "required" || wasInKafka ? "error" : "warning";
@@ -228,7 +226,7 @@ class MissingRecords {
       log,
       clientId,
       group,
-      explanation: reason === "dual-write" ? asDualWrite(explanation) : explanation,
+      explanation,
       missingFrom: lacking.map(({ name }) => name),
       isPartial: lacking.some((sink) => sink.finalCount(index) > 0),
       unnamedTopic,
@@ -238,6 +236,15 @@ class MissingRecords {
     this.#findings
       .tally({ ...known.incident, severity, isEndToEnd: true })
       .addId(ids[index], null, timeMs);
+  }
+
+  /** An application may give up the write of an input that it does not accept. The harm of a dual write is the other write. */
+  #explain(index: number, { known, explain }: Place, isDualWrite: boolean) {
+    const explanation =
+      known?.incident.explanation ?? explainNeighbour(this.#arrivals.deliveries, index, explain());
+    return isDualWrite && known?.incident.kind !== "lost"
+      ? { known: undefined, explanation: asDualWrite(explanation) }
+      : { known, explanation };
   }
 
   /** An application may discard its input long after a fault, so consecutive ids keep the fault of the first. */

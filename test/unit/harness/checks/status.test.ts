@@ -88,7 +88,10 @@ describe("an input that was not accepted", () => {
   test("is required in all sinks if one has it", async () => {
     const run = failedWith(["file:rows"]);
     expect(run.deliveries.firstPending).toBe(2);
-    const report = await run.audit();
+    const script = new Script();
+    script.send(["103"], { result: "NOT_ENOUGH_REPLICAS" });
+    script.send(["104"]);
+    const report = await run.audit({}, script);
     expect(report.findings).toMatchObject([
       { kind: "missing", severity: "error", causeCode: "dual-write", sampleIds: ["103"] },
     ]);
@@ -111,6 +114,12 @@ describe("the ids of a record", () => {
     const [matcher, { deliveries }] = [IdMatcher.of([A, B]), new PipelineRun(["topic:out"])];
     expect(matcher.inSink({ topic: "out" }).find(record)).toEqual(inputs);
     expect(finderOf(deliveries, matcher, "out").find(record)).toEqual(inputs);
+  });
+
+  test("do not make the same value under another input's key a different output", () => {
+    const outputOf = (key: string) => IdMatcher.of([A, B]).withoutIdFields([Buffer.from(key), B]);
+    expect(outputOf(A)).toEqual(outputOf(B));
+    expect(outputOf(`${B}-debit`)).not.toEqual(outputOf(`${B}-credit`));
   });
 
   test("keep the key's if the value has only a short number, which may be a quantity", () => {

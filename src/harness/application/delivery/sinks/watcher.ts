@@ -5,7 +5,7 @@ import type { Content, IdFinder } from "../../../checks/evidence/id-matcher.ts";
 import { OutputCounter } from "../../../checks/outputs.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
-import { digestOf, reasonOf } from "../common/text.ts";
+import { reasonOf } from "../common/text.ts";
 import type { Sink, Visit } from "./sink.ts";
 
 /** The digests of the outputs that a read has given to each input with a reused id. */
@@ -16,6 +16,8 @@ export interface WatcherOptions {
   readonly name: string;
   readonly sink: Sink;
   readonly matcher: IdFinder;
+  /** Returns a hash that is the same for an output and its duplicates. */
+  readonly digestOf: (content: Content) => number;
   readonly deliveries: Deliveries;
   readonly clock: Clock;
 }
@@ -51,7 +53,7 @@ export class SinkWatcher {
 
   /** Records the final contents with the gaps that the feed knows, and closes the sink. Never rejects. */
   async finish(feedGaps: readonly SinkGap[]): Promise<void> {
-    const { timeline, name, sink, matcher } = this.#options;
+    const { timeline, name, sink, matcher, digestOf } = this.#options;
     this.#stopped.abort();
     await this.#reading;
     const lists: Record<"inputs" | "partitions" | "offsets" | "digests", number[]> = {
@@ -96,7 +98,7 @@ export class SinkWatcher {
   }
 
   async #read(): Promise<void> {
-    const { timeline, name, sink, deliveries, clock } = this.#options;
+    const { timeline, name, sink, deliveries, clock, digestOf } = this.#options;
     const isQuery = sink.oldLines !== undefined;
     // The record of a pending id may have been read before the id was accepted, or lie where the log was
     // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
