@@ -70,7 +70,11 @@ describe.skipIf(inject("dockerProblem") !== "")(
     });
 
     test("fails if the event is written after the commit", async ({ folder }) => {
-      const { report, lost } = await runShop(folder, "run --bail", "after-commit");
+      const { report, lost } = await runShop(
+        folder,
+        "run --bail --recovery-timeout 30s",
+        "after-commit",
+      );
       const errors = report.findings.filter(({ severity }) => severity === "error");
       expect([report.verdict, ...new Set(errors.map(({ kind }) => kind))]).toEqual([
         "failed",

@@ -76,9 +76,11 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     const folder = basename(directory);
     const reportFile = join(directory, "holdfast-report/report.json");
     const programs = ["venv/bin", "node_modules/.bin"].map((path) => join(project.directory, path));
+    // A run that loses input waits out the recovery timeout.
+    const impatient = expectedExitCode === 0 || IS_FULL ? "" : " --recovery-timeout 30s";
     const { exitCode, stdout, stderr } = await project.run(
       "sh",
-      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}`)],
+      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}${impatient}`)],
       { folder, env: { PATH: [...programs, process.env["PATH"]].join(delimiter) } },
     );
     expect(exitCode, stderr + stdout).toBe(expectedExitCode);

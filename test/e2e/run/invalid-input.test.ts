@@ -10,6 +10,7 @@ const PIPELINE = {
   feed: "topic:orders",
   expect: ["topic:invoices"],
   faults: ["invalid-input-truncated"],
+  recoveryTimeoutMs: 10_000,
 } satisfies RunOptions;
 
 describe.concurrent("an invalid record", () => {
@@ -26,7 +27,7 @@ describe.concurrent("an invalid record", () => {
 
   test("costs its neighbours in a service that drops the whole batch", async () => {
     const command = [...PIPELINE_WORDS, "--on-invalid", "drop-batch"];
-    const report = await run({ ...PIPELINE, command, recoveryTimeoutMs: 10_000 });
+    const report = await run({ ...PIPELINE, command });
     expect([report.verdict, kindsOf(report)]).toEqual(["failed", ["missing"]]);
     expect(report.findings[0]?.causeCode).toBe("dropped-with-irregular");
   });

@@ -62,7 +62,7 @@ describe.concurrent("a described service", () => {
 
   test("is stalled, and has lost nothing, if it deadlocks after a fault", async ({ folder }) => {
     const command = [...PIPELINE_WORDS, "--deadlock"];
-    const faults = ["retriable-errors"];
+    const faults = ["retriable-errors", "application-restart"];
     const report = await run({
       ...PIPELINE,
       command,
@@ -72,6 +72,8 @@ describe.concurrent("a described service", () => {
     });
     expect([report.verdict, kindsOf(report)]).toEqual(["failed", ["stalled"]]);
     expect(report.findings[0]?.fault).toMatchObject({ scenario: "retriable-errors" });
+    // The run has restarted it, and has gone on.
+    expect(report.coverage?.hit).toEqual(faults);
     // The saved timeline alone gives the same verdict.
     expect(await auditSaved(folder)).toEqual({ code: 3, ...verdictIn(report) });
   });
@@ -177,7 +179,7 @@ describe.concurrent("a sink command that worked at first is inconclusive, and no
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
     expect(report.doubts).toContainEqual({
-      code: textWith(/^(recovery-unobserved|sink-unreadable)$/),
+      code: "sink-unreadable",
       reason: textWith(reason),
       remedy: textWith("--expect"),
     });
