@@ -1,14 +1,11 @@
 import type { EarlyCommit, OutputView } from "../faults/application.ts";
 import type { GroupLagEvent, RequestEvent, RunEvent } from "../timeline/run-events.ts";
 import type { Deliveries } from "./deliveries.ts";
+import { TIMES } from "./times.ts";
 import type { Traffic } from "./traffic.ts";
 
-/** How long after a commit its output may take to become visible, as the markers of a transaction do. */
-const VISIBILITY_MS = 500;
 /** The number of recent pauses between commits from which their interval is estimated. */
 const GAP_COUNT = 15;
-/** A first commit that comes sooner after the first fetch shows no interval. Kafka Streams commits at once, and then rarely. */
-const MIN_FIRST_GAP_MS = 3_000;
 
 /** The inputs of one partition that a commit has passed, and whose output has not arrived. */
 interface Passed {
@@ -61,7 +58,7 @@ export class EarlyCommits implements OutputView {
   get commitIntervalMs(): number {
     const medianMs = this.#gapsMs.toSorted((a, b) => a - b)[this.#gapsMs.length >> 1];
     const firstMs = this.#firstCommitMs - Math.min(...this.#traffic.firstFetchesMs.values());
-    return medianMs ?? (firstMs >= MIN_FIRST_GAP_MS && firstMs < Infinity ? firstMs : 0);
+    return medianMs ?? (firstMs >= TIMES.minFirstCommitGapMs && firstMs < Infinity ? firstMs : 0);
   }
 
   get isLearningInterval(): boolean {
@@ -155,7 +152,7 @@ export class EarlyCommits implements OutputView {
 
   /** The view of a sink lags, so only a read that began after the commit shows that the output is missing. */
   #isConfirmed({ timeMs }: Passed): boolean {
-    return this.#checkedMs() >= timeMs + VISIBILITY_MS;
+    return this.#checkedMs() >= timeMs + TIMES.outputVisibilityMs;
   }
 
   /** Returns a time after which each sink has been read. */

@@ -1,5 +1,7 @@
-/** Requests of one API are steady once there have been this many, over at least this time. */
-const STEADY = { count: 5, spanMs: 1_000 };
+import { TIMES } from "./times.ts";
+
+/** Requests of one API are steady once there have been this many, over `TIMES.steadySpanMs`. */
+const STEADY_COUNT = 5;
 
 /** How often something has happened. Times are in ms since the epoch. */
 export class Occurrences {
@@ -10,7 +12,7 @@ export class Occurrences {
   maxGapMs = 0;
 
   get isSteady(): boolean {
-    return this.count >= STEADY.count && this.lastMs - this.firstMs >= STEADY.spanMs;
+    return this.count >= STEADY_COUNT && this.lastMs - this.firstMs >= TIMES.steadySpanMs;
   }
 
   add(timeMs: number): void {

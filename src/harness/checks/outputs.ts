@@ -1,7 +1,5 @@
 import type { SinkContentsEvent, SinkDescription, SinkReadEvent } from "../timeline/run-events.ts";
-
-/** How long after the first output of an input its other outputs are taken to be there too. */
-const SETTLE_MS = 1_000;
+import { TIMES } from "./times.ts";
 
 /** Tells the different outputs of each input from the identical ones. */
 export class OutputCounter {
@@ -62,7 +60,7 @@ export class SinkOutputs implements SinkDescription {
   /** The inputs from which the shape can be learned: the sink has been read well after their first output. */
   get settledInputs(): number[] {
     return [...(this.#firstSeenMs ?? [])]
-      .filter(([, timeMs]) => timeMs + SETTLE_MS <= this.#lastReadMs)
+      .filter(([, timeMs]) => timeMs + TIMES.outputSpreadMs <= this.#lastReadMs)
       .map(([input]) => input);
   }
 

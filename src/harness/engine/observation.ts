@@ -9,6 +9,7 @@ import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { parseLocation } from "../application/dependencies/location.ts";
 import type { Environment } from "../application/processes/spec.ts";
 import { DependencyUse } from "../checks/dependency-use.ts";
+import { TIMES } from "../checks/times.ts";
 import type { Traffic } from "../checks/traffic.ts";
 import { RunViews } from "../checks/views.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
@@ -27,7 +28,6 @@ const POLL_MS = 250;
 const QUIET_MS = { working: 2_000, started: 10_000 };
 /** The topics that Kafka, Streams and Connect keep for themselves. */
 const INTERNAL_TOPIC = /^_|-(changelog|repartition)$|connect[-_.](config|offset|status)/;
-const READ_TIMEOUT_MS = 5_000;
 
 /** The behaviour of an application in a trial without faults. */
 export interface Observation {
@@ -220,7 +220,7 @@ class Observer implements EventReader {
         }
       };
       const reader = new CommittedReader(client, topic);
-      const deadline = new Deadline(signal, READ_TIMEOUT_MS);
+      const deadline = new Deadline(signal, TIMES.ownRequestTimeoutMs);
       await reader
         .read(deadline, visit)
         .then(() => reader.readUnstable(deadline, visit))

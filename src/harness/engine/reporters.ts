@@ -1,5 +1,8 @@
 import type { Reporter, RunReport } from "../report/reporter.ts";
 
+/** How often the reporters get the progress of a run or an exploration. */
+export const PROGRESS_INTERVAL_MS = 500;
+
 /** Passes the events of a run or an exploration to its reporters. Their errors wait for the end, so that it cleans up first. */
 export class Reporters {
   readonly #reporters: readonly Reporter[];

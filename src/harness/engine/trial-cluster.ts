@@ -2,6 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { ComposeStack } from "../application/compose/stack.ts";
+import { TIMES } from "../checks/times.ts";
 import { environmentOf, propertiesText } from "../control/api/client-config.ts";
 import type { Cluster } from "../control/client/cluster.ts";
 import { type OwnedCluster, startTarget } from "../control/client/start-cluster.ts";
@@ -12,9 +13,6 @@ import { requestedStepsOf, type RunConfig } from "./config.ts";
 import { checkPorts } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
 import { RunDirectory } from "./saved-run.ts";
-
-/** The time limit for each request of the feed and of the readers. */
-const REQUEST_TIMEOUT_MS = 10_000;
 
 /** The cluster of a trial, and what else exists before the application starts. */
 export interface TrialCluster {
@@ -75,7 +73,7 @@ export function clientOf({ owned }: TrialCluster, clientId: string): ClusterClie
     bootstrapServers: brokers,
     directAddresses: { get: addressOf },
     security,
-    timeoutMs: REQUEST_TIMEOUT_MS,
+    timeoutMs: TIMES.ownRequestTimeoutMs,
   });
 }
 

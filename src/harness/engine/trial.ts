@@ -15,13 +15,11 @@ import { type EventReader, TimelineWriter } from "../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
-import { Reporters } from "./reporters.ts";
+import { PROGRESS_INTERVAL_MS, Reporters } from "./reporters.ts";
 import { redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
 import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
-
-const PROGRESS_INTERVAL_MS = 500;
 
 const clock = new SystemClock();
 

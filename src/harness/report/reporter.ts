@@ -133,7 +133,7 @@ export interface Reporter {
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
   /** The command has ended for good. */
   onExit?(exit: Pick<RunDetails, "exitStatus" | "exitCode">): void;
-  /** Called about once a second during an exploration. */
+  /** Called about twice a second during an exploration. */
   onExplorationProgress?(progress: ExplorationProgress): void;
   /** A point of an exploration has got its final state. */
   onPoint?(point: FaultPoint): void;

@@ -4,6 +4,7 @@ import { isInvalid } from "../../timeline/variants.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { type InputStatus, isExcused, statusOf } from "../status.ts";
+import { TIMES } from "../times.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
@@ -13,8 +14,6 @@ import { InputOrder, type OrderedOutputs } from "./order.ts";
 
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
-/** How long the response of a server must have stayed the same after the last input, to stand in for the final one. */
-const SETTLED_RESPONSE_MS = 5_000;
 
 /** The final contents of a sink, as far as the application has written them. */
 export type SinkArrivals = OrderedOutputs &
@@ -182,7 +181,7 @@ export class Arrivals implements IdSearch {
     }
     if (gap.kind === "server-stopped") {
       const sinceMs = Math.max(gap.firstMs, this.deliveries.acceptedMs.at(-1) ?? 0);
-      if (gap.lastMs - sinceMs >= SETTLED_RESPONSE_MS) return;
+      if (gap.lastMs - sinceMs >= TIMES.settledResponseMs) return;
     }
     const named = "inputs" in gap ? new Set(gap.inputs) : null;
     const concerned = this.absent.filter(

@@ -6,6 +6,7 @@ import type {
   TopicDurability,
 } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
+import { TIMES } from "../times.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 
 /** A partition of one incarnation of a topic. */
@@ -29,15 +30,6 @@ const NODE_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
   "degrade",
   "move-leader",
 ]);
-
-/** The supervisor may note the start of a fault this long after the nodes have seen its effect. */
-export const FAULT_TIME_SLACK_MS = 250;
-
-/** How long after its end a fault is still blamed: the default broker session timeout, rounded up. */
-const AFTERMATH_MS = 10_000;
-
-/** How long a producer may go on sending to a node that has exited, before it updates its metadata. */
-const STALE_METADATA_MS = 5000;
 
 /** Whether a fault takes records from a node: those in its page cache, or all of them. */
 export function destroysData({ kind }: LedgerFault): boolean {
@@ -92,10 +84,10 @@ export class ClusterHistory {
     const { configs, partitionStates } = this.#source.offsetsTopic;
     const isFsynced = inForceAt(configs, timeMs)?.flushMessages === 1;
     const faults = this.faults.filter(
-      (fault) => destroysData(fault) && timeMs - FAULT_TIME_SLACK_MS <= fault.startMs,
+      (fault) => destroysData(fault) && timeMs - TIMES.recordingLagMs <= fault.startMs,
     );
     if (this.isSampled) {
-      const sinceMs = timeMs - FAULT_TIME_SLACK_MS;
+      const sinceMs = timeMs - TIMES.recordingLagMs;
       return faults.length > 0 || this.lastFault(["elect-unclean"], sinceMs, Infinity) !== null;
     }
     const emptiedNodeIds = faults
@@ -133,7 +125,7 @@ export class ClusterHistory {
       ({ kind, startMs, endMs }) =>
         (NODE_EXITS.has(kind) || kind === "pause") &&
         startMs <= toMs &&
-        fromMs <= (endMs ?? Infinity) + STALE_METADATA_MS,
+        fromMs <= (endMs ?? Infinity) + TIMES.staleMetadataMs,
     );
   }
 
@@ -151,8 +143,8 @@ export class ClusterHistory {
     const recent = this.faults.filter(
       ({ kind, startMs, endMs }) =>
         NODE_FAULTS.has(kind) &&
-        startMs <= timeMs + FAULT_TIME_SLACK_MS &&
-        timeMs <= (endMs ?? Infinity) + AFTERMATH_MS,
+        startMs <= timeMs + TIMES.recordingLagMs &&
+        timeMs <= (endMs ?? Infinity) + TIMES.faultReachMs,
     );
     const rank = ({ nodeIds, startMs, endMs }: LedgerFault): number =>
       (nodeId !== null && nodeIds.includes(nodeId) ? 4 : 0) +

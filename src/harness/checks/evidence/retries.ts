@@ -1,4 +1,4 @@
-import { FAULT_TIME_SLACK_MS } from "./cluster-history.ts";
+import { TIMES } from "../times.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, HistoryPass, RecordHistory } from "./histories.ts";
@@ -20,12 +20,6 @@ import type { Send } from "./sends.ts";
 type Reason = "retry" | "possible-retry" | "unknown" | "replay" | "deliberate";
 const WEAKEST_FIRST: readonly Reason[] = ["deliberate", "replay", "unknown", "possible-retry"];
 
-/** No client's request timeout is shorter than this. */
-const MIN_TIMEOUT_MS = 100;
-/** The requests for one call of a producer's `send` fail within this time of each other. */
-const SAME_CALL_MS = 1000;
-/** The longest time from a success to its repetition by a retry: twice kafkajs's max backoff. */
-const MAX_BACKOFF_MS = 60_000;
 /** The number of records that must be unique before a topic's payloads are taken to be unique. */
 const MIN_UNIQUE_RECORDS = 20;
 /** With more than one deliberate repeat for this many unique records, any repeat may be deliberate. */
@@ -108,7 +102,7 @@ export function wasHeldByPause(
       kind === "pause" &&
       nodeIds.includes(nodeId) &&
       startMs <= resultMs &&
-      arrivalMs <= (endMs ?? Infinity) + FAULT_TIME_SLACK_MS,
+      arrivalMs <= (endMs ?? Infinity) + TIMES.recordingLagMs,
   );
 }
 
@@ -199,7 +193,7 @@ function reasonWhileInFlight(earlier: Send, later: Send): Reason {
   const isOtherConnection = earlier.connectionId !== later.connectionId;
   // A node may notice a closed connection only after the retry has arrived on a new one.
   if (earlier.hasRequestFailed && isOtherConnection) return "retry";
-  if (later.arrivalMs - earlier.arrivalMs < MIN_TIMEOUT_MS) return "deliberate";
+  if (later.arrivalMs - earlier.arrivalMs < TIMES.minRequestTimeoutMs) return "deliberate";
   return earlier.faultId === null ? "possible-retry" : "retry";
 }
 
@@ -207,13 +201,16 @@ function reasonAfterSuccess({ producers, cluster }: Evidence, earlier: Send, lat
   const { arrivalMs, resultMs } = earlier;
   // Another producer id means another producer, such as the restarted application.
   if (earlier.producerId !== later.producerId) return "deliberate";
-  if (later.arrivalMs - resultMs > MAX_BACKOFF_MS) return "deliberate";
-  if (resultMs - arrivalMs >= MIN_TIMEOUT_MS && earlier.connectionId !== later.connectionId) {
+  if (later.arrivalMs - resultMs > TIMES.maxRetryDelayMs) return "deliberate";
+  if (
+    resultMs - arrivalMs >= TIMES.minRequestTimeoutMs &&
+    earlier.connectionId !== later.connectionId
+  ) {
     return "possible-retry";
   }
   const failure = producers.lastFailureBefore(earlier.clientId, later.arrivalMs);
-  if (failure !== undefined && failure.resultMs >= arrivalMs - SAME_CALL_MS)
+  if (failure !== undefined && failure.resultMs >= arrivalMs - TIMES.sameSendMs)
     return "possible-retry";
-  const untilMs = Math.min(resultMs + SAME_CALL_MS, later.arrivalMs + FAULT_TIME_SLACK_MS);
+  const untilMs = Math.min(resultMs + TIMES.sameSendMs, later.arrivalMs + TIMES.recordingLagMs);
   return cluster.mayHaveMissedRequest(arrivalMs, untilMs) ? "possible-retry" : "deliberate";
 }

@@ -1,5 +1,6 @@
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { TIMES } from "../times.ts";
 import {
   explainTooLarge,
   faultBehindFailure,
@@ -16,12 +17,10 @@ import type { RecordHistory } from "../evidence/histories.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
 
-/** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
-const DELIVERY_TIMEOUT_MS = 120_000;
 /** The clients that limit their retries by default make at most this many attempts. */
 const MAX_LIMITED_ATTEMPTS = 11;
 /** The longest that most producers wait before a retry. */
-const MAX_BACKOFF_MS = 1000;
+const USUAL_BACKOFF_MS = 1000;
 /** The libraries that limit only the number of attempts. */
 const WITHOUT_DEADLINE: ReadonlySet<Library> = new Set([
   "kafkajs",
@@ -81,7 +80,7 @@ function isGivenUp({ producers, source }: Evidence, send: Send): boolean {
   const hasGoneOn = (partition: number): boolean =>
     (lastAcknowledgedSendsMs.get(partition) ?? -Infinity) > send.resultMs;
   // While a retry waits for its partition to recover, the producer goes on with the other partitions.
-  const mayStillRetry = isRetriable(send) && source.endMs - send.resultMs < DELIVERY_TIMEOUT_MS;
+  const mayStillRetry = isRetriable(send) && source.endMs - send.resultMs < TIMES.deliveryTimeoutMs;
   if (mayStillRetry) return hasGoneOn(send.partition) && !hasPendingSend;
   return [...lastAcknowledgedSendsMs.keys()].some(hasGoneOn);
 }
@@ -164,7 +163,7 @@ function explain(
       ...because({ code: "interrupted-before-retry", error }, "flush-on-exit"),
       fault: exit,
     };
-  if (last.resultMs - (sends[0] ?? last).arrivalMs >= DELIVERY_TIMEOUT_MS)
+  if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs)
     return because({ code: "retried-for-minutes", error });
   if (
     sends.length > MAX_LIMITED_ATTEMPTS ||
@@ -183,7 +182,7 @@ function interruptionOf(
 ): LedgerFault | null {
   const main = mainFaultOf(evidence, fault);
   return (
-    evidence.cluster.applicationFault(send.arrivalMs, send.resultMs + MAX_BACKOFF_MS) ??
+    evidence.cluster.applicationFault(send.arrivalMs, send.resultMs + USUAL_BACKOFF_MS) ??
     (main !== null && isOnApplication(main) ? main : null)
   );
 }
@@ -198,7 +197,7 @@ function mayHaveTimedOut(
   if (first === undefined || last === undefined) return false;
   const endMs = Math.max(last.resultMs, fault === null ? 0 : (fault.endMs ?? Infinity));
   return (
-    endMs - first.arrivalMs > MAX_BACKOFF_MS &&
+    endMs - first.arrivalMs > USUAL_BACKOFF_MS &&
     !WITHOUT_DEADLINE.has(clients.libraryOf(last.clientId))
   );
 }

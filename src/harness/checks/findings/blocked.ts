@@ -7,16 +7,12 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import { errorLineIn } from "./error-line.ts";
+import { ERROR_LINE_MS, errorLineIn } from "./error-line.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { Sightings } from "./last-seen.ts";
-
-/** The input is recorded when the feed has its response, and the application may have got it before that. */
-const LEAD_MS = 200;
-/** A complaint this soon after an input may be about it. */
-const COMPLAINT_MS = 3_000;
 
 /** Reports the blocks that the liveness check has found. Every reader of a compacted topic must expect tombstones. */
 export function findBlocked(
@@ -116,7 +112,7 @@ function isRejected(
   const namesIt = ({ stream, text }: OutputLine): boolean =>
     stream === "stderr" && arrivals.matcher.find(text).includes(input);
   return (
-    errorLineIn(linesBetween(output, timeMs, timeMs + COMPLAINT_MS)) !== null ||
+    errorLineIn(linesBetween(output, timeMs, timeMs + ERROR_LINE_MS)) !== null ||
     output.some(namesIt) ||
     [...journeysOf(evidence, arrivals, [input])].some(
       ([, journey]) => sightings.unnamedTopicOf(journey) !== undefined,
@@ -125,5 +121,7 @@ function isRejected(
 }
 
 function linesBetween(output: readonly OutputLine[], acceptedMs: number, endMs: number) {
-  return output.filter(({ timeMs }) => acceptedMs - LEAD_MS <= timeMs && timeMs <= endMs);
+  return output.filter(
+    ({ timeMs }) => acceptedMs - TIMES.recordingLagMs <= timeMs && timeMs <= endMs,
+  );
 }

@@ -2,13 +2,13 @@
 import { isDependencyFault } from "../../faults/plan.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { CallName, FailedCall } from "../cause.ts";
-import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type Call, isDelayed } from "../calls.ts";
+import { TIMES } from "../times.ts";
 import type { Explanation } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { StoredSighting } from "./last-seen.ts";
-import { faultNear, isInterruption, REACH_MS } from "./nearby-fault.ts";
+import { faultNear, isInterruption } from "./nearby-fault.ts";
 
 /**
  * Explains a missing input if a dependency has failed while the application had it. `consumer` has committed past it,
@@ -31,7 +31,7 @@ export function explainFailedCall(
   const cause = { code: "dropped-while-dependency-failed", isCommitted } as const;
   return (
     explainMissingSchema(evidence, acceptedMs, consumer) ??
-    (lastsUntil(fault, acceptedMs - FAULT_TIME_SLACK_MS) ? { fault, cause, fix } : undefined)
+    (lastsUntil(fault, acceptedMs - TIMES.recordingLagMs) ? { fault, cause, fix } : undefined)
   );
 }
 
@@ -41,7 +41,7 @@ function explainMissingSchema(
   acceptedMs: number,
   consumer: Pick<StoredSighting, "clientId" | "commit"> | null,
 ): Explanation | undefined {
-  const endMs = consumer?.commit?.timeMs ?? acceptedMs + REACH_MS;
+  const endMs = consumer?.commit?.timeMs ?? acceptedMs + TIMES.faultReachMs;
   const call = evidence.failedCalls.toSchemaRegistry(acceptedMs, endMs);
   if (call === undefined) return undefined;
   const isCommitted = consumer !== null;
@@ -102,11 +102,11 @@ function mayHaveEndedWithProcess(evidence: Evidence, call: Call, commitMs = -Inf
   if (abandonedMs === undefined) return true;
   const hasCommittedBy = (endMs: number): boolean => abandonedMs <= commitMs && commitMs <= endMs;
   const isAtExit = (exitMs: number): boolean =>
-    Math.abs(exitMs - abandonedMs) <= FAULT_TIME_SLACK_MS && !hasCommittedBy(exitMs);
+    Math.abs(exitMs - abandonedMs) <= TIMES.recordingLagMs && !hasCommittedBy(exitMs);
   if (evidence.failedCalls.exits.some(({ timeMs }) => isAtExit(timeMs))) return true;
   return evidence.cluster.faults.some(({ kind, startMs, endMs }) => {
     const lastMs = endMs ?? Infinity;
-    if (abandonedMs < startMs - FAULT_TIME_SLACK_MS || abandonedMs > lastMs) return false;
+    if (abandonedMs < startMs - TIMES.recordingLagMs || abandonedMs > lastMs) return false;
     return (
       kind === "application-crash" || (kind === "application-restart" && !hasCommittedBy(lastMs))
     );
@@ -121,7 +121,7 @@ function faultThatHeld(evidence: Evidence, call: Call): LedgerFault | null {
 /** A fault on a dependency is recorded just after its first hit. */
 function faultBehind({ cluster }: Evidence, call: Call): LedgerFault | null {
   const isInForce = (fault: LedgerFault): boolean =>
-    fault.startMs <= call.timeMs + FAULT_TIME_SLACK_MS && lastsUntil(fault, call.startMs);
+    fault.startMs <= call.timeMs + TIMES.recordingLagMs && lastsUntil(fault, call.startMs);
   return call.fault === null ? null : (cluster.faults.find(isInForce) ?? null);
 }
 

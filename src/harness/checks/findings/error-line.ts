@@ -1,6 +1,9 @@
 import { stripVTControlCharacters } from "node:util";
 import type { OutputLine } from "../../timeline/run-events.ts";
 
+/** An error that the application prints this close to an input or to its exit may be about that. */
+export const ERROR_LINE_MS = 5_000;
+
 /** The lines that may name an error, best first. The frames of a stack trace are indented. */
 const ERROR_LINES = [
   /^(?!\s).*\w(Error|Exception)\b/,

@@ -1,15 +1,10 @@
 import { NODE_EXITS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { TIMES } from "../times.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
 import { generalFix } from "./fix.ts";
-
-/** The default `transaction.max.timeout.ms`, for a producer whose InitProducerId is not in the ledger. */
-const MAX_TIMEOUT_MS = 900_000;
-
-/** The time that a coordinator gets to abort: by default, it looks for expired transactions every 10 s. */
-const ABORT_GRACE_MS = 15_000;
 
 /** Finds the transactions that are open although their coordinator should have aborted them. */
 export function findHangingTransactions(
@@ -21,9 +16,10 @@ export function findHangingTransactions(
   for (const { producerId, firstOffset } of log.openTransactions) {
     const send = transactionalSends.get(log)?.get(producerId);
     if (send === undefined) continue;
-    const timeoutMs = transactions.producer(producerId)?.transactionTimeoutMs ?? MAX_TIMEOUT_MS;
+    const timeoutMs =
+      transactions.producer(producerId)?.transactionTimeoutMs ?? TIMES.maxTransactionTimeoutMs;
     const abortableMs = Math.max(send.resultMs + timeoutMs, lastFailoverMs(evidence));
-    if (source.endMs < abortableMs + ABORT_GRACE_MS) continue;
+    if (source.endMs < abortableMs + TIMES.abortGraceMs) continue;
     const tally = findings.tally({
       kind: "hanging-transaction",
       severity: "warning",

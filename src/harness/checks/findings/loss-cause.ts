@@ -1,10 +1,7 @@
 import type { LedgerFault, PartitionState, TopicDurability } from "../../timeline/source.ts";
-import {
-  type ClusterHistory,
-  destroysData,
-  FAULT_TIME_SLACK_MS,
-} from "../evidence/cluster-history.ts";
+import { type ClusterHistory, destroysData } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { TIMES } from "../times.ts";
 import type { Explanation, Loss } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { clientFix, generalFix } from "./fix.ts";
@@ -40,7 +37,7 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
       .statesOf(log)
       .filter((each) => timeMs < each.timeMs && each.timeMs <= endMs),
     laterFaults: cluster.faults.filter(
-      ({ startMs }) => timeMs - FAULT_TIME_SLACK_MS <= startMs && startMs <= endMs,
+      ({ startMs }) => timeMs - TIMES.recordingLagMs <= startMs && startMs <= endMs,
     ),
     ...loss,
   });
@@ -67,7 +64,7 @@ export function severityOfLoss(
   const election = cluster.statesOf(log).find((state) => state.isUnclean && state.timeMs > timeMs);
   const isRequested =
     election !== undefined &&
-    cluster.lastFault(["elect-unclean"], timeMs, election.timeMs + FAULT_TIME_SLACK_MS) !== null;
+    cluster.lastFault(["elect-unclean"], timeMs, election.timeMs + TIMES.recordingLagMs) !== null;
   return isRequested ? "warning" : "error";
 }
 

@@ -1,11 +1,10 @@
-import { FAULT_TIME_SLACK_MS, isOnApplication } from "../evidence/cluster-history.ts";
+import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import { TIMES } from "../times.ts";
 
 // Inside the application, only time ties a fault to its effect.
 
-/** How long an application may hold a record in memory, or suffer from a fault that has ended. */
-export const REACH_MS = 10_000;
 /** A fault on a single request has no duration. The fault that it prepares follows within this time. */
 const PREPARATION_MS = 1000;
 
@@ -23,9 +22,9 @@ export function isInterruption(fault: LedgerFault): boolean {
 /** Returns the first interruption of the application soon after `timeMs`, or the shutdown that was in progress. */
 export function interruptionAfter({ cluster }: Evidence, timeMs: number): LedgerFault | null {
   const isSoon = ({ kind, startMs, endMs }: LedgerFault): boolean =>
-    timeMs - FAULT_TIME_SLACK_MS <=
+    timeMs - TIMES.recordingLagMs <=
       (kind === "application-restart" ? (endMs ?? Infinity) : startMs) &&
-    startMs <= timeMs + REACH_MS;
+    startMs <= timeMs + TIMES.faultReachMs;
   return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
 }
 
@@ -38,7 +37,9 @@ export function handoverAt(
   const last = cluster.faults.findLast((fault) => fault.startMs <= timeMs && isInterruption(fault));
   if (last?.scenario !== interruption.scenario) return null;
   if (last.kind === "application-restart") return last === interruption ? "shutdown" : null;
-  return last.kind === "rebalance" && timeMs <= last.startMs + REACH_MS ? "revocation" : null;
+  return last.kind === "rebalance" && timeMs <= last.startMs + TIMES.faultReachMs
+    ? "revocation"
+    : null;
 }
 
 /** Returns the first kill or shutdown of the application that began after `fromMs`, and was over by `toMs`. */
@@ -64,7 +65,7 @@ export function hasExitedBetween({ failedCalls }: Evidence, fromMs: number, toMs
 /** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */
 export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | null {
   let closest: LedgerFault | null = null;
-  let minDistanceMs = REACH_MS;
+  let minDistanceMs: number = TIMES.faultReachMs;
   for (const fault of evidence.cluster.faults) {
     const distanceMs = Math.max(0, fault.startMs - timeMs, timeMs - (fault.endMs ?? Infinity));
     if (distanceMs > minDistanceMs) continue;

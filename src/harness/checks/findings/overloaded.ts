@@ -1,15 +1,14 @@
 import type { OutputLine, RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { getOrCreate } from "../evidence/collections.ts";
+import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import { errorLineIn } from "./error-line.ts";
+import { ERROR_LINE_MS, errorLineIn } from "./error-line.ts";
 import type { Findings, Tally } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
 const BACKLOGS: ReadonlySet<string> = new Set(["backlog", "long-backlog"]);
 const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
-/** A process may take a moment to exit after its error, and its last lines may follow the exit. */
-const ERROR_WINDOW = { beforeMs: 5_000, afterMs: 500 };
 
 /** An exit or an eviction that no fault has caused. */
 interface Interruption {
@@ -61,7 +60,7 @@ function errorLineOf(
   output: readonly OutputLine[],
   { process, timeMs }: Interruption,
 ): string | null {
-  const [fromMs, toMs] = [timeMs - ERROR_WINDOW.beforeMs, timeMs + ERROR_WINDOW.afterMs];
+  const [fromMs, toMs] = [timeMs - ERROR_LINE_MS, timeMs + TIMES.recordingLagMs];
   const near = output.filter(
     (line) => line.process === process && fromMs <= line.timeMs && line.timeMs <= toMs,
   );

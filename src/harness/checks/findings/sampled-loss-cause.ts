@@ -1,6 +1,6 @@
-import { FAULT_TIME_SLACK_MS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import { TIMES } from "../times.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { TopicChange } from "../cause.ts";
 import type { Explanation, Loss } from "./findings.ts";
@@ -46,7 +46,7 @@ function faultBehind(
   { nodeId, timeMs }: Loss,
   successorMs = Infinity,
 ): LedgerFault | null {
-  const untilMs = Math.max(timeMs, successorMs) + FAULT_TIME_SLACK_MS;
+  const untilMs = Math.max(timeMs, successorMs) + TIMES.recordingLagMs;
   const candidates = cluster.faults.filter(
     ({ nodeIds, startMs, endMs }) =>
       nodeIds.includes(nodeId) && startMs <= untilMs && timeMs <= (endMs ?? Infinity),

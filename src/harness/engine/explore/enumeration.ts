@@ -2,13 +2,13 @@
 // give it. The list is a function of the state, and grows as results reveal the requests of recoveries.
 // Enumeration with reduction follows Filibuster (Meiklejohn et al., SoCC 2021).
 import { groupBy } from "../../../base/group-by.ts";
+import { TIMES } from "../../checks/times.ts";
 import { capabilitiesFor, isApplicationFault } from "../../faults/table.ts";
 import { outcomesOf } from "../../faults/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import type { TriggerApi } from "../../faults/target.ts";
 import {
   type Aim,
-  LONG_PAUSE_MS,
   type SearchPoint,
   pointOf,
   type RankedOutcome,
@@ -18,12 +18,6 @@ import { Selection } from "./selection.ts";
 import type { State } from "./state.ts";
 import type { SteadyRequest, Survey } from "./survey.ts";
 
-/** How long to wait for a request that an earlier step should provoke. */
-const PROVOKED_TIMEOUT_MS = { recovery: 6_000, shutdown: 6_000, startup: 20_000 };
-/** A point that takes no longer than this is combined with others. */
-const QUICK_MS = 8_000;
-/** At a shutdown, a longer fault would outlast the time that the application has to exit. */
-const QUICK_AT_SHUTDOWN_MS = 3_000;
 const RESTART_MS = 4_000;
 /** The faults that every cluster has routinely, in the order in which they are preferred to provoke a request. */
 const ROUTINE_FAULTS: readonly string[] = [
@@ -102,7 +96,7 @@ class Enumeration {
         ROUTINE_FAULTS.includes(fault.kind) &&
         repeatMs === undefined &&
         providesRecovery(traits.api, this.#survey);
-      const point = pointOf(aim, outcome, isRoutine ? LONG_PAUSE_MS : undefined);
+      const point = pointOf(aim, outcome, isRoutine ? TIMES.longPointPauseMs : undefined);
       // Whether one request names several partitions is a matter of timing.
       return {
         ...point,
@@ -178,12 +172,12 @@ class Enumeration {
       subject: `${traits.api} at the first start`,
       traits,
       ways: [
-        { before: [], trigger: { during: "startup", timeoutMs: PROVOKED_TIMEOUT_MS.startup } },
+        { before: [], trigger: { during: "startup", timeoutMs: TIMES.provokedTimeoutMs.startup } },
       ],
       leadMs: RESTART_MS,
     } as const;
     return this.#outcomesOf(traits).map((outcome) => ({
-      ...pointOf(aim, outcome, LONG_PAUSE_MS),
+      ...pointOf(aim, outcome, TIMES.longPointPauseMs),
       isAtFirstStart: true,
     }));
   }
@@ -200,7 +194,7 @@ class Enumeration {
       return this.#mainOutcomesOf(traits)
         .filter(
           ({ estimatedMs, isFatal }) =>
-            estimatedMs <= QUICK_AT_SHUTDOWN_MS && (situation.survivesKill || !isFatal),
+            estimatedMs <= TIMES.quickAtShutdownMs && (situation.survivesKill || !isFatal),
         )
         .map((outcome) => pointOf(aim, outcome));
     });
@@ -209,7 +203,9 @@ class Enumeration {
   /** Returns the points that add a second fault to a likely one: for its retry, or for a request that it provokes. */
   #pairsOf(first: SearchPoint): SearchPoint[] {
     const isLikely =
-      first.rank <= 0 && first.estimatedMs <= QUICK_MS && first.outcome !== "application-restart";
+      first.rank <= 0 &&
+      first.estimatedMs <= TIMES.quickPointMs &&
+      first.outcome !== "application-restart";
     if (!isLikely || this.#results[first.id]?.state !== "survived" || !this.#selection.has(first))
       return [];
     const requests = [first.traits ?? [], this.#provokedBy(first)].flat();
@@ -231,7 +227,7 @@ class Enumeration {
   #aimAfter(
     subject: string,
     traits: RequestTraits,
-    during: keyof typeof PROVOKED_TIMEOUT_MS,
+    during: keyof typeof TIMES.provokedTimeoutMs,
     causes: readonly SearchPoint[],
   ): Aim {
     const [first] = causes;
@@ -240,7 +236,7 @@ class Enumeration {
       traits,
       ways: causes.map(({ steps }) => ({
         before: steps.map((step) => ({ ...step, pauseMs: undefined })),
-        trigger: { during, timeoutMs: PROVOKED_TIMEOUT_MS[during] },
+        trigger: { during, timeoutMs: TIMES.provokedTimeoutMs[during] },
       })),
       leadMs:
         first === undefined
@@ -272,7 +268,7 @@ class Enumeration {
   #mainOutcomesOf(traits: RequestTraits): RankedOutcome[] {
     return this.#outcomesOf(traits).filter(
       ({ isRepresentative, estimatedMs, step }) =>
-        isRepresentative && estimatedMs <= QUICK_MS && !isApplicationFault(step.fault),
+        isRepresentative && estimatedMs <= TIMES.quickPointMs && !isApplicationFault(step.fault),
     );
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from "../../../base/clock.ts";
+import { TIMES } from "../../checks/times.ts";
 import { RunViews } from "../../checks/views.ts";
 import type { ExplorationProgress, PointState } from "../../report/exploration/types.ts";
 import { describeDoubt } from "../../report/doubts.ts";
@@ -21,8 +22,6 @@ import { JOBS_WARNING } from "../../report/combine.ts";
 import { Scheduler, type SchedulerDependencies } from "../scheduler.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 
-/** How long a run takes further points. Only its end shows duplicates and saves results, so the first ones are short. */
-const TRIAL_MS = { first: 30_000, later: 90_000 };
 /** The time that a run needs besides its points, as a factor. */
 const OVERHEAD = 1.25;
 /** The job that begins with the long outages. With fewer jobs, that would delay the likely points too much. */
@@ -193,7 +192,7 @@ export class Exploration {
   }
 
   async #playPoints(job: number): Promise<void> {
-    const trialMs = this.#startedJobs.has(job) ? TRIAL_MS.later : TRIAL_MS.first;
+    const trialMs = this.#startedJobs.has(job) ? TIMES.trialMs.later : TIMES.trialMs.first;
     this.#startedJobs.add(job);
     const { clock } = this.#dependencies;
     const views = new RunViews();

@@ -6,7 +6,7 @@ import type { RunReport } from "../../report/reporter.ts";
 import type { ExplorationDetails } from "../../report/exploration/types.ts";
 import { emptyReportOf } from "../empty-report.ts";
 import type { Remark } from "../../report/exploration/doubts.ts";
-import { Reporters } from "../reporters.ts";
+import { PROGRESS_INTERVAL_MS, Reporters } from "../reporters.ts";
 import { trial } from "../trial.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
 import { ExplorationDirectory } from "./directory.ts";
@@ -16,8 +16,6 @@ import { reportOf } from "./report.ts";
 import { initialState, type State } from "./state.ts";
 
 export { merge } from "./shards.ts";
-
-const PROGRESS_INTERVAL_MS = 1_000;
 
 const clock = new SystemClock();
 

@@ -1,5 +1,6 @@
 // The points of an exploration, with the properties by which it orders and shards them.
 import { createHash } from "node:crypto";
+import { TIMES } from "../../checks/times.ts";
 import type { FaultPoint, PointState } from "../../report/exploration/types.ts";
 import { isApplicationFault } from "../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../faults/outcomes/types.ts";
@@ -10,10 +11,6 @@ import type { Point } from "../strategies/strategy.ts";
 import type { Settings, State } from "./state.ts";
 import type { SurveyedScenario } from "./survey.ts";
 
-/** The time without faults after a point, in which a client can react to it. */
-const PAUSE_MS = 400;
-/** The same after a routine event, whose recovery must be seen whole, and after a fault at the first start. */
-export const LONG_PAUSE_MS = 2_000;
 /** One outcome of each group goes first, because a client tends to handle the others in the same code. */
 const RANKS = {
   representative: { routine: 0, occasional: 0.75, rare: 0.9 },
@@ -71,7 +68,7 @@ export interface RankedOutcome extends Outcome {
 export function pointOf(
   { subject, traits, ways, leadMs }: Aim,
   outcome: RankedOutcome,
-  pauseMs = PAUSE_MS,
+  pauseMs: number = TIMES.pointPauseMs,
 ): SearchPoint {
   const { name, description, source, at, step } = outcome;
   const id = `${subject}: ${name}`;
@@ -124,7 +121,7 @@ export function scenarioPointOf(
     operation === undefined ? (endpoint ?? process ?? topic) : `${operation} at ${endpoint}`;
   const subject = aim === undefined ? "Scenario" : `Scenario for ${aim}`;
   const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
-  const pauseMs = isRoutine ? LONG_PAUSE_MS : PAUSE_MS;
+  const pauseMs = isRoutine ? TIMES.longPointPauseMs : TIMES.pointPauseMs;
   return {
     id,
     subject,

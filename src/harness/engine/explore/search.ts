@@ -1,12 +1,11 @@
 // The order in which an exploration tries its points.
+import { TIMES } from "../../checks/times.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { State } from "./state.ts";
 
 /** A point that takes longer than this waits for a client's timeout, and comes after the quick ones. */
 const SLOW_MS = 15_000;
-/** A point that takes longer than this begins early, beside other work. */
-const LONG_MS = 90_000;
 /** The amounts by which a slow point, and one whose group has failed already, fall behind in rank. */
 const DEMOTION = { slow: 2, failedGroup: 5 };
 
@@ -74,7 +73,7 @@ export class Search {
     const point =
       (isFirstOfRun ? open.slice(0, LOOKAHEAD).find(mustBeFirst) : undefined) ??
       (prefersLong
-        ? open.find((each) => each.estimatedMs > LONG_MS && !mustBeFirst(each))
+        ? open.find((each) => each.estimatedMs > TIMES.trialMs.later && !mustBeFirst(each))
         : undefined) ??
       open.find((each) => !mustBeFirst(each));
     if (point === undefined) return null;

@@ -1,7 +1,8 @@
+import { TIMES } from "../../checks/times.ts";
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { TraceStep } from "../types.ts";
 import { acksConfig, formatSeconds, quote } from "../text.ts";
-import { type ClusterHistory, FAULT_TIME_SLACK_MS } from "../../checks/evidence/cluster-history.ts";
+import { type ClusterHistory } from "../../checks/evidence/cluster-history.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
@@ -180,7 +181,7 @@ function stepsOfAttempt({ send, index }: IdentifiedAttempt, cluster: ClusterHist
 function describeHold({ faultId, arrivalMs, resultMs }: Send, { faults }: ClusterHistory): string {
   const fault = faults.find(({ id }) => id !== null && id === faultId);
   const heldMs = Math.min(fault?.startMs ?? arrivalMs, resultMs) - arrivalMs;
-  return heldMs > FAULT_TIME_SLACK_MS ? ` Holdfast held it for ${formatSeconds(heldMs)}.` : "";
+  return heldMs > TIMES.recordingLagMs ? ` Holdfast held it for ${formatSeconds(heldMs)}.` : "";
 }
 
 function describeResponse(
