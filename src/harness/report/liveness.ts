@@ -1,5 +1,4 @@
 // The words for the doubts of the liveness check.
-import { isLockedOut } from "../checks/liveness/labels.ts";
 import type { Breakdown, FailedStart, Idleness, LivenessDoubt } from "../checks/liveness/types.ts";
 import type { Doubt } from "./types.ts";
 import { formatSeconds, type WordsByCode } from "./text.ts";
@@ -20,9 +19,9 @@ export const LIVENESS_WORDS: WordsByCode<
         : "Remove that cause, and run it again.",
   }),
   "not-started": describeFailedStart,
-  "input-rejected": ({ code, waitedMs, error }) => ({
+  "input-rejected": ({ waitedMs, error, isLockedOut }) => ({
     reason: `The application accepted no input ${waited(waitedMs)}${error === null ? "" : `: ${error}`}.`,
-    remedy: isLockedOut({ code, waitedMs, error })
+    remedy: isLockedOut
       ? USE_LASTING_CREDENTIALS
       : "See its output. If it takes longer to recover, raise --recovery-timeout.",
   }),

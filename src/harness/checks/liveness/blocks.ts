@@ -1,6 +1,5 @@
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
-import { isLockedOut } from "./labels.ts";
 import type { Block, WaitStatus } from "./types.ts";
 
 const MEMBER_APIS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Heartbeat"]);
@@ -68,7 +67,12 @@ export class Blocks {
     // Input that the application has gone past is missing, unless nothing has followed the irregular one.
     if (status.state === "overdue" && status.stalls.length > 0)
       return unpassed?.isOvertaken === false;
-    if (status.state === "unknown" && isLockedOut(status.doubt)) return false;
+    if (
+      status.state === "unknown" &&
+      status.doubt.code === "input-rejected" &&
+      status.doubt.isLockedOut
+    )
+      return false;
     return unpassed !== undefined || hasLaterStage;
   }
 

@@ -55,21 +55,14 @@ export function noProgress({ isFed }: Work, silence: Silence, process = "applica
 
 /** Returns why the wait could not have seen progress: a sink is unreadable, or a process is still starting. */
 export function findBlindSpot({ deliveries, starts }: Work, nowMs: number): LivenessDoubt | null {
-  const { sinkError, inputError } = deliveries;
+  const { sinkError, inputError, isLockedOut } = deliveries;
   if (sinkError !== null) return { code: "sink-unreadable", error: sinkError };
   const start = starts.ours.find(({ hasConnected }) => !hasConnected);
   if (start === undefined) return null;
   const [{ process }, waitedMs] = [start, nowMs - start.beginMs];
   // A process may connect only when it has accepted an input.
-  const rejection = { code: "input-rejected", waitedMs, error: inputError } as const;
-  return isLockedOut(rejection) ? rejection : { code: "not-started", process, waitedMs };
-}
-
-/** Whether the feed's credentials were rejected, as after a restart that ends a session. */
-export function isLockedOut(doubt: LivenessDoubt): boolean {
-  return (
-    doubt.code === "input-rejected" && /^(request \d+: )?HTTP 40[13]\b/.test(doubt.error ?? "")
-  );
+  if (isLockedOut) return { code: "input-rejected", waitedMs, error: inputError, isLockedOut };
+  return { code: "not-started", process, waitedMs };
 }
 
 /** Describes the pending inputs as a stall of the process that keeps failing, or else whose last Fetch or successful write is the oldest. */

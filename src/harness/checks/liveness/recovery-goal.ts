@@ -74,8 +74,9 @@ export class RecoveryGoal implements Goal {
   #doubt(silence: Silence): WaitStatus {
     const work = this.#work;
     if (!this.#lacksInput) return noProgress(work, silence, this.#silentWriters[0]?.name);
-    const [waitedMs, error] = [silence.endMs - silence.lastProgressMs, work.deliveries.inputError];
-    return { state: "unknown", doubt: { code: "input-rejected", waitedMs, error } };
+    const waitedMs = silence.endMs - silence.lastProgressMs;
+    const { inputError: error, isLockedOut } = work.deliveries;
+    return { state: "unknown", doubt: { code: "input-rejected", waitedMs, error, isLockedOut } };
   }
 
   /** Notes that a new input was accepted or has arrived. The first of each is progress on the old partitions. */

@@ -60,7 +60,12 @@ export interface Stall extends Silence {
 export type LivenessDoubt =
   | { readonly code: "run-broke"; readonly breakdown: Breakdown }
   | ({ readonly code: "not-started" } & FailedStart)
-  | { readonly code: "input-rejected"; readonly waitedMs: number; readonly error: string | null }
+  | {
+      readonly code: "input-rejected";
+      readonly waitedMs: number;
+      readonly error: string | null;
+      readonly isLockedOut: boolean;
+    }
   | {
       readonly code: "no-progress";
       readonly process: string;

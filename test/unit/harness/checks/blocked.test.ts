@@ -116,15 +116,18 @@ describe("blocked", () => {
   });
 
   test.for([
-    ["HTTP 401: no session", "unknown"],
-    ["HTTP 500: got HTTP 401", "blocked"],
-  ] as const)("after a restart, the answer %s to all input is %s", ([error, state]) => {
-    const run = new IrregularRun();
-    run.crash();
-    run.write([run.earlier, run.before]);
-    run.append({ kind: "input-error", error });
-    expect(run.wait("input", () => undefined).state).toBe(state);
-  });
+    ["HTTP 401: no session", 401, "unknown"],
+    ["HTTP 500: got HTTP 401", 500, "blocked"],
+  ] as const)(
+    "after a restart, the answer %s (%i) to all input is %s",
+    ([error, httpStatus, state]) => {
+      const run = new IrregularRun();
+      run.crash();
+      run.write([run.earlier, run.before]);
+      run.append({ kind: "input-error", error, httpStatus });
+      expect(run.wait("input", () => undefined).state).toBe(state);
+    },
+  );
 
   test("no progress is a block only after the recovery timeout", () => {
     expect(new IrregularRun().waitForInput()).toMatchObject({ block: { sign: "no-progress" } });

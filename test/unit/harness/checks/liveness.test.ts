@@ -171,7 +171,7 @@ describe("one-wait: between steps, the wait", () => {
   test("a gateway that does not connect again because it rejects the feed's token is told so", () => {
     const run = pipeline({ source: { topic: null } });
     run.restart();
-    run.append({ kind: "input-error", error: "HTTP 401" });
+    run.append({ kind: "input-error", error: "HTTP 401", httpStatus: 401 });
     const status = run.wait("recovery");
     if (status.state !== "unknown" || status.doubt.code !== "input-rejected")
       throw new Error(`Unexpected status: ${JSON.stringify(status)}`);
@@ -181,7 +181,7 @@ describe("one-wait: between steps, the wait", () => {
   test("without a sink, an application that fetches again has not recovered while it rejects the feed's token", () => {
     const run = pipeline({ source: { topic: null }, sinks: [] });
     run.restart();
-    run.append({ kind: "input-error", error: "HTTP 401" });
+    run.append({ kind: "input-error", error: "HTTP 401", httpStatus: 401 });
     run.wait("recovery", () => run.send("Fetch"));
     run.wait("end");
     expect(run.finish().doubts).toMatchObject([{ code: "input-rejected", error: "HTTP 401" }]);

@@ -139,7 +139,12 @@ describe("the steps", () => {
 });
 
 test("the remedy for a session that a restart has ended names setup", () => {
-  const doubt = { code: "input-rejected", waitedMs: 30_000, error: "HTTP 401" } as const;
+  const doubt = {
+    code: "input-rejected",
+    waitedMs: 30_000,
+    error: "HTTP 401",
+    isLockedOut: true,
+  } as const;
   expect(LIVENESS_WORDS["input-rejected"](doubt).remedy).toContain("setup is not repeated");
 });
 
