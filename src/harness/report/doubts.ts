@@ -34,15 +34,12 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: `${container} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
     remedy: `Set "services: { ${service}: application }" in holdfast.yaml, or give it the role dependency or driver if it is not under test.`,
   }),
-  "listing-failed": ({ process, error }) => ({
-    reason: `The processes or connections of "${process}" could not be listed (${error}), so a fault may have missed it.`,
+  "tool-failed": ({ tool, error }) => ({
+    reason: error,
     remedy:
-      "Check that ps and lsof work. A sandbox may forbid them, and on a busy machine they may time out.",
-  }),
-  "container-not-started": ({ error }) => ({ reason: error, remedy: "Then run it again." }),
-  "docker-failed": ({ command, container, error }) => ({
-    reason: `"docker ${command}" failed for ${container} (${error}), so a fault may have had no effect.`,
-    remedy: "Use an engine that can pause and kill containers.",
+      tool === "docker"
+        ? "Check that the engine can start, pause and kill the project's containers, and run it again."
+        : "Check that ps and lsof work. A sandbox may forbid them, and on a busy machine they may time out.",
   }),
   "fault-missed": ({ names, idle = [] }) => ({
     reason: `These faults never hit the application: ${formatList(names.map((name) => (idle.includes(name) ? `${name} (nothing to test)` : name)))}.`,

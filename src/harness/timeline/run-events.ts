@@ -158,14 +158,8 @@ export type Obstacle =
       readonly container: string;
       readonly service: string;
     }
-  | { readonly code: "listing-failed"; readonly process: string; readonly error: string }
-  | { readonly code: "container-not-started"; readonly error: string }
-  | {
-      readonly code: "docker-failed";
-      readonly command: string;
-      readonly container: string;
-      readonly error: string;
-    };
+  /** A program through which the run controls the application has failed. `error` says in sentences at what. */
+  | { readonly code: "tool-failed"; readonly tool: "docker" | "ps"; readonly error: string };
 
 /** The cluster has reported its problems, after a wait for the application had run out. */
 export interface ClusterHealthEvent {

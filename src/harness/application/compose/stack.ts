@@ -490,7 +490,11 @@ export class ComposeStack implements Deployment {
         .startDependent(this.#closed.signal)
         .catch(
           (error: unknown) =>
-            void this.#failures.push({ code: "container-not-started", error: messageOf(error) }),
+            void this.#failures.push({
+              code: "tool-failed",
+              tool: "docker",
+              error: messageOf(error),
+            }),
         );
       // As with Docker's own restarts, only the first start waits.
       await (dependencies ??= startup.waitForDependencies(service, signal));
@@ -498,7 +502,11 @@ export class ComposeStack implements Deployment {
     };
     const openPorts = (): number[] => this.#relay.openPortsOf(name);
     const onRejected = (command: string, reason: string): void =>
-      void this.#failures.push({ code: "docker-failed", command, container: name, error: reason });
+      void this.#failures.push({
+        code: "tool-failed",
+        tool: "docker",
+        error: `"docker ${command}" failed for ${name} (${reason}), so a fault may have had no effect.`,
+      });
     return {
       name,
       launch: (streams) => {

@@ -199,11 +199,12 @@ export class Instance {
   #onListingFailed(cause: unknown): void {
     if (this.#hasListingFailed) return;
     this.#hasListingFailed = true;
+    const reason = messageOf(cause).trim().replaceAll("\n", ": ");
     this.#dependencies.timeline.append({
       kind: "obstacle",
-      code: "listing-failed",
-      process: this.spec.name,
-      error: messageOf(cause).trim().replaceAll("\n", ": "),
+      code: "tool-failed",
+      tool: "ps",
+      error: `The processes or connections of "${this.spec.name}" could not be listed (${reason}), so a fault may have missed it.`,
     });
   }
 

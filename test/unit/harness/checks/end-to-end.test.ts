@@ -562,7 +562,12 @@ describe("traces", () => {
 });
 
 test("a run of which a part was not carried out cannot pass", async () => {
-  const obstacle = { kind: "obstacle", code: "container-not-started", error: "No image." } as const;
+  const obstacle = {
+    kind: "obstacle",
+    code: "tool-failed",
+    tool: "docker",
+    error: "No image.",
+  } as const;
   const runEvents = [...eventsOfRun({ hasSink: false }), { ...obstacle, timeMs: 1_100 }];
   expect(await pipeline().audit({ runEvents })).toMatchObject({
     verdict: "inconclusive",

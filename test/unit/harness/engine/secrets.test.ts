@@ -59,7 +59,7 @@ test("no text of the timeline keeps a secret", () => {
   const text = "with hunter22";
   const named = { name: text, topic: null };
   const quoting: RunFact[] = [
-    { kind: "obstacle", code: "container-not-started", error: text },
+    { kind: "obstacle", code: "tool-failed", tool: "docker", error: text },
     { kind: "cluster-health", problems: [text] },
     { kind: "sink-read", sink: text, arrived: [], arrivalCount: 0, error: text },
     {

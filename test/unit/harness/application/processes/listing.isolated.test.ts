@@ -64,7 +64,7 @@ test.for([
     await Promise.all([instance.sockets(), instance.sockets()]);
     await Promise.all([instance.stop(), exited]);
     expect(facts.filter(({ kind }) => kind === "obstacle")).toMatchObject(
-      Array.from({ length: count }, () => ({ code: "listing-failed", process: "worker" })),
+      Array.from({ length: count }, () => ({ code: "tool-failed", tool: "ps" })),
     );
   },
 );
