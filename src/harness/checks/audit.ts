@@ -183,7 +183,7 @@ function auditRun(
 /**
  * The options can make an incident an error. With sinks, a guarantee is a promise about them: a
  * duplicate in a topic on the way breaks none if the application removes it. The ids of a driver's aborted
- * inputs are not known, so an aborted read counts as their arrival (rule `no-aborted-output`).
+ * inputs are not known, so an aborted read counts as their arrival (rule `required-arrives`).
  */
 function severityOf(
   { incident }: Tally,

@@ -143,7 +143,7 @@ export class LikelyFindings implements EventReader {
     return found === undefined ? null : { kind: found[0], count: found[1], steps: this.#steps };
   }
 
-  /** Rule `learned-shape`. No guarantee covers the outputs of an invalid input, so the count ends with the first. */
+  /** No guarantee covers the outputs of an invalid input, so the count ends with the first. */
   #countDuplicates({ sink: name, arrived, arrivalCount }: SinkReadEvent): number {
     const { sinks, irregular, repeated } = this.#deliveries;
     const sink = sinks.find((each) => each.name === name);

@@ -32,7 +32,7 @@ export interface CheckedRun {
 }
 
 /**
- * Passes the saved events of a run to the same checks that have read them live (rule `pure-verdict`). Returns undefined
+ * Passes the saved events of a run to the same checks that have read them live. Returns undefined
  * if the timeline has no run.
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {

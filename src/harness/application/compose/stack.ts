@@ -486,16 +486,14 @@ export class ComposeStack implements Deployment {
     let current: ContainerExecution | undefined;
     let dependencies: Promise<void> | undefined;
     const beforeStart = async (signal: AbortSignal): Promise<void> => {
-      this.#lateStart ??= startup
-        .startDependent(this.#closed.signal)
-        .catch(
-          (error: unknown) =>
-            void this.#failures.push({
-              code: "tool-failed",
-              tool: "docker",
-              error: messageOf(error),
-            }),
-        );
+      this.#lateStart ??= startup.startDependent(this.#closed.signal).catch(
+        (error: unknown) =>
+          void this.#failures.push({
+            code: "tool-failed",
+            tool: "docker",
+            error: messageOf(error),
+          }),
+      );
       // As with Docker's own restarts, only the first start waits.
       await (dependencies ??= startup.waitForDependencies(service, signal));
       network.forgetAddresses();

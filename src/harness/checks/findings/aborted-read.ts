@@ -27,7 +27,7 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
   }
 }
 
-/** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `no-aborted-output`). */
+/** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `required-arrives`). */
 export function findAbortedOutputs(
   evidence: Evidence,
   { deliveries, arrivals, failingKinds }: RunEvidence,

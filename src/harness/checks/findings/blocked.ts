@@ -50,7 +50,7 @@ function fixOf(evidence: Evidence, log: LogIndex | null, variant: IrregularVaria
   return clientFix(evidence, reader?.clientId ?? null, ["set-aside-invalid"]);
 }
 
-/** Rule `unusual-is-not-owed`: warns of each valid, unusual input that the application has passed over in silence. */
+/** Warns of each valid, unusual input that the application has passed over in silence. */
 export function findPassedOver(
   evidence: Evidence,
   { blocks, arrivals, output }: RunEvidence,

@@ -21,7 +21,7 @@ export interface BaselineDependencies {
   readonly onWait: (subject: string) => void;
 }
 
-/** Sends probes until they come through (rule `learned-shape`). Resolves with whether the application works. */
+/** Sends probes until they come through. Resolves with whether the application works. */
 export async function waitForBaseline(dependencies: BaselineDependencies): Promise<boolean> {
   const { state, tracker, deadlineMs, signal, onWait } = dependencies;
   const [{ deliveries }, { traffic }] = [tracker, state];

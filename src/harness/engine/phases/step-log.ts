@@ -5,7 +5,7 @@ import type { StepOutcome } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { identifiedStepsOf, type Point } from "../strategies/strategy.ts";
 
-/** Records on the timeline which steps are planned, and how each has ended (rule `recorded-hit`). */
+/** Records on the timeline which steps are planned, and how each has ended (rule `stated-scope`). */
 export class StepLog {
   readonly #timeline: EventSink;
   /** The names of the steps that the timeline has as planned, by id. */

@@ -23,7 +23,7 @@ export interface Strategy extends EventReader {
   readonly named: readonly PlanStep[];
   /** The other scenarios that it may play, as members of a set such as `default`. */
   readonly fromSets: readonly string[];
-  /** Returns the points that must hit, as far as they are known (rule `recorded-hit`). */
+  /** Returns the points that must hit, as far as they are known (rule `stated-scope`). */
   planned(): readonly Point[];
   /**
    * Returns the points to play next, or none if it has none for now. It is called before the application starts, and

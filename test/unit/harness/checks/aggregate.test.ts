@@ -51,7 +51,7 @@ class CheckedRun extends ScriptedRun {
   }
 }
 
-describe("checked-aggregate", () => {
+describe("the option check", () => {
   test("the probes of a partition end with its first fetch", () => {
     const { deliveries } = new CheckedRun().liveness;
     expect([0, 1, 2].map((input) => deliveries.isRequired(input))).toEqual([false, true, false]);

@@ -232,7 +232,7 @@ describe("of two records that were sent together", () => {
   });
 });
 
-describe("blocked-is-not-missing", () => {
+describe("input behind a block", () => {
   test("pending input is not required after the run has given up, but an earlier loss is", () => {
     const run = new IrregularRun();
     run.crashLoop();
@@ -324,7 +324,7 @@ describe("blocked-is-not-missing", () => {
   });
 });
 
-describe("unusual-is-not-owed", () => {
+describe("unusual input", () => {
   test.for([
     ["a valid record that is passed over in silence is a warning", "no-key", "", 1],
     ["one that the application complains about is nothing", "no-key", "error: no key", 0],

@@ -25,7 +25,7 @@ function afterBaseline(sinks?: string[], contents = [0]): PipelineRun {
   return run;
 }
 
-describe("learned-shape: probes", () => {
+describe("probes", () => {
   const pendingOf = ({ deliveries }: PipelineRun) =>
     deliveries.ids.flatMap((_, input) => (deliveries.isPending(input) ? input : []));
 
@@ -83,7 +83,7 @@ describe("learned-shape: probes", () => {
   });
 });
 
-describe("learned-shape: two outputs for each input", () => {
+describe("two outputs for each input", () => {
   test("are no duplicates, and the report states their number", async () => {
     const report = await afterBaseline(undefined, [0, 1]).audit(EXACTLY_ONCE);
     expect(resultOf(report)).toEqual(["passed"]);
@@ -171,7 +171,7 @@ describe("several sinks", () => {
   });
 });
 
-describe("stored-is-not-missing", () => {
+describe("an id in a stored record", () => {
   const sink = { topic: "orders", offsets: [3] };
 
   test("an output that only compaction has removed has arrived, but one never written has not", async () => {
@@ -219,7 +219,7 @@ describe("stored-is-not-missing", () => {
     [["file:out"], ["failed", "missing 103"]],
     [["file:out", "file:out"], ["inconclusive"]],
     [["file:out", "file:dead"], ["inconclusive"]],
-  ])("reused-id: two inputs with one id and outputs in %j", async ([sinks, lines]) => {
+  ])("two inputs with one id and outputs in %j", async ([sinks, lines]) => {
     const run = new PipelineRun(["file:out", "or file:dead"], { idPointer: "/id" });
     run.write(run.feed(0, 0));
     run.endBaseline();
@@ -262,7 +262,7 @@ describe("stored-is-not-missing", () => {
   });
 });
 
-describe("no-aborted-output", () => {
+describe("aborted input", () => {
   /** A read_uncommitted consumer has read an aborted record with this id, and then all of `committed`. */
   function readingAborted(id: string, committed = IDS): Script {
     const script = new Script();
@@ -291,7 +291,7 @@ describe("no-aborted-output", () => {
   });
 });
 
-describe("order-per-key", () => {
+describe("the order of each key", () => {
   /** A driver has written the ids with these keys, to these partitions. */
   function written(keys: string, partitions = [0, 0, 0, 0]): Script {
     const script = new Script();

@@ -38,7 +38,7 @@ test.for<[string, number[] | null, boolean]>([
   expect(redeliveries.map(({ fix }) => fix !== undefined)).toEqual([hasFix]);
 });
 
-describe("too-large-may-be-dropped", () => {
+describe("a record that is too large", () => {
   const [LOW, UNDO] = [{ "max.message.bytes": "78" }, { "max.message.bytes": null }];
 
   /** The write of 102 fails, during or after the time in which a topic's configs are changed. */

@@ -27,7 +27,7 @@ function isExplained(timeMs: number, facts: RunFact[], run: Partial<RunBeginEven
   return check.wasInMemory(facts.filter(({ kind }) => kind === "input").length, sink);
 }
 
-describe("fatal-exit", () => {
+describe("an exit at a fatal error", () => {
   test("an exit at a fatal error may lose what is in memory, but not input that can be delivered again", () => {
     expect(isExplained(2, [BEGIN, FATAL, CRASH])).toBe(true);
     expect(isExplained(2, [BEGIN, FATAL, CRASH], { survivesKill: true })).toBe(false);

@@ -117,7 +117,7 @@ test("an id that is assigned again is a gap, because its output may be that of t
   expect(sinks[0]!.contents!.gaps).toEqual([{ kind: "reused-id", inputs: [1] }]);
 });
 
-describe("reused-id", () => {
+describe("an id that the application reuses", () => {
   const UNIQUE = { headers: { "Idempotency-Key": "{uuid}" } };
   const FIRST = [1, 2, 3, 4, 5];
 

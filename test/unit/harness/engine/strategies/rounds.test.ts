@@ -196,7 +196,7 @@ describe("a round", () => {
   });
 });
 
-test("recorded-hit: for a service with a sink, a set plans only for requests that recur", () => {
+test("stated-scope: for a service with a sink, a set plans only for requests that recur", () => {
   const { rounds, send } = setUp("default", { feed: "topic:in", expect: ["file:out"] });
   const plannedIds = () => rounds.planned().map(({ id }) => id);
   send("Produce");
@@ -211,7 +211,7 @@ test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>(
   ["only older input has arrived", { sinks: ["file:a", "file:b"], input: 0, writes: 0 }, true],
   ["another topic was written", { sinks: ["file:a", "file:b"], input: 1, writes: 1 }, true],
 ])(
-  "recorded-hit: a set's scenarios for writes after a miss during which %s",
+  "stated-scope: a set's scenarios for writes after a miss during which %s",
   ([, { sinks, input, writes }, arePlanned]) => {
     const options = { feed: "topic:in", expect: ["file:a", "file:b"] };
     const { rounds, send, append, next } = setUp("default,leader-move", options);
@@ -231,7 +231,7 @@ test.for<[string, { sinks: string[]; input: number; writes: number }, boolean]>(
   },
 );
 
-test("recorded-hit: writes that begin after the last round add nothing to the plan", async () => {
+test("stated-scope: writes that begin after the last round add nothing to the plan", async () => {
   const { rounds, send, finishRound, endRound } = setUp("default", {
     feed: "topic:in",
     expect: ["file:out"],
