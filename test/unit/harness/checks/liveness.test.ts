@@ -658,7 +658,7 @@ test.for([
   { severity: "warning", doubts: ["any"], verdict: "inconclusive" },
   { severity: "warning", doubts: [], verdict: "passed" },
 ] as const)(
-  "pure-verdict: a finding of severity $severity with the doubts $doubts is $verdict",
+  "a finding of severity $severity with the doubts $doubts is $verdict",
   ({ severity, doubts, verdict }) => {
     expect(verdictOf({ findings: [{ severity }], doubts })).toBe(verdict);
   },
