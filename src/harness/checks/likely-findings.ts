@@ -148,8 +148,8 @@ export class LikelyFindings implements EventReader {
     const { sinks, irregular, repeated } = this.#deliveries;
     const sink = sinks.find((each) => each.name === name);
     if (sink === undefined || irregular.all.length > 0) return 0;
-    const owed = arrived.filter((input) => sink.seenCount(input) <= (sink.shape ?? Infinity));
-    const count = (this.#firstOutputCounts.get(name) ?? 0) + owed.length;
+    const regular = arrived.filter((input) => sink.seenCount(input) <= (sink.shape ?? Infinity));
+    const count = (this.#firstOutputCounts.get(name) ?? 0) + regular.length;
     this.#firstOutputCounts.set(name, count);
     // Only an idempotent application must deliver an input once that the feed has supplied twice.
     return arrivalCount - count - (this.#isIdempotent ? 0 : repeated.size * sink.requiredCount);

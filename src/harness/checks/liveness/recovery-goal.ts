@@ -49,7 +49,8 @@ export class RecoveryGoal implements Goal {
     let isProgress = this.backlog.read(event);
     // An old input with a late acknowledgement makes those before it old too.
     if (event.kind === "input" && isProgress) this.#hasDelivered.clear();
-    else if (event.kind === "input") isProgress = this.#advance(inputCount - 1, false);
+    else if (event.kind === "input" && event.failure === undefined)
+      isProgress = this.#advance(inputCount - 1, false);
     for (const input of deliveries.justArrived)
       if (input >= this.backlog.firstNewInput && this.#advance(input, true)) isProgress = true;
     return isProgress;

@@ -89,7 +89,7 @@ export class Work {
     for (const reader of [aggregate, starts, requestTimeout]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
-    else if (event.kind === "input")
+    else if (event.kind === "input" && event.failure === undefined)
       this.partitions.add(this.deliveries.partitionOf(this.inputCount - 1));
     const { justArrived, acceptedMs } = deliveries;
     for (const input of this.#hasHadFault ? [] : justArrived) {

@@ -85,6 +85,15 @@ describe("an input that was not accepted", () => {
     });
   });
 
+  test("has no partition on which later waits expect new input", () => {
+    const run = failedWith(SINKS);
+    run.wait("recovery", () => {
+      const inputs = run.feed(0);
+      for (const sink of SINKS) run.write(inputs, { sink });
+    });
+    expect(run.waitedMs).toBeLessThan(5_000);
+  });
+
   test("is required in all sinks if one has it", async () => {
     const run = failedWith(["file:rows"]);
     expect(run.deliveries.firstPending).toBe(2);
