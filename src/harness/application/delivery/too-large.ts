@@ -1,6 +1,6 @@
 import { loadCodec } from "../../../protocol/records/compression.ts";
 import type { IdFinder } from "../../checks/evidence/id-matcher.ts";
-import { hasRejected, lowLimitsOf } from "../../checks/evidence/low-limits.ts";
+import { hasRejected, type LowLimit, lowLimitsOf } from "../../checks/evidence/low-limits.ts";
 import { readSends } from "../../checks/evidence/sends.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { LiveLedger } from "../../timeline/open.ts";
@@ -16,8 +16,8 @@ export interface TooLargeDependencies {
 export class TooLargeRecorder implements EventReader {
   readonly #dependencies: TooLargeDependencies;
   #mayFaultHaveEnded = false;
-  /** The number of lowered limits at the last pass over the ledger. Each costs one pass. */
-  #limitCount = 0;
+  /** The lowered limits at the last pass over the ledger. Each costs one pass. */
+  #limits: readonly LowLimit[] = [];
 
   constructor(dependencies: TooLargeDependencies) {
     this.#dependencies = dependencies;
@@ -30,10 +30,19 @@ export class TooLargeRecorder implements EventReader {
   async poll(): Promise<void> {
     if (!this.#mayFaultHaveEnded) return;
     this.#mayFaultHaveEnded = false;
+    const limits = lowLimitsOf(this.#dependencies.ledger.faults());
+    if (limits.length > this.#limits.length) await this.#record(limits);
+  }
+
+  /** Searches once more when all ids are known. An application that buffers its stdout reports an id long after its write. */
+  async finish(): Promise<void> {
+    await this.poll();
+    if (this.#limits.length > 0) await this.#record(this.#limits);
+  }
+
+  async #record(limits: readonly LowLimit[]): Promise<void> {
     const { timeline, ledger, finderOf } = this.#dependencies;
-    const limits = lowLimitsOf(ledger.faults());
-    if (limits.length === this.#limitCount) return;
-    this.#limitCount = limits.length;
+    this.#limits = limits;
     await loadCodec("zstd");
     const inputs = new Set<number>();
     readSends(ledger.requests(), (send, records) => {

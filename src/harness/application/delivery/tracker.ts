@@ -280,7 +280,7 @@ export class DeliveryTracker {
   async #finish(): Promise<void> {
     await this.stopFeed();
     await this.#readAccepted();
-    await this.#tooLarge.poll();
+    await this.#tooLarge.finish();
     const inputs = [...(this.#feed?.reusedIds ?? [])].flatMap(
       (id) => this.#matcher.indexOf(id) ?? [],
     );

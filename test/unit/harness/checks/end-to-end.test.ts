@@ -54,19 +54,27 @@ describe("a record that is too large", () => {
   }
 
   /** Audits a run that has looked up the rejected inputs in the ledger. */
-  async function auditOf(script: Script, arrived: readonly number[]) {
+  async function auditOf(script: Script, arrived: readonly number[], { areIdsLate = false } = {}) {
+    let ids = areIdsLate ? [] : IDS;
     const [{ runEvents }, source] = [delivered(arrived), script.source()];
     const recorder = new TooLargeRecorder({
       timeline: {
         append: (fact) => void runEvents.push({ timeMs: runEvents.at(-1)!.timeMs, ...fact }),
       },
       ledger: { faults: () => source.faults, requests: () => source },
-      finderOf: () => IdMatcher.of(IDS),
+      finderOf: () => IdMatcher.of(ids),
     });
     for (const event of runEvents) recorder.read(event);
     await recorder.poll();
+    ids = IDS;
+    if (areIdsLate) await recorder.finish();
     return script.audit({ runEvents });
   }
+
+  test("excuses an id that the application reports only after the fault", async () => {
+    const script = rejected("MESSAGE_TOO_LARGE", true);
+    expect((await auditOf(script, [0, 2, 3], { areIdsLate: true })).verdict).toBe("passed");
+  });
 
   test("makes the loss a warning, with or without a sink", async () => {
     const report = await auditOf(rejected("MESSAGE_TOO_LARGE", true), [0, 2, 3]);
