@@ -1,4 +1,3 @@
-import { FatalExits } from "../../checks/fatal-exits.ts";
 import type { Liveness } from "../../checks/liveness/liveness.ts";
 import type { RunEvent, StepOutcome } from "../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
@@ -31,7 +30,6 @@ export class Attempts implements Strategy {
   /** Null before the first point and after the last. */
   #current: Attempt | null = null;
   readonly #liveness: Liveness;
-  readonly #fatalExits = new FatalExits();
   /** The wait that ends a point. A command need not catch up. */
   #lastGoal: "catch-up" | "recovery" = "catch-up";
 
@@ -41,13 +39,12 @@ export class Attempts implements Strategy {
   }
 
   read(event: RunEvent): void {
-    this.#fatalExits.read(event);
     if (event.kind === "run-begin" && !event.isService) this.#lastGoal = "recovery";
     const attempt = this.#current;
     if (attempt === null) return;
     if (event.kind === "step-begin") attempt.startMs ??= event.timeMs;
     if (attempt.startMs === null) return;
-    attempt.hasExited = this.#fatalExits.hasJustExited;
+    attempt.hasExited = this.#liveness.deliveries.fatalExits.hasJustExited;
     if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
     else if (event.kind === "request" && event.request.timestampMs >= attempt.startMs)
       attempt.requests.add(event.request);
