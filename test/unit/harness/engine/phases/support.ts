@@ -5,10 +5,14 @@ import { requestFacts, type RequestOptions } from "../../checks/support/scripted
 
 /** A live state on a scripted clock. Each tick of a wait takes a second, and runs `onTick`. */
 export class ScriptedState implements LiveState {
-  readonly traffic = new Traffic();
+  readonly traffic: Traffic;
   deliveryPollMs = 0;
   nowMs = 1_000_000;
   onTick = (): void => undefined;
+
+  constructor(traffic = new Traffic()) {
+    this.traffic = traffic;
+  }
 
   append(fact: RunFact): void {
     this.traffic.read({ ...fact, timeMs: this.nowMs });

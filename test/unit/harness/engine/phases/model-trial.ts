@@ -1,0 +1,122 @@
+// Takes a model application through the real phases and the real audit, in virtual time.
+import { ignore } from "../../../../../src/base/ignore.ts";
+import { LikelyFindings } from "../../../../../src/harness/checks/likely-findings.ts";
+import { configOf } from "../../../../../src/harness/engine/config.ts";
+import { FaultPhase } from "../../../../../src/harness/engine/phases/faults.ts";
+import { type PhaseDependencies, Phases } from "../../../../../src/harness/engine/phases/phases.ts";
+import { Recovery } from "../../../../../src/harness/engine/phases/recovery.ts";
+import { FixedPlan } from "../../../../../src/harness/engine/strategies/fixed-plan.ts";
+import type { Scenario } from "../../../../../src/harness/faults/types.ts";
+import type { RunPhase } from "../../../../../src/harness/report/reporter.ts";
+import { Script } from "../../checks/support/script.ts";
+import { FakeTarget } from "../../faults/fake-target.ts";
+import { type Design, ModelApplication, type Reaction } from "./model-application.ts";
+import { ScriptedState } from "./support.ts";
+
+export interface Step {
+  /** A `restarting` step restarts the application at its end. */
+  readonly stage: NonNullable<Scenario["stage"]>;
+  /** How long the fault keeps the application from writing. */
+  readonly outageSeconds: number;
+  readonly reaction: Reaction;
+}
+
+const CONFIG = configOf({ command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] });
+const MAX_RUN_MS = 2 * 3_600_000;
+
+/** Plays the steps, and returns the results of the audit with the truth. Rejects if the run hangs or breaks. */
+export async function playModel(design: Design, steps: readonly Step[], bails = false) {
+  const model = new ModelApplication(design);
+  const { run } = model;
+  const [state, startMs] = [new ScriptedState(run.views.traffic), run.nowMs];
+  state.onTick = () => {
+    if (state.nowMs > startMs + MAX_RUN_MS) throw new Error("The run does not end.");
+    run.nowMs = state.nowMs;
+    model.tick();
+  };
+  const scenarios = new Map(
+    steps.map((step, index) => [`step-${index}`, scenarioOf(step, model, state)]),
+  );
+  const config = { ...CONFIG, scenarios, bails, durationMs: 0 };
+  const dependencies = dependenciesOf(model, state, config);
+  await new Phases(dependencies, config).run(new AbortController().signal);
+  dependencies.enter("stopping");
+  model.stop();
+  const { verdict, findings, doubts } = await new Script().audit({ runEvents: run.events });
+  const errors = findings.filter(({ severity }) => severity === "error");
+  return {
+    verdict,
+    doubts,
+    errorKinds: [...new Set(errors.map(({ kind }) => kind))].sort(),
+    missingIds: errors.flatMap(({ kind, sampleIds = [] }) => (kind === "missing" ? sampleIds : [])),
+    lostIds: model.lostIds,
+    stepCount: dependencies.faults.results.length,
+    seconds: (state.nowMs - startMs) / 1_000,
+  };
+}
+
+function scenarioOf(step: Step, model: ModelApplication, state: ScriptedState): Scenario {
+  return {
+    apis: ["Produce"],
+    needs: [],
+    stage: step.stage,
+    play(run) {
+      model.isCutOff = true;
+      state.tick(step.outageSeconds);
+      model.isCutOff = false;
+      if (step.stage === "restarting") model.restart();
+      model.react(step.reaction);
+      run.log("The fault has ended.");
+      return Promise.resolve();
+    },
+  };
+}
+
+function dependenciesOf(model: ModelApplication, state: ScriptedState, config: typeof CONFIG) {
+  const [{ run }, { liveness }] = [model, model.run];
+  const likely = new LikelyFindings(liveness, {}, ignore);
+  const append = run.append.bind(run);
+  state.append = run.append = (fact) => {
+    if (fact.kind === "engine-error") throw new Error(fact.error);
+    append(fact);
+    likely.read(run.events.at(-1)!);
+  };
+  const recovery = new Recovery(state, liveness, {
+    restart: () => Promise.resolve(model.restart()),
+    skip: () => Promise.resolve(false),
+    clusterProblems: () => Promise.resolve([]),
+  });
+  const plan = Array.from(config.scenarios.keys(), (scenario) => ({ scenario, pauseMs: 0 }));
+  const faults = new FaultPhase(
+    {
+      state,
+      timeline: state,
+      recovery,
+      likely,
+      application: null,
+      strategy: new FixedPlan(plan, config.startTimeoutMs),
+      target: new FakeTarget(plan.map(() => "Produce")),
+      waitForCheck: () => Promise.resolve(true),
+      onNext: ignore,
+      onResult: ignore,
+    },
+    config,
+  );
+  const application = {
+    exited: new Promise(ignore),
+    start() {
+      model.start(0);
+      return null;
+    },
+    stopRepeating: ignore,
+    stopDrivers: ignore,
+  };
+  const tracker = {
+    deliveries: liveness.deliveries,
+    startFeed: () => (model.isFed = true),
+    stopFeed: () => (model.isFed = false),
+  };
+  const enter = (phase: RunPhase): void => run.append({ kind: "phase", phase });
+  // The phases of a service use no other members of the application and the tracker.
+  return { application, tracker, state, faults, recovery, enter } as unknown as PhaseDependencies;
+}
