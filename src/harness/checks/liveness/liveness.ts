@@ -6,7 +6,8 @@ import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
-import { findBlindSpot, noProgress, stallOfGroup } from "./labels.ts";
+import { findBlindSpot, stallOfGroup } from "./labels.ts";
+import { type GoalName, Lapses } from "./lapses.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
 import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
@@ -38,16 +39,6 @@ export interface FinalSinks {
   readonly isReadable: boolean;
 }
 
-type GoalName = WaitGoal["goal"];
-
-/** A wait that has run out. Whatever follows, it stays in the result (rule `harm-stays`). */
-interface Lapse {
-  readonly name: GoalName;
-  readonly status: WaitStatus;
-  /** `Stall.resumedAt` documents it. */
-  resumedAt?: number;
-}
-
 /**
  * Follows the waits of a run. The engine asks `wait` whether to wait on, and records when it stops. The labels and the
  * result follow from the events alone, so the audit of a saved run has the same.
@@ -65,11 +56,12 @@ export class Liveness {
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
-  readonly #lapses: Lapse[] = [];
+  readonly #lapses: Lapses;
   /** The inputs and the partitions that have had a whole timeout, and get no second one at the end of a stage. */
   readonly #overdueInputs = new Set<number>();
   #stuckPartitions: readonly number[] = [];
   #lagStalls: readonly Stall[] = [];
+  /** Whether the last wait of a service has ended in the regular way. */
   #hasDrained = false;
   /** Whether a wait has run out for a reason that says nothing about the application's input. */
   #isBlind = false;
@@ -78,6 +70,7 @@ export class Liveness {
   constructor(traffic: Traffic, deliveries: Deliveries) {
     this.#work = new Work(traffic, deliveries);
     this.#completion = new Completion(this.#work);
+    this.#lapses = new Lapses(this.#work);
     this.#blocks = new Blocks(deliveries);
   }
 
@@ -88,7 +81,7 @@ export class Liveness {
 
   /** The number of waits that have run out, not counting blocks and the option `check`. */
   get lapseCount(): number {
-    return this.#lapses.length;
+    return this.#lapses.count;
   }
 
   /** Whether the application has stopped although it has work, so that a restart may help. */
@@ -117,7 +110,7 @@ export class Liveness {
       else this.#end(wait.goal, wait.silenceUntil(event.timeMs));
     } else if (event.kind === "cluster-health" && event.problems.length > 0) {
       // The application is not to blame for the last wait if a node has failed by itself.
-      if (this.#lapses.at(-1)?.status === this.lastStatus) this.#lapses.pop();
+      this.#lapses.withdraw(this.lastStatus);
       [this.#isBlind, this.hasRecovered] = [true, false];
     }
   }
@@ -125,7 +118,7 @@ export class Liveness {
   /** Returns the result after the last event. `sinks` is null if the run has none. */
   result(sinks: FinalSinks | null): LivenessResult {
     const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
-    const statuses = this.#lapses.flatMap((lapse) => this.#finalStatusOf(lapse, sinks) ?? []);
+    const statuses = this.#lapses.finalStatuses(sinks);
     // If nothing has ever arrived, the description of the application is wrong rather than the application.
     const hasWorked = sinks?.arrivedCount !== 0;
     return {
@@ -163,22 +156,19 @@ export class Liveness {
   }
 
   #end(goal: Goal, silence: Silence): void {
-    const [work, name] = [this.#work, this.goalName];
-    const status = (this.lastStatus = goal.isMet
-      ? { state: "recovered" }
-      : this.#label(goal, silence));
+    const name = this.goalName;
+    const status: WaitStatus = goal.isMet ? { state: "recovered" } : this.#label(goal, silence);
+    this.lastStatus = status;
+    // `Aggregate` decides what a failing command means.
     if (name === "check") return;
-    if ("stalls" in status || "doubt" in status) this.#addLapse({ name, status });
+    this.#lapses.add(name, status, { wasWorking: this.hasRecovered });
+    // A failover changes nothing else, because its node comes back.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
-    // The node of a failover comes back, and an application that has gone past some input still works.
-    else if (name !== "failover")
-      this.hasRecovered &&= ["recovered", "overdue"].includes(status.state);
-    if (name !== "end" || !work.run.isService) return;
-    this.#hasDrained = true;
-    if (work.inputTopic === null)
-      this.#lagStalls = work.groupsWithLag.map((group) => stallOfGroup(work, silence, group));
+    else if (name === "catch-up") this.#endStage(status);
+    else if (name === "end") this.#endRun(status, silence);
   }
 
+  /** A blind spot or a block explains a wait that has run out better than the goal's own label. */
   #label(goal: Goal, silence: Silence): WaitStatus {
     const [status, name] = [goal.label(silence), this.goalName];
     if (status.state === "recovered" || name === "check" || !this.#work.run.isService)
@@ -190,40 +180,27 @@ export class Liveness {
     return block === null ? status : { state: "blocked", block };
   }
 
-  #addLapse(lapse: Lapse): void {
-    const [{ name, status }, previous] = [lapse, this.#lapses.at(-1)];
-    // The first wait that runs out tells what has happened. Until the application works again, others only repeat it.
-    if (this.hasRecovered || previous?.status.state !== status.state) this.#lapses.push(lapse);
-    if (name !== "catch-up" || !("stalls" in status)) return;
-    for (const input of status.stalls[0]?.inputs ?? []) this.#overdueInputs.add(input);
-  }
-
   #endRecovery(goal: RecoveryGoal, { state }: WaitStatus): void {
     this.hasRecovered = state === "recovered";
     this.#stuckPartitions = goal.stuckPartitions;
     if (!this.hasRecovered || !this.#work.run.isService) return;
     this.firstUnpassed = goal.backlog.firstNewInput;
-    for (const lapse of this.#lapses) lapse.resumedAt ??= this.firstUnpassed;
+    this.#lapses.resumeAt(this.firstUnpassed);
   }
 
-  /** Returns what a lapse means, now that it is known which of its inputs have arrived in the end. */
-  #finalStatusOf({ name, status, resumedAt }: Lapse, sinks: FinalSinks | null): WaitStatus | null {
-    if (!("stalls" in status)) return status;
-    const stalls = status.stalls.map((each) => ({ ...each, resumedAt }));
-    const [stall] = stalls;
-    if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
-    // A read that hangs reports its error only later.
-    if (!sinks.isReadable && resumedAt === undefined) return null;
-    return this.#finalStallOf(name, stall, status.state === "stalled");
+  /** An application that has gone past some input still works. */
+  #endStage(status: WaitStatus): void {
+    this.hasRecovered &&= status.state === "recovered" || status.state === "overdue";
+    if (!("stalls" in status)) return;
+    for (const input of status.stalls[0]?.inputs ?? []) this.#overdueInputs.add(input);
   }
 
-  /** Input that has arrived only after its wait had run out, as after a restart, is a stall too. */
-  #finalStallOf(name: GoalName, stall: Stall, wasWaiting: boolean): WaitStatus | null {
-    const late = (stall.inputs ?? []).filter((input) => this.deliveries.hasArrived(input));
-    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [stall] };
-    // An application that writes in batches keeps the last one until it gets more input, or is stopped.
-    if (late.length === 0 || name === "end") return null;
-    if (!this.#work.hasFeed && name !== "failover") return noProgress(this.#work, stall);
-    return { state: "stalled", stalls: [{ ...stall, inputs: late, count: late.length }] };
+  #endRun(status: WaitStatus, silence: Silence): void {
+    const work = this.#work;
+    this.#endStage(status);
+    if (!work.run.isService) return;
+    this.#hasDrained = true;
+    if (work.inputTopic === null)
+      this.#lagStalls = work.groupsWithLag.map((group) => stallOfGroup(work, silence, group));
   }
 }

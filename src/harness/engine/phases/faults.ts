@@ -148,11 +148,7 @@ export class FaultPhase {
     this.#hasRunOut = false;
     if (this.#config.catchUp) await this.#warmUp(signal);
     do {
-      for (let points; !signal.aborted && (points = this.#takePoints()).length > 0;) {
-        if (this.#areIrreversible(points) && !(await this.#settle(signal))) return;
-        await this.#play(points);
-        if (!(await this.#waitFor("recovery", signal)) || !(await this.#mayGoOn(signal))) return;
-      }
+      if (!(await this.#playKnownPoints(signal))) return;
       await this.#releaseWrites();
     } while (!signal.aborted && (await strategy.waitForMore?.(until, endMs)) === true);
     await until((nowMs) => nowMs >= endMs);
@@ -169,6 +165,19 @@ export class FaultPhase {
   /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
     this.#log.plan(this.#dependencies.strategy.planned());
+  }
+
+  /** Plays the points that the strategy has for now, with a wait after each. Resolves with whether the faults go on. */
+  async #playKnownPoints(signal: AbortSignal): Promise<boolean> {
+    while (!signal.aborted) {
+      const points = this.#takePoints();
+      if (points.length === 0) break;
+      if (this.#areIrreversible(points) && !(await this.#endStage(signal))) return false;
+      await this.#play(points);
+      if (!(await this.#waitOrRestart("recovery", signal))) return false;
+      if (!(await this.#lookForHarm(signal))) return false;
+    }
+    return true;
   }
 
   async #play(points: readonly Point[]): Promise<void> {
@@ -198,13 +207,13 @@ export class FaultPhase {
   }
 
   /** Ends a stage: waits for all input so far. The feed goes on, because a batch may need more input to be written. */
-  async #settle(signal: AbortSignal): Promise<boolean> {
-    const mayGoOn = await this.#waitFor("catch-up", signal);
+  async #endStage(signal: AbortSignal): Promise<boolean> {
+    const mayGoOn = await this.#waitOrRestart("catch-up", signal);
     return mayGoOn && (await this.#dependencies.waitForCheck(signal)) && !signal.aborted;
   }
 
   /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
-  async #waitFor(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
+  async #waitOrRestart(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
     const [{ recovery }, { bails, catchUp }] = [this.#dependencies, this.#config];
     const { liveness } = recovery;
     // A wait within the step may have run out already.
@@ -215,7 +224,7 @@ export class FaultPhase {
   }
 
   /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
-  async #mayGoOn(signal: AbortSignal): Promise<boolean> {
+  async #lookForHarm(signal: AbortSignal): Promise<boolean> {
     const [{ likely, waitForCheck }, { bails, catchUp, situation }] = [
       this.#dependencies,
       this.#config,
@@ -223,7 +232,7 @@ export class FaultPhase {
     const suspicion = bails ? likely.current?.kind : undefined;
     // An output cannot be taken back, but a missing input may still arrive.
     if (suspicion !== undefined && suspicion !== "missing") return this.#bail();
-    if (suspicion === "missing" || catchUp) return await this.#settle(signal);
+    if (suspicion === "missing" || catchUp) return await this.#endStage(signal);
     // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
     return situation.survivesKill || (await waitForCheck(signal));
   }
