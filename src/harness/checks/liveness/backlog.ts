@@ -1,14 +1,33 @@
-import type { GroupLagEvent, RunEvent } from "../../timeline/run-events.ts";
+import type {
+  GroupLagEvent,
+  InputEvent,
+  RunEvent,
+  SinkReadEvent,
+} from "../../timeline/run-events.ts";
 import type { Work } from "./work.ts";
 
-/** The work that the application had when a wait began. Input is old or new by that time. */
+interface GroupProgress {
+  /** The first measurement in the wait. */
+  readonly first: GroupLagEvent;
+  /** The max sum of the group's offsets since, and the same without its commits of new input. */
+  readonly committed: number;
+  readonly oldCommitted: number;
+}
+
+/**
+ * The work that the application had when a wait began. Input is old or new by that time. Work on new input is no progress
+ * here, or the healthy partitions and sinks would prolong the wait for a stuck one.
+ */
 export class Backlog {
   /** The input after the last one that was sent before the wait began. */
   firstNewInput: number;
   readonly #work: Work;
   readonly #beginMs: number;
-  /** For each group, its first measurement in the wait, and the max sum of its offsets since. */
-  readonly #groups = new Map<string, { readonly first: GroupLagEvent; committed: number }>();
+  readonly #groups = new Map<string, GroupProgress>();
+  /** The offset of the first new input in each partition of the feed's topic. */
+  readonly #firstNewOffsets = new Map<number, number>();
+  /** The sinks that have an output of new input. */
+  readonly #currentSinks = new Set<string>();
   #outputCount: number;
   /** The outputs up to this count may be a replay of old input. Further ones are a loop. */
   #maxOutputCount: number;
@@ -39,20 +58,30 @@ export class Backlog {
   /** Returns whether the event is about this work: some of it is accepted, delivered, replayed or committed. */
   read(event: RunEvent): boolean {
     if (event.kind === "group-lag") return this.#readLag(event);
-    if (event.kind === "sink-read") return this.#readOutputs();
+    if (event.kind === "sink-read") return this.#readOutputs(event);
     // A crash loop writes the same outputs after each start.
     if (event.kind === "process-exit" && event.ownCode !== undefined) this.#maxOutputCount = 0;
+    return event.kind === "input" && this.#readInput(event, event.timeMs);
+  }
+
+  #readInput({ partition, offset, latencyMs = 0 }: InputEvent, timeMs: number): boolean {
     // The application may have processed an input long before its acknowledgement.
-    const isOld = event.kind === "input" && event.timeMs - (event.latencyMs ?? 0) < this.#beginMs;
-    if (isOld) this.firstNewInput = this.#work.inputCount;
+    const isOld = timeMs - latencyMs < this.#beginMs;
+    if (isOld) {
+      this.firstNewInput = this.#work.inputCount;
+      this.#firstNewOffsets.clear();
+      this.#currentSinks.clear();
+    } else if (offset !== undefined && !this.#firstNewOffsets.has(partition))
+      this.#firstNewOffsets.set(partition, offset);
     return isOld;
   }
 
-  #readOutputs(): boolean {
+  #readOutputs({ sink, arrived }: SinkReadEvent): boolean {
     const { justArrived, newestArrived, arrivalCount } = this.#work.deliveries;
-    // Once new input comes through, the healthy partitions must not prolong the wait for a stuck one.
+    if (arrived.some((input) => input >= this.firstNewInput)) this.#currentSinks.add(sink);
     const isReplay =
       newestArrived < this.firstNewInput &&
+      !this.#currentSinks.has(sink) &&
       this.#outputCount < Math.min(arrivalCount, this.#maxOutputCount);
     this.#outputCount = Math.max(this.#outputCount, arrivalCount);
     return isReplay || justArrived.some((input) => input < this.firstNewInput);
@@ -60,9 +89,23 @@ export class Backlog {
 
   #readLag(lag: GroupLagEvent): boolean {
     if (lag.startMs < this.#beginMs) return false;
-    const { first = lag, committed = lag.committed } = this.#groups.get(lag.group) ?? {};
-    this.#groups.set(lag.group, { first, committed: Math.max(committed, lag.committed) });
-    return committed < Math.min(lag.committed, endOf(first));
+    const [{ group, committed }, oldCommitted] = [lag, lag.committed - this.#countNewCommits(lag)];
+    const known = this.#groups.get(group) ?? { first: lag, committed, oldCommitted };
+    this.#groups.set(group, {
+      first: known.first,
+      committed: Math.max(known.committed, committed),
+      oldCommitted: Math.max(known.oldCommitted, oldCommitted),
+    });
+    return known.oldCommitted < Math.min(oldCommitted, endOf(known.first));
+  }
+
+  /** Returns the number of offsets that a group has committed beyond the old input. */
+  #countNewCommits({ offsets = [] }: GroupLagEvent): number {
+    let count = 0;
+    for (const { topic, partition, offset } of offsets)
+      if (topic === this.#work.inputTopic)
+        count += Math.max(0, offset - (this.#firstNewOffsets.get(partition) ?? offset));
+    return count;
   }
 }
 

@@ -58,10 +58,15 @@ export class Lapses {
   /** Input that has arrived only after its wait had run out, as after a restart, is a stall too. */
   #finalStallOf(name: GoalName, stall: Stall, wasWaiting: boolean): WaitStatus | null {
     const { deliveries, hasFeed } = this.#work;
-    const late = (stall.inputs ?? []).filter((input) => deliveries.hasArrived(input));
-    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [stall] };
+    const { inputs = [] } = stall;
+    const late = inputs.filter((input) => deliveries.hasArrived(input));
+    const isDone = (input: number): boolean =>
+      deliveries.hasArrived(input) || deliveries.irregular.isCommitted(input) === true;
     // An application that writes in batches keeps the last one until it gets more input, or is stopped.
-    if (late.length === 0 || name === "end") return null;
+    const isLastBatch = name === "end" && late.length > 0;
+    if (isLastBatch && inputs.every(isDone)) return null;
+    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [stall] };
+    if (late.length === 0 || isLastBatch) return null;
     if (!hasFeed && name !== "failover") return noProgress(this.#work, stall);
     return { state: "stalled", stalls: [{ ...stall, inputs: late, count: late.length }] };
   }

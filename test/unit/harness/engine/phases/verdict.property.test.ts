@@ -101,7 +101,11 @@ test.for([false, true])(
         const play = (reaction: Reaction) => {
           const step: Step = { stage: "ordinary", outageSeconds: outage, reaction };
           const last: Step = { ...step, stage: "irreversible", reaction: NONE };
-          return playModel({ ...design, batchSize: 1 }, [...Array<Step>(count).fill(step), last], bails);
+          return playModel(
+            { ...design, batchSize: 1 },
+            [...Array<Step>(count).fill(step), last],
+            bails,
+          );
         };
         const [prompt, delayed] = [await play(NONE), await play({ kind: "delay", seconds: 60 })];
         expect(delayed.verdict).toBe("passed");
