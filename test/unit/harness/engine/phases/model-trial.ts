@@ -82,7 +82,7 @@ function dependenciesOf(model: ModelApplication, state: ScriptedState, config: t
     likely.read(run.events.at(-1)!);
   };
   const recovery = new Recovery(state, liveness, {
-    restart: () => Promise.resolve(model.restart()),
+    restart: () => Promise.resolve().then(() => model.restart()),
     skip: () => Promise.resolve(false),
     clusterProblems: () => Promise.resolve([]),
   });

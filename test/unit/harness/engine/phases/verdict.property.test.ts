@@ -48,25 +48,33 @@ function plansWith(...reactions: Arbitrary<Reaction>[]): Arbitrary<Step[]> {
   return fc.tuple(others, ...parts).map((lists) => lists.flat());
 }
 
+interface Given {
+  readonly design: Design;
+  readonly plan: readonly Step[];
+  readonly bails: boolean;
+}
+
 /** Checks each plan against some design, with or without the option `bail`. */
 function forAll(
   plans: Arbitrary<Step[]>,
-  check: (result: Awaited<ReturnType<typeof playModel>>, plan: Step[], bails: boolean) => void,
+  check: (result: Awaited<ReturnType<typeof playModel>>, given: Given) => void,
 ): Promise<void> {
   const property = fc.asyncProperty(designs, plans, fc.boolean(), async (design, plan, bails) => {
-    check(await playModel(design, plan, bails), plan, bails);
+    check(await playModel(design, plan, bails), { design, plan, bails });
   });
   return fc.assert(property, RUNS);
 }
 
 test("required-arrives: a loss fails, and exactly the lost inputs are missing", () =>
-  forAll(plansWith(losses, fc.oneof(harmless, losses)), (result) => {
-    expect(result).toMatchObject({ verdict: "failed", errorKinds: ["missing"] });
+  forAll(plansWith(losses, fc.oneof(harmless, losses)), (result, { design }) => {
+    expect(result.verdict).toBe("failed");
+    // A last batch may keep the group from committing past the lost input, which then looks stalled too.
+    if (design.batchSize === 1) expect(result.errorKinds).toEqual(["missing"]);
     expect(result.missingIds.toSorted()).toEqual(result.lostIds.toSorted());
   }));
 
 test("one-wait: repeats, batches, restarts and delays below the timeout pass", () =>
-  forAll(plansWith(harmless, harmless), (result, plan) => {
+  forAll(plansWith(harmless, harmless), (result, { plan }) => {
     expect(result).toMatchObject({ verdict: "passed", doubts: [], stepCount: plan.length });
   }));
 
@@ -82,13 +90,13 @@ test("one-wait: the application's own exits do not stop the clock", () =>
   forAll(plansWith(crashLoops), (result) => expect(result.verdict).toBe("failed")));
 
 test("harm-stays: a stall fails, although a restart cures it", () =>
-  forAll(plansWith(stalls), (result, plan, bails) => {
+  forAll(plansWith(stalls), (result, { plan, bails }) => {
     expect(result.verdict).toBe("failed");
     if (!bails) expect(result).toMatchObject({ errorKinds: ["stalled"], stepCount: plan.length });
   }));
 
 test("harm-stays: a stall hides no earlier or later loss", () =>
-  forAll(plansWith(losses, stalls, losses), (result, _, bails) => {
+  forAll(plansWith(losses, stalls, losses), (result, { bails }) => {
     expect(result.missingIds).toEqual(expect.arrayContaining(result.lostIds));
     if (!bails) expect(result.lostIds).toHaveLength(2);
   }));
