@@ -11,6 +11,8 @@ import { installCopy } from "./support/workspace.ts";
 
 const SOURCES = "test/field/schemas";
 const PYTHON = "software/bin/python";
+/** A run that loses input waits out the recovery timeout. */
+const IMPATIENT = "--recovery-timeout 30s";
 let folder: string;
 
 beforeEach(async () => {
@@ -71,7 +73,7 @@ describe.for([
   });
 
   test("the lossy pipeline fails with the true count", async () => {
-    const report = await run(flags, `pipeline.py ${format} lossy`);
+    const report = await run(`${flags} ${IMPATIENT}`, `pipeline.py ${format} lossy`);
     expect(report.verdict).toBe("failed");
     for (const { cause } of errorsIn(report))
       expect(cause).toContain("committed past these records before their results were in a sink");
@@ -80,7 +82,7 @@ describe.for([
 
   test("short ids that a producer reports are decoded, also by a later audit", async () => {
     const accepted = String.raw`--service --accepted stdout:accepted\s(\d+) --faults zombie-leader`;
-    const report = await run(accepted, `producer.py ${format}`);
+    const report = await run(`${accepted} ${IMPATIENT}`, `producer.py ${format}`);
     expect(errorsIn(report).map(({ kind }) => kind)).toEqual(["missing", "lost"]);
     const [missing, lost] = errorsIn(report);
     expect([missing!.count, missing!.cause]).toEqual([lost!.count, lost!.cause]);

@@ -76,7 +76,8 @@ describe.concurrent("the verdict", { timeout: 10 * 60_000 }, () => {
   });
 
   test("is failed for a pipeline with acks=1 that writes less often than its feed", async () => {
-    expect((await runApp("pipeline 1 0.5", PIPELINE)).kinds).toContain("missing");
+    const { kinds } = await runApp("pipeline 1 0.5", { ...PIPELINE, recoveryTimeoutMs: 30_000 });
+    expect(kinds).toContain("missing");
   });
 
   test.for<[string, string, RunOptions]>([

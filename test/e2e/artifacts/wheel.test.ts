@@ -47,6 +47,8 @@ test.each([
   { acks: "all", exitCode: 0, verdict: "PASSED" },
 ])("holdfast run reports $verdict for acks=$acks", async ({ acks, exitCode, verdict }) => {
   const options = ["--feed", "stdin", "--expect", "topic:orders", "--faults", "unreplicated-tail"];
+  // A run that loses input waits out the recovery timeout.
+  if (exitCode !== 0) options.push("--recovery-timeout", "5s");
   const command = ["run", ...options, "--", "python", "gateway.py", acks];
   const result = await user.run("holdfast", command, { env, folder: EXAMPLE });
   expect(result).toMatchObject({ exitCode });
