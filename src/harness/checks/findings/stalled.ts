@@ -39,7 +39,7 @@ export function tallyOfStall(
   );
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const clientIds = new Set(stalls.map(({ lastRequest }) => lastRequest?.clientId ?? null));
-  const fault = faultBefore(evidence, lastProgressMs);
+  const fault = faultBefore(evidence, lastProgressMs, endMs);
   return findings.tally({
     kind: "stalled",
     severity: "error",
@@ -55,10 +55,9 @@ export function tallyOfStall(
   });
 }
 
-function faultBefore(evidence: Evidence, timeMs: number): LedgerFault | null {
-  return (
-    faultNear(evidence, timeMs) ??
-    evidence.cluster.faults.findLast(({ startMs }) => startMs <= timeMs) ??
-    null
-  );
+/** The run goes on after a stall, so a nearby fault may have begun only after its end. */
+function faultBefore(evidence: Evidence, timeMs: number, endMs: number): LedgerFault | null {
+  const near = faultNear(evidence, timeMs);
+  if (near !== null && near.startMs < endMs) return near;
+  return evidence.cluster.faults.findLast(({ startMs }) => startMs <= timeMs) ?? null;
 }
