@@ -77,8 +77,8 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: every input is taken for a probe, which need not arrive",
     file: "harness/checks/deliveries.ts",
-    from: "this.#probes?.has(input, this.partitionOf(input)) !== true",
-    to: "this.#probes === null",
+    from: "this.#probes?.has(input, this.partitionOf(input)) === true",
+    to: "this.#probes !== null",
   },
   {
     name: "miss: one partition that delivers hides another that is stuck",
