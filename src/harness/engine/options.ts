@@ -39,8 +39,8 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
    */
   readonly durationMs?: number | undefined;
   /**
-   * How long the application may make no progress on a healthy cluster, in milliseconds. Default: 15 seconds
-   * more than the longest timeout that its clients have announced, and at least 30,000.
+   * How long the application may make no progress on a healthy cluster, in milliseconds. Default: 90,000,
+   * or more if its clients' timeouts or its delay in the baseline need it.
    */
   readonly recoveryTimeoutMs?: number | undefined;
   /** How long a command that is not a service may run on after the recovery, in milliseconds. Default: 60,000. */

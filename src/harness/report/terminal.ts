@@ -98,7 +98,7 @@ function stepReporter(log: ProgressLog, prefix: string): Reporter {
     onRecoveryTimeout(timeoutMs) {
       const seconds = Math.round(timeoutMs / 1000);
       log.say(
-        `${prefix}The application may make no progress for ${seconds} s (--recovery-timeout).`,
+        `${prefix}The run waits up to ${seconds} s for the application to make progress (--recovery-timeout).`,
       );
     },
     onLikelyFinding: (finding) => log.alert(prefix + describeLikelyFinding(finding)),
