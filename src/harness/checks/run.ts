@@ -65,7 +65,9 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
   );
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
-  const checked = checkOutput(check, liveness, hasEndedEarly);
+  // An obstacle keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
+  const isExcused = doubts.length + lasting.length > obstacles.length;
+  const checked = checkOutput(check, liveness, { hasEndedEarly, isExcused });
   return {
     hasCheck: aggregate.isChecked,
     wrongOutput: checked.wrongOutput,
@@ -88,12 +90,15 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
 function checkOutput(
   { aggregate, deliveries, lastStatus }: Liveness,
   { hasRecoveryEnded }: LivenessResult,
-  hasEndedEarly: boolean,
+  { hasEndedEarly, isExcused }: { readonly hasEndedEarly: boolean; readonly isExcused: boolean },
 ): Pick<CheckedRun, "wrongOutput" | "doubts"> & { readonly hasEndedEarly: boolean } {
   if (!aggregate.isChecked)
     return { wrongOutput: undefined, doubts: doubtUnchecked(deliveries), hasEndedEarly };
   const hasHadTime = hasRecoveryEnded && lastStatus.state === "overdue";
-  const { wrongOutput, doubt } = aggregate.result({ hasHadTime, hasEndedEarly });
+  const { wrongOutput, doubt } = aggregate.result({
+    hasHadTime,
+    hasEndedEarly: hasHadTime ? isExcused : hasEndedEarly,
+  });
   return {
     wrongOutput,
     doubts: doubt === undefined ? [] : [doubt],

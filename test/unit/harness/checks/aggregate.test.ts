@@ -112,6 +112,12 @@ describe("the option check", () => {
     expect((await new CheckedRun().recover(WRONG).audit({ last })).codes).toEqual(["run-broke"]);
   });
 
+  test("a wrong output stays a finding beside an obstacle", async () => {
+    const last = { kind: "obstacle", code: "tool-failed", tool: "ps", error: "Timeout." } as const;
+    const { codes } = await new CheckedRun().recover(WRONG).audit({ last });
+    expect(codes).toEqual(["wrong-output", "tool-failed"]);
+  });
+
   test("a failing check is no further harm after a stall", async () => {
     const run = new CheckedRun();
     run.send("Fetch", { group: "counter" });
