@@ -272,11 +272,13 @@ export class Deliveries implements InputFacts {
 
   #readOutputs(name: string, inputs: readonly number[], read: (sink: SinkOutputs) => void): void {
     const awaited = new Set(inputs.filter((input) => !this.hasArrived(input)));
+    const { withdrawn } = this.#sinkOf(name);
     read(this.#sinkOf(name));
     this.justArrived = [...awaited].filter((input) => this.hasArrived(input));
-    // An input that was not accepted becomes required with its first output.
-    for (const input of awaited)
-      if (this.unaccepted.has(input)) this.#firstPending = Math.min(this.#firstPending, input);
+    // An input that was not accepted is required whenever a sink has it.
+    for (const input of [...awaited, ...withdrawn])
+      if (this.unaccepted.has(input) && this.isPending(input))
+        this.#firstPending = Math.min(this.#firstPending, input);
     this.arrivedCount += this.justArrived.length;
     for (const input of this.justArrived) this.newestArrived = Math.max(this.newestArrived, input);
     // A probe that arrives only when the application is stopped has not made any input required.

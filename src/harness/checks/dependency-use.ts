@@ -25,11 +25,11 @@ export function withMissed(
   required: readonly Omit<MissedDependency, "wasCalled">[],
 ): DependencyScope {
   const missed = new Map<string, MissedDependency>();
-  for (const { name, origin } of required) {
+  for (const { name, origin, noRelay } of required) {
     const needsFault = required.some((each) => each.name === name && each.needsFault);
     const wasCalled = !scope.unused.includes(name);
     if (needsFault ? !scope.broken.includes(name) : !wasCalled)
-      missed.set(name, { name, origin, needsFault, wasCalled });
+      missed.set(name, { name, origin, needsFault, wasCalled, noRelay });
   }
   return missed.size === 0 ? scope : { ...scope, missed: [...missed.values()] };
 }
@@ -53,8 +53,11 @@ export class DependencyUse implements EventReader {
   #mustBreakAll = false;
 
   read(event: RunEvent): void {
-    if (event.kind === "run-begin") this.#described = event.dependencies ?? [];
-    else if (event.kind === "other-server") this.#undescribed.push(event.address);
+    if (event.kind === "run-begin") {
+      this.#described = event.dependencies ?? [];
+      // Only a relay could show that the application does not call a server.
+      for (const { name, noRelay } of this.#described) if (noRelay) this.#called.add(name);
+    } else if (event.kind === "other-server") this.#undescribed.push(event.address);
     else if (event.kind === "faults-chosen")
       this.#mustBreakAll = event.fromSets.some(
         (name) => DEPENDENCY_SCENARIOS.get(name)?.outcomes.tcp,
@@ -81,10 +84,10 @@ export class DependencyUse implements EventReader {
       undescribed: this.#undescribed,
     };
     // A webhook is a sink, perhaps only for dead letters. A Compose file may have servers that are not the application's.
-    const required = this.#described.flatMap(({ name, origin }) =>
+    const required = this.#described.flatMap(({ name, origin, noRelay }) =>
       origin === "webhook" || (origin === "compose" && !this.#called.has(name))
         ? []
-        : { name, origin, needsFault: this.#mustBreakAll },
+        : { name, origin, noRelay, needsFault: this.#mustBreakAll },
     );
     return withMissed(scope, required);
   }

@@ -1,4 +1,4 @@
-import type { Obstacle } from "../timeline/run-events.ts";
+import type { NoRelayReason, Obstacle } from "../timeline/run-events.ts";
 import type { AggregateDoubt } from "./aggregate.ts";
 import type { Coded } from "./cause.ts";
 import type { Deliveries, DeliveryDoubt } from "./deliveries.ts";
@@ -36,6 +36,7 @@ export interface MissedDependency {
   /** Whether the run was to break every dependency. Otherwise a call through its relay would have been enough. */
   readonly needsFault: boolean;
   readonly wasCalled: boolean;
+  readonly noRelay?: NoRelayReason | undefined;
 }
 
 /** The exit code has reported the abandoned writes. If nothing has arrived, the check for missing ids still runs. */

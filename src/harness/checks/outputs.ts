@@ -6,6 +6,10 @@ export class OutputCounter {
   readonly #firstDigests: (number | null)[] = [];
   readonly #otherDigests = new Map<number, Set<number>>();
 
+  has(input: number): boolean {
+    return (this.#firstDigests[input] ?? null) !== null;
+  }
+
   /** Returns how many different outputs the input has with this one, or 0 if it has had an identical one. */
   add(input: number, digest: number): number {
     while (this.#firstDigests.length <= input) this.#firstDigests.push(null);
@@ -36,6 +40,8 @@ export class SinkOutputs implements SinkDescription {
   error: string | null = null;
   /** The final read, once it has been made. */
   contents: SinkContentsEvent | null = null;
+  /** `SinkReadEvent.withdrawn` of the last read that has succeeded. */
+  withdrawn: ReadonlySet<number> = new Set();
   /** By input, the max number of different outputs that a read has found, and their number in the final read. */
   readonly #seenCounts: number[] = [];
   #finalCounts = new Uint32Array();
@@ -68,15 +74,22 @@ export class SinkOutputs implements SinkDescription {
     return this.#seenCounts[input] ?? 0;
   }
 
-  /** Returns the number of different outputs that remain. Unless the final read has succeeded, these are all that were seen. */
+  /** Returns the number of different outputs that remain. Unless the final read has succeeded, these are all that were seen and not withdrawn. */
   finalCount(input: number): number {
-    return this.contents?.error === null ? (this.#finalCounts[input] ?? 0) : this.seenCount(input);
+    if (this.contents?.error === null) return this.#finalCounts[input] ?? 0;
+    return this.withdrawn.has(input) ? 0 : this.seenCount(input);
   }
 
-  readPoll({ timeMs, arrived, arrivalCount, error }: SinkReadEvent & { timeMs: number }): void {
+  readPoll({
+    timeMs,
+    arrived,
+    withdrawn,
+    arrivalCount,
+    error,
+  }: SinkReadEvent & { timeMs: number }): void {
     this.arrivalCount = arrivalCount;
     this.error = error;
-    if (error === null) this.#lastReadMs = timeMs;
+    if (error === null) [this.#lastReadMs, this.withdrawn] = [timeMs, new Set(withdrawn)];
     for (const input of arrived) {
       if (this.seenCount(input) === 0) this.#firstSeenMs?.set(input, timeMs);
       this.#see(input, this.seenCount(input) + 1);

@@ -351,7 +351,7 @@ function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
     startTimeoutMs: finite(startTimeoutMs),
     recoveryTimeoutMs: recoveryTimeoutMs === null ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
-    dependencies: config.dependencies.map(describeDependency),
+    dependencies: [...config.dependencies.map(describeDependency), ...(stack?.unrelayed ?? [])],
   };
 }
 

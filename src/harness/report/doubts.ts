@@ -1,4 +1,5 @@
 import type { CodedDoubt, MissedDependency } from "../checks/doubt.ts";
+import type { NoRelayReason } from "../timeline/run-events.ts";
 import { AGGREGATE_WORDS } from "./aggregate.ts";
 import type { Doubt } from "./types.ts";
 import { DELIVERY_WORDS } from "./delivery.ts";
@@ -15,6 +16,18 @@ const WITHOUT_UNSUPPORTED = {
   plan: "Remove those steps from the plan, or use",
   replay: "Pass --skip-unsupported to replay the other steps, or use",
   "whole-plan": "No other step is left to play. Use",
+};
+
+/** What keeps a Compose service from having a relay, and the change that gives it one. */
+const NO_RELAY: Record<NoRelayReason, readonly [cause: string, change: string]> = {
+  "shared-port": [
+    "another service uses the same port",
+    "make it listen on a port of its own, and name that port in the application's variables",
+  ],
+  "no-port": ["its port is not known", 'add its port to "expose"'],
+  replicas: ["it has several replicas", "give it one replica"],
+  udp: ["it exposes a UDP port", "give it ports and an image that expose only TCP"],
+  "network-mode": ["it has a network_mode", "put it on a network of the project"],
 };
 
 /** The reason and the remedy of each doubt. A code without them does not compile. */
@@ -82,7 +95,14 @@ export function describeDoubt(doubt: CodedDoubt): Doubt {
   return { code: doubt.code, ...wordsOf(WORDS, doubt) };
 }
 
-function describeMissed({ name, origin, wasCalled }: MissedDependency): Doubt {
+function describeMissed({ name, origin, wasCalled, noRelay }: MissedDependency): Doubt {
+  if (noRelay !== undefined) {
+    const [cause, change] = NO_RELAY[noRelay];
+    return {
+      reason: `No fault could reach the dependency ${name}: it has no relay, because ${cause}.`,
+      remedy: `In a further --compose file, ${change}. To leave it out, set "services: { ${name}: off }" in holdfast.yaml if the application works without it, or name the scenarios to play with --faults.`,
+    };
+  }
   if (wasCalled) {
     return {
       reason: `No fault hit the dependency ${name}: the application called it too rarely, or only at its start.`,

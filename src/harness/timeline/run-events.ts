@@ -68,7 +68,7 @@ export interface RunBeginEvent {
   readonly dependencies?: readonly DependencyDescription[] | undefined;
 }
 
-/** A server besides Kafka that the application reaches through a relay of the run. */
+/** A server besides Kafka that the application may call. */
 export interface DependencyDescription {
   readonly name: string;
   /** Null if only the first bytes of a connection can tell. */
@@ -78,7 +78,12 @@ export interface DependencyDescription {
    * One that `compose` has revealed need not be used.
    */
   readonly origin: "variable" | "placeholder" | "webhook" | "compose";
+  /** Set for a Compose service to which the application refers, but whose calls the run can neither see nor break. */
+  readonly noRelay?: NoRelayReason | undefined;
 }
+
+/** Why no relay can stand in for a Compose service. */
+export type NoRelayReason = "shared-port" | "no-port" | "replicas" | "udp" | "network-mode";
 
 /** The run has entered a phase. */
 export interface PhaseEvent {
@@ -506,6 +511,8 @@ export interface SinkReadEvent {
   readonly sink: string;
   /** The input of each output that no earlier read has found in this sink. Identical outputs count once. */
   readonly arrived: readonly number[];
+  /** The inputs that were not accepted, and that a query has returned before but no longer does, as after a compensation. */
+  readonly withdrawn?: readonly number[] | undefined;
   /** The number of its outputs, including duplicates. */
   readonly arrivalCount: number;
   /** Why it could not be read. */

@@ -31,8 +31,8 @@ export interface Detours extends Detour {
   readonly schemaRegistryUrl: string;
   readonly dependencies: readonly DependencySpec[];
   readonly schemaRegistry: SchemaRegistrySpec;
-  /** The services that the application calls directly, because another service has one of their ports. */
-  readonly blocked: readonly { readonly service: string; readonly port: number }[];
+  /** The servers that the application can only call directly. Each has `noRelay`. */
+  readonly unrelayed: readonly Server[];
 }
 
 /** Opens a port of the forwarder for each relay. A server gets all of its ports, or no relay. */
@@ -40,13 +40,12 @@ export async function openDetours(options: DetourOptions): Promise<Detours> {
   const { forwarder, named } = options;
   const servers: Server[] = [];
   const routes: ServerRoute[] = [];
-  const blocked: Detours["blocked"][number][] = [];
+  const unrelayed: Server[] = [];
   const dependencies: DependencySpec[] = [];
   for (const server of options.servers) {
     const { service, ports, requiresTls } = server;
-    const port = ports.find((each) => forwarder.has(each));
-    if (port !== undefined) {
-      blocked.push({ service, port });
+    if (server.noRelay !== undefined || ports.some((each) => forwarder.has(each))) {
+      unrelayed.push({ ...server, noRelay: server.noRelay ?? "shared-port" });
       continue;
     }
     const own = await Promise.all(ports.map((each) => openRoute(server, each, options)));
@@ -68,7 +67,7 @@ export async function openDetours(options: DetourOptions): Promise<Detours> {
     address: forwarder.host,
     variables,
     dependencies,
-    blocked,
+    unrelayed,
     ...registry,
   };
 }

@@ -6,6 +6,7 @@ import { fixedPortsOf, type Project } from "./model.ts";
 import type { Relay } from "./relay.ts";
 
 const FIRST_UNPRIVILEGED_PORT = 1024;
+const LOOPBACK_OF: Readonly<Record<string, string>> = { "0.0.0.0": LOOPBACK, "::": "::1" };
 
 /** A port of this machine that leads to a server. */
 export interface PublishedPort {
@@ -29,20 +30,29 @@ export function publishedPortsOf(
 }
 
 /**
- * Leaves these ports to the run. One that the project publishes on all addresses stays published at `gateway`, because a
- * container may call it at `host.docker.internal`.
+ * Leaves the `taken` ports to the run, and narrows those that the project publishes on all addresses to loopback. If a
+ * container may call this machine at `gateway`, as under the name `host.docker.internal`, they are published there too.
  */
-export function withoutPorts(
+export function withLocalPorts(
   project: Project,
   taken: readonly PublishedPort[],
   gateway: string | null,
 ): Project {
+  const text = JSON.stringify(project.services);
+  const gateways =
+    gateway !== null && ["host-gateway", gateway].some((each) => text.includes(each))
+      ? [gateway]
+      : [];
   const services = Object.entries(project.services).map(([name, service]) => {
     const ports = service.ports?.flatMap((each) => {
       const { protocol = "tcp", published, host_ip: host = "0.0.0.0" } = each;
-      if (protocol !== "tcp" || !taken.some(({ port }) => port === Number(published)))
-        return [each];
-      return host === "0.0.0.0" && gateway !== null ? [{ ...each, host_ip: gateway }] : [];
+      const isTaken = protocol === "tcp" && taken.some(({ port }) => port === Number(published));
+      const own = isTaken ? [] : [LOOPBACK_OF[host] ?? host];
+      const isForContainers = host === "0.0.0.0" && published !== undefined;
+      return [...own, ...(isForContainers ? gateways : [])].map((address) => ({
+        ...each,
+        host_ip: address,
+      }));
     });
     return [name, { ...service, ports }] as const;
   });

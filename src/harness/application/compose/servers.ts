@@ -1,5 +1,6 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
+import type { NoRelayReason } from "../../timeline/run-events.ts";
 import {
   hasUrlWithTls,
   type Location,
@@ -14,6 +15,7 @@ import {
 import type { Environment, Program } from "../processes/spec.ts";
 import {
   commandLineOf,
+  dependenciesOf,
   extraHostsOf,
   fixedPortsOf,
   hostNamesOf,
@@ -24,7 +26,7 @@ import {
 import { type ComposePlan, needsApplication } from "./plan.ts";
 import { hasSchemaRegistry } from "./roles.ts";
 
-/** A service whose host names can resolve to a relay. */
+/** A service that the application may call. */
 export interface Server {
   readonly service: string;
   readonly hosts: readonly string[];
@@ -34,6 +36,9 @@ export interface Server {
   readonly opaquePorts: readonly number[];
   /** Whether the application's variables require TLS of every PostgreSQL. */
   readonly requiresTls?: boolean;
+  /** Whether the application names it, depends on it, or has processes that can reach a port that it publishes. */
+  readonly isReferenced?: boolean;
+  readonly noRelay?: NoRelayReason | undefined;
 }
 
 /** How the application's containers reach the relays. */
@@ -46,7 +51,7 @@ export interface Detour {
 }
 
 /**
- * Returns the services for which a relay can stand in, first those that the application names, and then those with a published
+ * Returns the services that the application may call, first those that it names, and then those with a published
  * port: a migration may have the image and the ports of its database. `exposedPortsOf` returns
  * the ports of a service's container as the engine lists them, such as `5432/tcp`. `processes` are the application's
  * programs on this machine.
@@ -65,10 +70,8 @@ export function serversOf(
     processes.some(processRequiresTls)) && { requiresTls: true };
   const servers = all.flatMap(([service, each]) => {
     if (roles.get(service) === "job" || needsApplication({ project, roles }, service)) return [];
+    if (replicasOf(each) === 0) return [];
     const exposed = exposedPortsOf(service);
-    // A relay has one upstream, and cannot forward UDP.
-    if (replicasOf(each) !== 1 || each.network_mode !== undefined) return [];
-    if (exposed.some((port) => !port.endsWith("/tcp"))) return [];
     const hosts = hostNamesOf(project, service);
     const own = named.filter(({ address }) => hosts.includes(address.host));
     const namedPorts = own.map(({ address }) => address.port);
@@ -78,14 +81,48 @@ export function serversOf(
     const ports = [
       ...new Set([...namedPorts, ...exposed.map((port) => Number.parseInt(port, 10))]),
     ];
-    return ports.length === 0
-      ? []
-      : {
-          server: { service, hosts, ports, opaquePorts, ...tls },
-          rank: [namedPorts, fixedPortsOf(each), ports].findIndex(({ length }) => length > 0),
-        };
+    const isNamed = applications.some(({ environment = {} }) =>
+      hosts.some((host) => Object.values(environment).includes(host)),
+    );
+    if (ports.length === 0 && !isNamed) return [];
+    const published = fixedPortsOf(each).map(({ target }) => target);
+    const usedPorts = [...namedPorts, ...(processes.length > 0 ? published : [])];
+    const isReferenced =
+      isNamed || usedPorts.length > 0 || applications.flatMap(dependenciesOf).includes(service);
+    const noRelay = ports.length === 0 ? "no-port" : whyNoRelay(each, exposed);
+    return {
+      server: {
+        service,
+        hosts,
+        ports,
+        opaquePorts,
+        isReferenced,
+        noRelay,
+        ...tls,
+      } satisfies Server,
+      usedPorts,
+      rank: [namedPorts.length > 0, published.length > 0, isReferenced, true].indexOf(true),
+    };
   });
-  return servers.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
+  const referenced = servers
+    .map(({ server }) => server)
+    .filter((each) => each.isReferenced && each.noRelay === undefined);
+  return servers
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ server, usedPorts }) => {
+      const isOwn = (port: number): boolean =>
+        referenced.every((other) => other === server || !other.ports.includes(port));
+      // The image of a server that was moved to a port of its own still exposes the usual one.
+      const isMoved = usedPorts.length > 0 && usedPorts.every(isOwn);
+      return isMoved ? { ...server, ports: server.ports.filter(isOwn) } : server;
+    });
+}
+
+/** A relay has one upstream on the run's network, and cannot forward UDP. */
+function whyNoRelay(service: Service, exposed: readonly string[]): NoRelayReason | undefined {
+  if (replicasOf(service) > 1) return "replicas";
+  if (service.network_mode !== undefined) return "network-mode";
+  return exposed.every((port) => port.endsWith("/tcp")) ? undefined : "udp";
 }
 
 /**

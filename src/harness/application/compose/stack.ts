@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { chmod, mkdtemp, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Obstacle } from "../../timeline/run-events.ts";
+import type { DependencyDescription, Obstacle } from "../../timeline/run-events.ts";
 import { type Address, addressText, parseAddress } from "../../../base/address.ts";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
@@ -31,7 +31,7 @@ import { originalOf, withCopies } from "./copies.ts";
 import { type Detours, openDetours } from "./detours.ts";
 import { type ContainerInfo, docker, inspect, scheduleRemoval } from "./docker.ts";
 import { Forwarder, type OnConnection } from "./forwarder.ts";
-import { HostProcesses, publishedPortsOf, withoutPorts } from "./host.ts";
+import { HostProcesses, publishedPortsOf, withLocalPorts } from "./host.ts";
 import { fixedPortsOf, type Project, projectSchema, replicasOf, repositoryOf } from "./model.ts";
 import { defaultGateway, KafkaNetwork } from "./network.ts";
 import { type ComposePlan, planOf, withKafkaAt } from "./plan.ts";
@@ -147,7 +147,7 @@ export class ComposeStack implements Deployment {
   }
 
   get warnings(): readonly string[] {
-    const { servers = [], blocked = [] } = this.#detours ?? {};
+    const { servers = [], unrelayed = [] } = this.#detours ?? {};
     const relayed = servers.map(({ service, ports }) => `${service} (port ${ports.join(", ")})`);
     return [
       ...this.#plan.warnings,
@@ -156,15 +156,21 @@ export class ComposeStack implements Deployment {
             `The application reaches ${relayed.join(", ")} through a relay. A connection to another port is refused: add that port to the service's "expose".`,
           ]
         : []),
-      ...blocked.map(
-        ({ service, port }) =>
-          `${service} gets no faults, because another service also uses port ${port}. Give it a port of its own.`,
+      ...unrelayed.map(
+        ({ service }) => `${service} gets no faults, because no relay can stand in for it.`,
       ),
       ...this.#unready.map(
         (service) =>
           `The processes started without waiting any longer for ${service} to end. If it is a migration, raise --start-timeout. If it never ends, give it "restart: unless-stopped".`,
       ),
     ];
+  }
+
+  /** The services without a relay to which the application refers. */
+  get unrelayed(): DependencyDescription[] {
+    return (this.#detours?.unrelayed ?? [])
+      .filter(({ isReferenced }) => isReferenced)
+      .map(({ service: name, noRelay }) => ({ name, protocol: null, origin: "compose", noRelay }));
   }
 
   /** The variables of all services, their names and images, and the project's `secrets`, so that secret values can be kept out of the report. */
@@ -415,7 +421,7 @@ export class ComposeStack implements Deployment {
     const published = processes.length > 0 ? publishedPortsOf(project, detours.routes) : [];
     for (const each of published) await this.#host.listen(each);
     const routed = withDetour(
-      withoutPorts(project, published, await defaultGateway()),
+      withLocalPorts(project, published, await defaultGateway()),
       roles,
       detours,
     );

@@ -6,7 +6,10 @@ import type {
   RunFact,
 } from "../../../../src/harness/timeline/run-events.ts";
 
-function useOf(origins: Record<string, DependencyDescription["origin"]>, ...facts: RunFact[]) {
+function useOf(
+  origins: Record<string, DependencyDescription["origin"] | "replicas">,
+  ...facts: RunFact[]
+) {
   const use = new DependencyUse();
   use.read({
     kind: "run-begin",
@@ -20,7 +23,7 @@ function useOf(origins: Record<string, DependencyDescription["origin"]>, ...fact
     commandTimeoutMs: 1,
     dependencies: Object.entries(origins).map(([name, origin]) => ({
       name,
-      origin,
+      ...(origin === "replicas" ? { origin: "compose", noRelay: origin } : { origin }),
       protocol: null,
     })),
   });
@@ -66,6 +69,20 @@ test.for([
   );
   expect(use.doubts()).toMatchObject(names.map((name) => ({ dependency: { name } })));
 });
+
+test.for([
+  ["fromSets", [{ dependency: { name: "db", noRelay: "replicas" } }]],
+  ["named", []],
+  ["skipped", []],
+] as const)(
+  "the doubts about a service without a relay, with its scenario in %s",
+  ([list, doubts]) => {
+    const choice = { named: [], fromSets: [], skipped: [], [list]: ["dependency-down"] };
+    const use = useOf({ db: "replicas" }, { kind: "faults-chosen", ...choice });
+    expect(use.doubts()).toMatchObject(doubts);
+    expect(use.scope?.spared).toEqual(["db"]);
+  },
+);
 
 test("the scope tells the broken servers from the others", () => {
   const other = { kind: "other-server", address: "127.0.0.1:5432" } as const;

@@ -6,7 +6,7 @@ import { ignore } from "../../../../../src/base/ignore.ts";
 import {
   HostProcesses,
   publishedPortsOf,
-  withoutPorts,
+  withLocalPorts,
 } from "../../../../../src/harness/application/compose/host.ts";
 import { Relay } from "../../../../../src/harness/application/compose/relay.ts";
 import {
@@ -42,20 +42,28 @@ test("the run takes the unprivileged ports that lead from localhost to a relayed
   const project = { services: { db: { ports }, other: { ports: [{ published: "8080" }] } } };
   const published = publishedPortsOf(project, [ROUTE]);
   expect(published).toEqual([{ port: 15432, route: ROUTE }]);
-  expect(withoutPorts(project, published, null).services).toEqual({
-    db: { ports: ports.slice(1) },
-    other: project.services.other,
+  expect(withLocalPorts(project, published, null).services).toEqual({
+    db: { ports: [{ ...ports[1], host_ip: host }, ports[2]] },
+    other: { ports: [{ published: "8080", host_ip: host }] },
   });
 });
 
-test("a port that is moved off all addresses stays open at host.docker.internal", () => {
-  const [open, local] = [{ published: "15432" }, { published: "15433", host_ip: "127.0.0.1" }];
-  const project = { services: { db: { ports: [local, open, { published: "15434" }] } } };
-  const published = [15432, 15433].map((port) => ({ port, route: ROUTE }));
-  expect(withoutPorts(project, published, "172.17.0.1").services["db"]?.ports).toEqual([
-    { ...open, host_ip: "172.17.0.1" },
-    { published: "15434" },
-  ]);
+test.for([
+  [[], ["127.0.0.1:5432"]],
+  [
+    ["host.docker.internal:host-gateway"],
+    ["172.17.0.1:15432", "127.0.0.1:5432", "172.17.0.1:5432"],
+  ],
+])("with the extra hosts %j, the engine listens only at %j", ([hosts, addresses]) => {
+  const ports = [
+    { published: "15433", host_ip: host },
+    { published: "15432" },
+    { published: "5432" },
+  ];
+  const project = { services: { db: { ports }, app: { extra_hosts: hosts } } };
+  const taken = [15432, 15433].map((port) => ({ port, route: ROUTE }));
+  const { db } = withLocalPorts(project, taken, "172.17.0.1").services;
+  expect(db?.ports?.map((each) => `${each.host_ip}:${each.published}`)).toEqual(addresses);
 });
 
 test("a published port leads only the application to the server's relay", async () => {

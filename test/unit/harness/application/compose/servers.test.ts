@@ -64,10 +64,12 @@ const detoursOf = (found: readonly Server[]) =>
   });
 
 test("the servers are the services with known TCP ports, first those that the application names", () => {
-  expect(servers).toEqual([
+  expect(servers).toMatchObject([
     { service: "db", hosts: ["db", "shop-db"], ports: [5432], opaquePorts: [5432] },
     { service: "api", hosts: ["api"], ports: [81, 80], opaquePorts: [] },
     { service: "cache", hosts: ["cache"], ports: [6379], opaquePorts: [] },
+    { service: "statsd", noRelay: "udp", isReferenced: false },
+    { service: "pool", noRelay: "replicas", isReferenced: false },
   ]);
 });
 
@@ -101,9 +103,26 @@ test("a server that cannot have all of its ports gets no relay", async () => {
   expect(detours).toMatchObject({
     servers: [first],
     dependencies: [{ name: "a", routes: [{ protocol: "tcp" }] }],
-    blocked: [{ service: "b", port }],
+    unrelayed: [{ service: "b", noRelay: "shared-port" }],
   });
 });
+
+test.for([
+  ["b:5432", {}, ["shared-port"]],
+  ["b", {}, ["shared-port"]],
+  ["b:5433", { scale: 2 }, ["replicas"]],
+  ["b:5433", {}, []],
+] as const)(
+  "a second store at %s with %j lacks a relay for the reasons %j",
+  async ([B, b, reasons]) => {
+    const project = { services: { app: { environment: { A: "a:5432", B } }, a: {}, b } };
+    const roles = new Map([["app", "application"] as const]);
+    const { unrelayed } = await detoursOf(serversOf({ project, roles }, () => ["5432/tcp"]));
+    expect(unrelayed).toMatchObject(
+      reasons.map((noRelay) => ({ service: "b", noRelay, isReferenced: true })),
+    );
+  },
+);
 
 test("PGSSLMODE in a container of the application reaches the relays", async () => {
   const app = { image: "shop", environment: { PGHOST: "db", PGSSLMODE: "require" } };

@@ -61,7 +61,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test("an input that was not accepted is pending once one of two sinks has it", async () => {
+test("an input that was not accepted is pending while one of two sinks has it", async () => {
   const bodies: string[] = [];
   const server = createHttpServer((request, response) => {
     void text(request).then((body) => {
@@ -69,20 +69,25 @@ test("an input that was not accepted is pending once one of two sinks has it", a
       response.writeHead(500).end();
     });
   });
+  writeFileSync(path, "");
   const { tracker, print, pollLater } = await prepare({
     feed: `http://127.0.0.1:${await listen(server)}/`,
-    expect: ["stdout:row (.*)", "stdout:event (.*)"],
+    expect: [`exec:cat ${path}`, "stdout:event (.*)"],
   });
   tracker.pauseFeed(true);
   tracker.startFeed();
   await tracker.feedControl!.send([null, null]);
   expect((await pollLater()).ids).toEqual([]);
-  print(`row ${bodies[1]}`);
+  writeFileSync(path, bodies[1]!);
   const deliveries = await pollLater();
   expect([deliveries.unaccepted.get(0)?.error, deliveries.isPending(0)]).toEqual([
     expect.stringContaining("HTTP 500"),
     true,
   ]);
+  writeFileSync(path, "");
+  expect((await pollLater()).firstPending).toBe(1);
+  writeFileSync(path, bodies[1]!);
+  expect((await pollLater()).firstPending).toBe(0);
   print(`event ${bodies[1]}`);
   expect((await pollLater()).isPending(0)).toBe(false);
   expect((await finish(tracker)).ids).toHaveLength(1);
