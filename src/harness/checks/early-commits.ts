@@ -43,9 +43,7 @@ export class EarlyCommits implements OutputView {
   }
 
   get topics(): string[] {
-    return this.#deliveries.sinks.flatMap(({ topic, isAlternative }) =>
-      topic === null || isAlternative ? [] : topic,
-    );
+    return this.#deliveries.expectedSinks.flatMap(({ topic }) => topic ?? []);
   }
 
   get hasCallsWithInput(): boolean {

@@ -127,32 +127,11 @@ export class IrregularInputs {
   }
 
   #noteOvertaken(): void {
+    const partitionOf = (input: number): number => this.#deliveries.partitionOf(input);
     for (const each of this.all)
-      each.isOvertaken ||= this.#arrivalsBeside(each).some((input) => input > each.input);
-  }
-
-  /** Whether the last event has brought an input from the partition of this one. */
-  hasPartitionAdvanced(irregular: IrregularInput): boolean {
-    return this.#arrivalsBeside(irregular).length > 0;
-  }
-
-  /** Whether the last event has brought an input whose partition has no earlier one of the step pending. */
-  get hasAdvancedInOrder(): boolean {
-    const deliveries = this.#deliveries;
-    const [arrived, stuck] = [new Set(deliveries.justArrived), new Set<number>()];
-    if (this.all.length === 0 || arrived.size === 0) return false;
-    for (let input = this.#step.first; input < deliveries.ids.length; input += 1) {
-      const partition = deliveries.partitionOf(input);
-      if (deliveries.isPending(input)) stuck.add(partition);
-      else if (arrived.has(input) && !stuck.has(partition)) return true;
-    }
-    return false;
-  }
-
-  #arrivalsBeside({ input }: IrregularInput): number[] {
-    const deliveries = this.#deliveries;
-    const partition = deliveries.partitionOf(input);
-    return deliveries.justArrived.filter((each) => deliveries.partitionOf(each) === partition);
+      each.isOvertaken ||= this.#deliveries.justArrived.some(
+        (input) => input > each.input && partitionOf(input) === partitionOf(each.input),
+      );
   }
 
   find(input: number): IrregularInput | undefined {

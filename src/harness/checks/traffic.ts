@@ -4,6 +4,7 @@ import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 import { Calls } from "./calls.ts";
+import { getOrCreate } from "./evidence/collections.ts";
 import { Occurrences } from "./occurrences.ts";
 import { Programs } from "./programs.ts";
 
@@ -50,8 +51,6 @@ export class Traffic implements TrafficView {
   readonly groups = new Map<string, GroupTraffic>();
   /** The first Fetch request for each topic. */
   readonly firstFetchesMs = new Map<string, number>();
-  /** The partitions of each topic that a Fetch request has named. */
-  readonly fetchedPartitions = new Map<string, Set<number>>();
   /** The configs of the written topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
   /** The longest session or transaction timeout that a client has announced. */
@@ -195,13 +194,6 @@ export class Traffic implements TrafficView {
     this.#writtenTopics.set(isAcksAll, counts.set(topic, (counts.get(topic) ?? 0) + 1));
   }
 
-  #addFetch({ topic, partitions }: RequestLogEntry["topics"][number], timeMs: number): void {
-    if (!this.firstFetchesMs.has(topic)) this.firstFetchesMs.set(topic, timeMs);
-    const fetched = this.fetchedPartitions.get(topic) ?? new Set();
-    for (const partition of partitions) fetched.add(partition);
-    this.fetchedPartitions.set(topic, fetched);
-  }
-
   #addOccurrence(api: string, timeMs: number): void {
     const occurrences = this.#apis.get(api) ?? new Occurrences();
     this.#apis.set(api, occurrences);
@@ -222,7 +214,7 @@ export class Traffic implements TrafficView {
     if (api === "Fetch") {
       process.fetches.add(timestampMs);
       process.assignedMs = Math.min(process.assignedMs, timestampMs);
-      for (const fetched of topics) this.#addFetch(fetched, timestampMs);
+      for (const { topic } of topics) getOrCreate(this.firstFetchesMs, topic, () => timestampMs);
     }
     for (const name of groups) {
       const group = this.groups.get(name) ?? {

@@ -96,7 +96,7 @@ interface Feeding {
 async function observeOnce(options: RunOptions, feeding?: Feeding): Promise<Observation> {
   const config = await configOfJob(configOf({ ...options, faults: ["none"], jobs: 1 }), 1);
   const views = new RunViews();
-  const observer = new Observer(views.traffic, feeding);
+  const observer = new Observer(views, feeding);
   await trial(config, {
     views,
     strategy: new FixedPlan([], config.startTimeoutMs),
@@ -118,15 +118,16 @@ class Observer implements EventReader {
   readonly #dependencies = new DependencyUse();
   readonly #namedTopics = new Set<string>();
   readonly #ports = new Set<number>();
-  readonly #ids: string[] = [];
+  readonly #ids: readonly string[];
   readonly #stdout: string[] = [];
   readonly #reachedTopics = new Set<string>();
   #startMs = Infinity;
   #isTransactional = false;
   #exit: Observation["exit"];
 
-  constructor(traffic: Traffic, feeding: Feeding | undefined) {
+  constructor({ traffic, deliveries }: RunViews, feeding: Feeding | undefined) {
     this.#traffic = traffic;
+    this.#ids = deliveries.ids;
     this.#feeding = feeding;
   }
 
@@ -163,7 +164,6 @@ class Observer implements EventReader {
   }
 
   read(event: RunEvent): void {
-    if (event.kind === "input") this.#ids.push(event.id);
     if (event.kind === "output" && event.stream === "stdout" && /\d{14}/.test(event.text))
       this.#stdout.push(event.text);
     this.#dependencies.read(event);

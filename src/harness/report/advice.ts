@@ -34,11 +34,6 @@ export function describeFix(fix: Fix): Advice {
   return { ...fix, text: text || UNKNOWN_CAUSE, configs };
 }
 
-/** Returns a text that is equal for equal fixes, whatever their words are. */
-export function keyOfFix({ changes, library, framework }: Fix): string {
-  return [...changes, framework ?? library].join(" ");
-}
-
 /** `clientPlace` replaces "on the producer" and "on the consumer". */
 function describeConfigs(
   verb: string,

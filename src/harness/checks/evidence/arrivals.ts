@@ -281,14 +281,7 @@ function sinkArrivalsOf(
 /** No guarantee covers what an application makes of an invalid input, such as an error record for each attempt. */
 function withoutInvalid(contents: SinkContentsEvent, { variants }: Deliveries): SinkContentsEvent {
   const isValid = (position: number) => !isInvalid(variants.get(contents.inputs[position] ?? -1));
-  return outputsWhere(contents, isValid);
-}
-
-function outputsWhere(
-  contents: SinkContentsEvent,
-  isKept: (position: number) => boolean,
-): SinkContentsEvent {
-  const keep = (list: readonly number[]) => list.filter((_, position) => isKept(position));
+  const keep = (list: readonly number[]) => list.filter((_, position) => isValid(position));
   return {
     ...contents,
     inputs: keep(contents.inputs),

@@ -42,6 +42,8 @@ interface Place extends Pick<Incident, "log" | "clientId" | "group" | "unnamedTo
   readonly explain: () => Explanation;
 }
 
+const NOWHERE = { log: null, clientId: null, group: null, offset: null, known: undefined };
+
 /**
  * Accounts for each required or excused id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
  * application, or as an input that the cluster has `lost`.
@@ -173,8 +175,7 @@ class MissingRecords {
     const timesMs = deliveries.withSameId(index).map((each) => deliveries.acceptedMs[each] ?? 0);
     const timeMs = deliveries.acceptedMs[index] ?? 0;
     const explain = () => explainReusedId(this.#evidence, timesMs);
-    const nowhere = { log: null, clientId: null, group: null, offset: null, known: undefined };
-    this.add(index, "never-sent", { ...nowhere, timeMs, explain }, []);
+    this.add(index, "never-sent", { ...NOWHERE, timeMs, explain }, []);
   }
 
   placeOf(index: number, sighting: Sighting): Place {
@@ -188,15 +189,7 @@ class MissingRecords {
           areIdsVisible: this.areIdsVisible,
           isAmongLast: index > this.#arrivals.newestArrived,
         });
-      return {
-        log: null,
-        clientId: null,
-        group: null,
-        offset: null,
-        timeMs,
-        known: undefined,
-        explain,
-      };
+      return { ...NOWHERE, timeMs, explain };
     }
     if ("attempt" in sighting) return this.#placeOfAttempt(sighting.attempt);
     const { log, offset, clientId, group } = sighting;

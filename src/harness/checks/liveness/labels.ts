@@ -36,7 +36,7 @@ export function labelStoppedGroups(
   silence: Silence,
   groups: readonly string[],
 ): WaitStatus | null {
-  const sinceMs = silence.endMs - Math.min(TIMES.silentConsumerMs, work.timeoutMs);
+  const sinceMs = silence.endMs - Math.min(TIMES.retryMarginMs, work.timeoutMs);
   const hasStopped = (group: string): boolean =>
     [...(work.traffic.groups.get(group)?.processes ?? [])].every(
       ({ fetches }) => fetches.lastMs < sinceMs,

@@ -23,7 +23,7 @@ export class RecoveryGoal implements Goal {
 
   constructor(work: Work, beginMs: number) {
     this.backlog = new Backlog(work, beginMs);
-    this.timeoutMs = work.run.isService ? undefined : TIMES.silentCommandMs;
+    this.timeoutMs = work.run.isService ? undefined : TIMES.retryMarginMs;
     this.#work = work;
     this.#beginMs = beginMs;
     this.#oldPartitions = new Set(work.partitions);

@@ -278,7 +278,7 @@ const pointers = ({ z }: SchemaKit) =>
   );
 
 /** The keys of an HTTP request in `setup` and `feed`: a `RequestStep`. */
-export const requestShape = (kit: SchemaKit) => ({
+const requestShape = (kit: SchemaKit) => ({
   url: nonEmpty(kit).describe("The URL of an HTTP request"),
   method: nonEmpty(kit).optional().describe("Default: POST if there is a body, or else GET"),
   header: pairs.file(kit).optional().describe("Its headers by name"),

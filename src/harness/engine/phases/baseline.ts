@@ -38,7 +38,7 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
     await waitFor("the application to take input", () => deliveries.haveProbesEnded);
     if (!deliveries.ids.some((_, input) => deliveries.isRequired(input))) return false;
   }
-  const expected = deliveries.sinks.filter(({ isAlternative }) => !isAlternative);
+  const expected = deliveries.expectedSinks;
   if (expected.length > 0) {
     const names = expected.map(({ name }) => name).join(" and ");
     await waitFor(`the first inputs to reach ${names}`, () => deliveries.isFlowing);
@@ -70,10 +70,10 @@ async function probeRarely(
   });
 }
 
-function hasSample({ sinks }: Deliveries, observedMs: number): boolean {
+function hasSample({ expectedSinks }: Deliveries, observedMs: number): boolean {
   if (observedMs < TIMES.minSampleMs) return false;
   return (
     observedMs >= TIMES.maxSampleMs ||
-    sinks.every((sink) => sink.isAlternative || sink.settledInputs.length >= SAMPLE_COUNT)
+    expectedSinks.every((sink) => sink.settledInputs.length >= SAMPLE_COUNT)
   );
 }

@@ -64,7 +64,7 @@ function command(
 ): Lifetime {
   let writes: Pick<TargetSession, "next"> | undefined;
   const isConsumer = (): boolean =>
-    state.nowMs > Math.min(...state.traffic.firstFetchesMs.values()) + TIMES.consumerOnlyMs;
+    state.nowMs > Math.min(...state.traffic.firstFetchesMs.values()) + TIMES.minSampleMs;
   return {
     async prepare() {
       await faults.arm(() => true);

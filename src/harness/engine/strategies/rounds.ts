@@ -1,5 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
+import { TIMES } from "../../checks/times.ts";
 import type { Traffic } from "../../checks/traffic.ts";
 import { type PlanStep, type ScenarioStep, withoutSteps } from "../../faults/plan.ts";
 import {
@@ -20,8 +21,6 @@ import type { RunConfig } from "../config.ts";
 import { withStartTimeout } from "./fixed-plan.ts";
 import { expectsFirstCommit, type Point, type Strategy, type Until } from "./strategy.ts";
 
-/** The pause after a scenario of the first round, if no sink shows that the application has caught up. */
-const UNOBSERVED_PAUSE_MS = 400;
 /** The range of the pauses in later rounds, which fill a duration and vary the moments of the faults. */
 const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
 
@@ -209,7 +208,7 @@ export class Rounds implements Strategy {
   #choosePauseMs(): number {
     const [{ minMs, maxMs }, { hasFeed, sink }] = [LATER_PAUSE, this.#config.situation];
     if (this.#count > 0) return minMs + randomBelow(this.#random, maxMs - minMs);
-    return hasFeed && sink !== null ? 0 : UNOBSERVED_PAUSE_MS;
+    return hasFeed && sink !== null ? 0 : TIMES.pointPauseMs;
   }
 
   #recurs({ id, steps: [step] }: ScenarioPoint): boolean {

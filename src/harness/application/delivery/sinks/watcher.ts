@@ -134,15 +134,16 @@ export class SinkWatcher {
     }
     // To wait for an id that may be there would look like a stall. The final read raises the doubt.
     for (const first of ambiguous) for (const input of deliveries.withSameId(first)) note(input, 1);
-    const withdrawn = isQuery && error === null ? this.#findWithdrawn(ambiguous) : undefined;
+    const withdrawn = error === null ? this.#findWithdrawn(ambiguous) : undefined;
     // The end of the run has cut this read short.
     if (this.#stopped.signal.aborted) error = null;
     const arrivalCount = (this.#arrivalCount = Math.max(this.#arrivalCount, scan.arrivalCount));
     timeline.append({ kind: "sink-read", sink: name, arrived, withdrawn, arrivalCount, error });
   }
 
-  /** Call it after a read of all contents. Returns undefined if no input is withdrawn. */
+  /** Returns undefined if there are none. Only a query visits all contents in each read. */
   #findWithdrawn(ambiguous: ReadonlySet<number>): number[] | undefined {
+    if (this.#options.sink.oldLines === undefined) return undefined;
     const inputs = [...this.#options.deliveries.unaccepted.keys()].filter(
       (input) =>
         this.#outputCounts.has(input) && !this.#scan.counter.has(input) && !ambiguous.has(input),
