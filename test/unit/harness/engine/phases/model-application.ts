@@ -81,17 +81,15 @@ export class ModelApplication {
   }
 
   react(reaction: Reaction): void {
-    const endMs = this.run.nowMs + ("seconds" in reaction ? reaction.seconds * 1_000 : 0);
+    // An exit interrupts a start in progress, and the other reactions follow it.
+    const beginMs = reaction.kind === "exit" ? this.run.nowMs : (this.#upMs ?? this.run.nowMs);
+    const endMs = beginMs + ("seconds" in reaction ? reaction.seconds * 1_000 : 0);
     const id = this.#accept(reaction.kind === "delay" ? endMs : 0);
     if (reaction.kind === "pause") this.#pause = { ...reaction, endMs };
     else if (reaction.kind === "exit") this.#exitUntil(endMs);
     else if (reaction.kind === "repeat")
       for (const { written } of this.#sinks) written.push(...written.slice(-REPEAT_COUNT));
-    else if (reaction.kind === "lose") {
-      this.lostIds.push(id);
-      for (const [sink, { queue }] of this.#sinks.entries())
-        if (selects(reaction.sink, sink, this.#sinks.length)) queue.pop();
-    }
+    else if (reaction.kind === "lose") this.#loseLast(id, reaction.sink);
   }
 
   /** Does the work of one second. */
@@ -117,6 +115,12 @@ export class ModelApplication {
       const outputs = { inputs, partitions: zeros, digests: zeros, offsets: [] };
       this.run.append({ kind: "sink-contents", sink, ...outputs, gaps: [], error: null });
     }
+  }
+
+  #loseLast(id: string, choice: Part["sink"]): void {
+    this.lostIds.push(id);
+    for (const [sink, { queue }] of this.#sinks.entries())
+      if (selects(choice, sink, this.#sinks.length)) queue.pop();
   }
 
   #exitUntil(endMs: number): void {
