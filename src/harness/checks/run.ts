@@ -14,7 +14,12 @@ import { RunViews } from "./views.ts";
 const MAX_OUTPUT_LINES = 20_000;
 
 /** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
-const UNFINISHED = { stalls: [], hasRecoveryEnded: false, hasCommandSucceeded: false };
+const UNFINISHED = {
+  stalls: [],
+  timedOutInputs: [],
+  hasRecoveryEnded: false,
+  hasCommandSucceeded: false,
+};
 
 /** The results of the checks that read the events of a run. */
 export interface CheckedRun {
@@ -54,11 +59,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries, decoder);
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
-  if (arrivals !== null) {
-    arrivals.isFinal &&= liveness.hasRecoveryEnded;
-    // A fatal error may end a command before its first output.
-    arrivals.isFinal ||= deliveries.fatalExits.hasEndedCommand && arrivals.areAllRead;
-  }
+  if (arrivals !== null) markFinal(arrivals, liveness);
   const doubts = withoutEffectsOfExit(
     [...liveness.doubts, ...obstacles, ...deliveries.doubts()],
     deliveries,
@@ -84,6 +85,14 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
       ...checked.doubts,
     ],
   };
+}
+
+/** Decides which absent inputs are absent for good, given the time that the application has had. */
+function markFinal(arrivals: Arrivals, liveness: LivenessResult): void {
+  if (arrivals.isFinal) arrivals.timedOut = new Set(liveness.timedOutInputs);
+  arrivals.isFinal &&= liveness.hasRecoveryEnded;
+  // A fatal error may end a command before its first output.
+  arrivals.isFinal ||= arrivals.deliveries.fatalExits.hasEndedCommand && arrivals.areAllRead;
 }
 
 /** Adds the result of the option `check`, which ends a run early unless it passes. */

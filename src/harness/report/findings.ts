@@ -1,5 +1,6 @@
 import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { LikelyFinding } from "../checks/likely-findings.ts";
+import type { Stall } from "../checks/liveness/types.ts";
 import type { FindingKind, LastSeen } from "../checks/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
@@ -181,8 +182,20 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
       : `node ${downNode} down, although other nodes had taken over from it`;
   return (
     `${agree(stalls.length, "Process", "Processes")} ${names} made no progress for ${Math.round(durationMs / 1000)} s, with ` +
-    `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.`
+    `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.` +
+    describeLateArrival(count, stalls[0])
   );
+}
+
+/** Explains why a run fails although its summary counts the pending records as arrived. */
+function describeLateArrival(
+  count: number,
+  { lateCount = 0, isRestarted = false }: Partial<Stall> = {},
+): string {
+  if (lateCount === 0) return "";
+  const subject =
+    lateCount < count ? `Of those, ${records(lateCount)}` : agree(count, "It", "They");
+  return ` ${subject} arrived only after ${isRestarted ? "the run had restarted the application" : "the wait had run out"}.`;
 }
 
 /** For example "Likely finding: 3 accepted records missing after application-crash." Null is a finding taken back. */

@@ -40,6 +40,8 @@ export class Arrivals implements IdSearch {
   readonly newestArrived: number = -1;
   /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
   isFinal: boolean;
+  /** The inputs whose absence is final even then, because an earlier wait for them has run out. `readRun` sets them. */
+  timedOut: ReadonlySet<number> = new Set();
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
   readonly #evidence: Evidence;

@@ -52,9 +52,8 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
   const { arrivals, failOn } = run;
   if (arrivals === null) return;
   excuseSkippedProbes(evidence, arrivals, findings);
+  addAbsentIds(evidence, run, arrivals, findings);
   if (!arrivals.isFinal) return;
-  if (arrivals.absent.length + arrivals.excused.length > 0)
-    addAbsentIds(evidence, run, arrivals, findings);
   findPassedOver(evidence, run, findings);
   // The application had not accepted the other abandoned writes, or has delivered them in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
@@ -95,10 +94,11 @@ function addAbsentIds(
   arrivals: Arrivals,
   findings: Findings,
 ): void {
-  const { deliveries, newestArrived, uncertain } = arrivals;
+  const { deliveries, newestArrived, uncertain, isFinal, timedOut } = arrivals;
   const certain = [...arrivals.absent, ...arrivals.excused]
-    .filter((index) => !uncertain.has(index))
+    .filter((index) => (isFinal || timedOut.has(index)) && !uncertain.has(index))
     .sort((a, b) => a - b);
+  if (certain.length === 0) return;
   const isReused = (index: number): boolean => deliveries.withSameId(index).length > 1;
   const absent = certain.filter((index) => !isReused(index));
   const sightings = new Sightings(evidence, arrivals);

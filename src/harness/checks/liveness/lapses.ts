@@ -9,8 +9,11 @@ export type GoalName = WaitGoal["goal"];
 interface Lapse {
   readonly name: GoalName;
   readonly status: WaitStatus;
-  /** `Stall.resumedAt` documents it. */
+  /** The inputs that were seen to be pending for the whole timeout, described as a stall. */
+  readonly timedOut: Stall;
+  /** `Stall` documents these. */
   resumedAt?: number;
+  isRestarted?: true;
 }
 
 /** The waits that have run out. Each stays in the result even if the application works again (rule `harm-stays`). */
@@ -26,15 +29,26 @@ export class Lapses {
     return this.#all.length;
   }
 
+  get timedOutInputs(): number[] {
+    return this.#all.flatMap(({ timedOut }) => timedOut.inputs ?? []);
+  }
+
   /** The first wait that runs out tells what has happened. Until the application works again, others only repeat it. */
-  add(name: GoalName, status: WaitStatus, { wasWorking }: { wasWorking: boolean }): void {
+  add(lapse: Lapse, { wasWorking }: { wasWorking: boolean }): void {
+    const { status } = lapse;
     const isRepeat = !wasWorking && this.#all.at(-1)?.status.state === status.state;
-    if (("stalls" in status || "doubt" in status) && !isRepeat) this.#all.push({ name, status });
+    if (("stalls" in status || "doubt" in status) && !isRepeat) this.#all.push(lapse);
   }
 
   /** Forgets the wait that has just ended with this status. */
   withdraw(status: WaitStatus): void {
     if (this.#all.at(-1)?.status === status) this.#all.pop();
+  }
+
+  /** Notes that the run has restarted the application because of the last lapse. */
+  noteRestart(): void {
+    const last = this.#all.at(-1);
+    if (last !== undefined) last.isRestarted = true;
   }
 
   /** Notes that the application works again, from this input on. */
@@ -44,13 +58,18 @@ export class Lapses {
 
   /** Returns what the lapses mean, now that it is known which of their inputs have arrived in the end. */
   finalStatuses(sinks: { readonly isReadable: boolean } | null): WaitStatus[] {
-    return this.#all.flatMap(({ name, status, resumedAt }): WaitStatus | [] => {
-      if (!("stalls" in status)) return status;
-      const stalls = status.stalls.map((each) => ({ ...each, resumedAt }));
+    return this.#all.flatMap(({ name, status, timedOut, ...sequel }): WaitStatus | WaitStatus[] => {
+      if (!("stalls" in status)) {
+        // To reject input is only a doubt, but to hold accepted input until a restart is a stall.
+        const held =
+          sequel.isRestarted && this.#finalStallOf(name, { ...timedOut, ...sequel }, false);
+        return held ? [status, held] : status;
+      }
+      const stalls = status.stalls.map((each) => ({ ...each, ...sequel }));
       const [stall] = stalls;
       if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
       // A read that hangs reports its error only later.
-      if (!sinks.isReadable && resumedAt === undefined) return [];
+      if (!sinks.isReadable && sequel.resumedAt === undefined) return [];
       return this.#finalStallOf(name, stall, status.state === "stalled") ?? [];
     });
   }
@@ -65,9 +84,10 @@ export class Lapses {
     // An application that writes in batches keeps the last one until it gets more input, or is stopped.
     const isLastBatch = name === "end" && late.length > 0;
     if (isLastBatch && inputs.every(isDone)) return null;
-    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [stall] };
+    const counted = { ...stall, lateCount: late.length };
+    if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [counted] };
     if (late.length === 0 || isLastBatch) return null;
     if (!hasFeed && name !== "failover") return noProgress(this.#work, stall);
-    return { state: "stalled", stalls: [{ ...stall, inputs: late, count: late.length }] };
+    return { state: "stalled", stalls: [{ ...counted, inputs: late, count: late.length }] };
   }
 }

@@ -6,7 +6,7 @@ import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
-import { findBlindSpot, stallOfGroup } from "./labels.ts";
+import { findBlindSpot, stallOfGroup, stallOfInputs } from "./labels.ts";
 import { type GoalName, Lapses } from "./lapses.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
@@ -26,6 +26,8 @@ export interface LivenessResult {
   readonly doubts: readonly LivenessDoubt[];
   /** Whether the application had its full time. If not, as after Ctrl-C, an absent id may still have been on its way. */
   readonly hasRecoveryEnded: boolean;
+  /** The inputs that have had their full time in some wait, whatever became of the later ones (rule `harm-stays`). */
+  readonly timedOutInputs: readonly number[];
   /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
   readonly hasFetched: boolean;
   /** Whether the application is a command that has reported no failure by its exit code, and will retry nothing. */
@@ -84,9 +86,14 @@ export class Liveness {
     return this.#lapses.count;
   }
 
-  /** Whether the application has stopped although it has work, so that a restart may help. */
+  /** Whether the application has stopped doing or accepting work, so that a restart may help. */
   get isStalled(): boolean {
-    return !this.hasRecovered && !this.#isBlind && "stalls" in this.lastStatus;
+    const status = this.lastStatus;
+    if (this.hasRecovered || this.#isBlind) return false;
+    if (status.state !== "unknown") return "stalls" in status;
+    // No restart helps if the cluster rejects the input, or if the feed's credentials have expired.
+    const { doubt } = status;
+    return doubt.code === "input-rejected" && !doubt.isLockedOut && this.#work.inputTopic === null;
   }
 
   get deliveries(): Deliveries {
@@ -101,8 +108,7 @@ export class Liveness {
     for (const reader of [this.#work, this.#completion, this.#blocks, this.wait])
       reader?.read(event);
     if (event.kind === "wait-begin") {
-      this.goalName = event.goal;
-      this.wait = new Wait(this.#work, this.#goalOf(event, event.timeMs), event.timeMs);
+      this.#begin(event, event.timeMs);
     } else if (event.kind === "wait-end") {
       const wait = must(this.wait, "a wait has begun");
       this.wait = null;
@@ -126,10 +132,18 @@ export class Liveness {
       lagStalls: this.#lagStalls,
       blocks: this.#blocks.lasting,
       doubts: [...general, ...statuses.flatMap((each) => ("doubt" in each ? each.doubt : []))],
+      timedOutInputs: hasWorked ? this.#lapses.timedOutInputs : [],
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#isBlind,
       hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
     };
+  }
+
+  #begin(event: WaitGoal, beginMs: number): void {
+    // A stalled application gets another chance to recover only after a restart.
+    if (event.goal === "recovery" && this.isStalled) this.#lapses.noteRestart();
+    this.goalName = event.goal;
+    this.wait = new Wait(this.#work, this.#goalOf(event, beginMs), beginMs);
   }
 
   #goalOf(event: WaitGoal, beginMs: number): Goal {
@@ -161,11 +175,21 @@ export class Liveness {
     this.lastStatus = status;
     // `Aggregate` decides what a failing command means.
     if (name === "check") return;
-    this.#lapses.add(name, status, { wasWorking: this.hasRecovered });
+    const timedOut = stallOfInputs(this.#work, silence, this.#pendingThroughout(silence), null);
+    this.#lapses.add({ name, status, timedOut }, { wasWorking: this.hasRecovered });
     // A failover changes nothing else, because its node comes back.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
+  }
+
+  /** Returns the inputs that a service on a healthy cluster was seen not to deliver during a whole silence. */
+  #pendingThroughout({ lastProgressMs }: Silence): number[] {
+    if (this.#isBlind || this.goalName === "failover" || !this.#work.run.isService) return [];
+    const { acceptedMs } = this.deliveries;
+    return this.#work
+      .pendingInputs()
+      .filter((input) => (acceptedMs[input] ?? Infinity) <= lastProgressMs);
   }
 
   /** A blind spot or a block explains a wait that has run out better than the goal's own label. */

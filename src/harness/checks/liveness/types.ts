@@ -47,6 +47,10 @@ export interface Stall extends Silence {
   readonly firstWaiting?: number;
   /** Set if the application has worked again afterwards, as after a restart: the first input since then. */
   readonly resumedAt?: number | undefined;
+  /** The number of `inputs` that have arrived afterwards. */
+  readonly lateCount?: number | undefined;
+  /** Whether the run has restarted the application because of it. */
+  readonly isRestarted?: boolean | undefined;
   /** The number of pending records, or 1 for a write. */
   readonly count: number;
   readonly topic: string | null;

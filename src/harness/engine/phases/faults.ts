@@ -196,7 +196,10 @@ export class FaultPhase {
     );
   }
 
-  /** Such a step may block the application for good, so the harm of all earlier ones must be known first. */
+  /**
+   * Such a step may block the application for good, so the harm of all earlier ones must be known first, even of other
+   * irreversible ones. After a block, an input that waits for its retry looks the same as a lost one.
+   */
   #areIrreversible(points: readonly Point[]): boolean {
     const { scenarios, situation } = this.#config;
     const isIrreversible = (step: PlanStep): boolean =>

@@ -24,6 +24,10 @@ export type Reaction =
   | { readonly kind: "none" }
   /** It writes its last outputs again. */
   | { readonly kind: "repeat" }
+  /** It accepts no input until it is restarted. */
+  | { readonly kind: "reject" }
+  /** Every read of its sinks fails, except the one after it has stopped. */
+  | { readonly kind: "hide" }
   /** It drops one input. */
   | { readonly kind: "lose"; readonly sink: Part["sink"] }
   /** It retries one input later, and goes on with the others. */
@@ -52,6 +56,8 @@ export class ModelApplication {
   #inputCount = 0;
   #pause: Part & { readonly endMs: number } = { partition: null, sink: null, endMs: 0 };
   #exitsUntilMs = 0;
+  #isRejecting = false;
+  #sinkError: string | null = null;
   /** When the start in progress ends, or null if the process is up. */
   #upMs: number | null = null;
 
@@ -77,6 +83,7 @@ export class ModelApplication {
   restart(): void {
     this.run.append({ kind: "process-exit", process: "application" });
     this.#pause = { ...this.#pause, endMs: 0 };
+    this.#isRejecting = false;
     this.start();
   }
 
@@ -85,8 +92,14 @@ export class ModelApplication {
     const beginMs = reaction.kind === "exit" ? this.run.nowMs : (this.#upMs ?? this.run.nowMs);
     const endMs = beginMs + ("seconds" in reaction ? reaction.seconds * 1_000 : 0);
     const id = this.#accept(reaction.kind === "delay" ? endMs : 0);
+    this.#apply(reaction, id, endMs);
+  }
+
+  #apply(reaction: Reaction, id: string, endMs: number): void {
     if (reaction.kind === "pause") this.#pause = { ...reaction, endMs };
     else if (reaction.kind === "exit") this.#exitUntil(endMs);
+    else if (reaction.kind === "reject") this.#isRejecting = true;
+    else if (reaction.kind === "hide") this.#sinkError = "The query failed.";
     else if (reaction.kind === "repeat")
       for (const { written } of this.#sinks) written.push(...written.slice(-REPEAT_COUNT));
     else if (reaction.kind === "lose") this.#loseLast(id, reaction.sink);
@@ -101,7 +114,7 @@ export class ModelApplication {
       this.#upMs = null;
       run.send(feed === "topic" ? "Fetch" : "Produce");
     }
-    if (this.isFed && (feed === "topic" || this.#upMs === null)) this.#accept(0);
+    if (this.isFed && this.#acceptsInput) this.#accept(0);
     this.#write(batchSize);
     if (feed === "topic") this.#commit();
   }
@@ -115,6 +128,10 @@ export class ModelApplication {
       const outputs = { inputs, partitions: zeros, digests: zeros, offsets: [] };
       this.run.append({ kind: "sink-contents", sink, ...outputs, gaps: [], error: null });
     }
+  }
+
+  get #acceptsInput(): boolean {
+    return this.#design.feed === "topic" || (this.#upMs === null && !this.#isRejecting);
   }
 
   #loseLast(id: string, choice: Part["sink"]): void {
@@ -145,7 +162,9 @@ export class ModelApplication {
       const arrived = ready.length < minCount ? [] : ready.map(({ input }) => input);
       if (arrived.length > 0) sink.queue = sink.queue.filter((each) => !ready.includes(each));
       const arrivalCount = sink.written.push(...arrived);
-      this.run.append({ kind: "sink-read", sink: sink.name, arrived, arrivalCount, error: null });
+      const error = this.#sinkError;
+      const seen = error === null ? { arrived, arrivalCount } : { arrived: [], arrivalCount: 0 };
+      this.run.append({ kind: "sink-read", sink: sink.name, ...seen, error });
     }
   }
 

@@ -48,6 +48,7 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
     verdict,
     doubts,
     errorKinds: [...new Set(errors.map(({ kind }) => kind))].sort(),
+    messages: errors.map(({ message }) => message),
     missingIds: errors.flatMap(({ kind, sampleIds = [] }) => (kind === "missing" ? sampleIds : [])),
     lostIds: model.lostIds,
     stepCount: dependencies.faults.results.length,

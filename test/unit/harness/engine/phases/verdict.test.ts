@@ -1,7 +1,7 @@
 // Runs of the model application that are too rare to leave to the random cases of verdict.property.test.ts.
 import { expect, test } from "vitest";
-import type { Design } from "./model-application.ts";
-import { playModel } from "./model-trial.ts";
+import type { Design, Reaction } from "./model-application.ts";
+import { playModel, type Step } from "./model-trial.ts";
 
 const DESIGN: Design = {
   feed: "topic",
@@ -11,6 +11,11 @@ const DESIGN: Design = {
   commitsEarly: false,
   startSeconds: 0,
 };
+const LOSS = { kind: "lose", sink: null } as const;
+
+function step(reaction: Reaction, stage: Step["stage"] = "ordinary"): Step {
+  return { stage, outageSeconds: 0, reaction };
+}
 
 test.for([
   ["the outputs in a healthy sink", { partition: null, sink: 0 }],
@@ -29,3 +34,63 @@ test("required-arrives: the last batch does not make a stall of an earlier loss"
   ]);
   expect(errorKinds).toEqual(["missing"]);
 });
+
+test("harm-stays: a sink error in a later wait excuses only the input that has not had its time", async () => {
+  const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "hide" })];
+  const { verdict, missingIds, lostIds } = await playModel(DESIGN, plan);
+  expect(lostIds).toHaveLength(2);
+  expect([verdict, missingIds]).toEqual(["failed", lostIds.slice(0, 1)]);
+});
+
+test.for([
+  ["failed", LOSS],
+  ["inconclusive", { kind: "none" }],
+] as const)(
+  "harm-stays: a service that rejects all input is restarted, and the run ends as %s",
+  async ([verdict, next]) => {
+    const result = await playModel({ ...DESIGN, feed: "http" }, [
+      step({ kind: "reject" }),
+      step(next),
+    ]);
+    expect(result).toMatchObject({ verdict, stepCount: 2, missingIds: result.lostIds });
+  },
+);
+
+test("harm-stays: input that a rejecting service delivers only after its restart is a stall", async () => {
+  const plan = [step({ kind: "exit", seconds: 95 })];
+  const { errorKinds } = await playModel({ ...DESIGN, feed: "http" }, plan);
+  expect(errorKinds).toEqual(["stalled"]);
+});
+
+test("harm-stays: a restart that never ends hides no earlier loss", async () => {
+  const design = { ...DESIGN, feed: "http", startSeconds: Infinity } as const;
+  const result = await playModel(design, [step(LOSS), step({ kind: "reject" })]);
+  expect(result).toMatchObject({ verdict: "failed", missingIds: result.lostIds });
+});
+
+test.for<[string, Reaction]>([
+  [
+    "They arrived only after the run had restarted the application.",
+    { kind: "pause", seconds: Infinity, partition: null, sink: null },
+  ],
+  ["It arrived only after the wait had run out.", { kind: "delay", seconds: 120 }],
+  ["the cluster healthy in the end.", { kind: "exit", seconds: Infinity }],
+])("the message of a stall ends with: %s", async ([end, reaction]) => {
+  const last = { ...step({ kind: "none" }, "irreversible"), outageSeconds: 35 };
+  const { messages } = await playModel({ ...DESIGN, commitsEarly: reaction.kind === "delay" }, [
+    step(reaction),
+    last,
+  ]);
+  expect(messages.map((each) => each.slice(-end.length))).toEqual([end]);
+});
+
+test.for([1, 3])(
+  "one-wait: of three irreversible steps, only the %i that delay input cost a wait",
+  async (count) => {
+    const plan = [0, 1, 2].map((index) =>
+      step(index < count ? { kind: "delay", seconds: 60 } : { kind: "none" }, "irreversible"),
+    );
+    const { verdict, seconds } = await playModel(DESIGN, plan);
+    expect([verdict, Math.floor(seconds / 60)]).toEqual(["passed", count]);
+  },
+);
