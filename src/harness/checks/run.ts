@@ -125,10 +125,9 @@ function keepRecent(lines: OutputLine[], event: OutputEvent & OutputLine): void 
   if (lines.push(line) >= 2 * MAX_OUTPUT_LINES) lines.splice(0, MAX_OUTPUT_LINES);
 }
 
-function finalSinksOf({ deliveries, absent, isFinal }: Arrivals): FinalSinks {
+function finalSinksOf({ deliveries, isFinal }: Arrivals): FinalSinks {
   return {
     arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
-    absentCount: absent.length,
     isReadable: isFinal,
   };
 }

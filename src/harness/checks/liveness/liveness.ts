@@ -37,7 +37,6 @@ export interface LivenessResult {
 /** The sinks after the application has stopped. */
 export interface FinalSinks {
   readonly arrivedCount: number;
-  readonly absentCount: number;
   readonly isReadable: boolean;
 }
 

@@ -188,7 +188,6 @@ export class ScriptedRun {
     const absentCount = this.pending.size;
     const sinks = {
       arrivedCount: this.#inputCount - absentCount,
-      absentCount,
       isReadable,
     };
     return views.liveness.result(this.#inputCount === 0 ? null : sinks);
