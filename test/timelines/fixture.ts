@@ -70,10 +70,7 @@ export function pack({ source, request }: Timeline, hidden: readonly string[]): 
 }
 
 export function unpack(fixture: Buffer): Timeline {
-  // Some fixtures have an earlier name of the wait at the end of a stage.
-  const json = brotliDecompressSync(fixture)
-    .toString()
-    .replaceAll('"goal":"left-behind"', '"goal":"catch-up"');
+  const json = brotliDecompressSync(fixture).toString();
   const { version, request, source, events, runEvents, logs } = JSON.parse(
     json,
     (key, value: unknown) =>
