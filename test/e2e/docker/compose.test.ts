@@ -90,7 +90,6 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
         compose: EXAMPLE,
         feed: witness.url,
         expect: `exec:${query} >rows && cat rows`,
-        ...(isLossy && { "recovery-timeout": "30s" }),
       };
       const run = startRun(folder, options, { PORT: String(port), WRITES: writes });
       const result = await run.exited;

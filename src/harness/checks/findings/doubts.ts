@@ -1,9 +1,10 @@
-import type { CheckedRun } from "../run.ts";
+import type { LivenessResult } from "../liveness/liveness.ts";
 import type { AuditOptions, FindingKind } from "../types.ts";
 import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtOrder } from "./reordered.ts";
+import type { Deliveries } from "../deliveries.ts";
 import { type CodedDoubt, withoutEffectsOfExit } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
@@ -15,6 +16,14 @@ export interface CheckResults {
   /** The groups whose last commit may have been lost. */
   readonly uncheckedGroups: ReadonlySet<string>;
   readonly arrivals: Arrivals | null;
+}
+
+/** The results of the earlier checks of a run. */
+interface RunResults {
+  readonly liveness: LivenessResult;
+  readonly hasCheck: boolean;
+  readonly deliveries: Deliveries;
+  readonly doubts: readonly CodedDoubt[];
 }
 
 /** Returns the kinds of finding that the options turn into errors. */
@@ -31,7 +40,7 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
 export function findDoubts(
   evidence: Evidence,
   options: AuditOptions,
-  run: CheckedRun | undefined,
+  run: RunResults | undefined,
   results: CheckResults,
 ): CodedDoubt[] {
   const { source } = evidence;
@@ -59,7 +68,7 @@ export function findDoubts(
 
 function doubtTraffic(
   { source, producers, consumers }: Evidence,
-  run: CheckedRun | undefined,
+  run: RunResults | undefined,
   arrivals: Arrivals | null,
 ): CodedDoubt[] {
   if (consumers.deliveredCount > 0) return [];
@@ -78,7 +87,7 @@ function doubtTraffic(
 function doubtArrivals(
   options: AuditOptions,
   arrivals: Arrivals,
-  observed: CheckedRun["doubts"],
+  observed: RunResults["doubts"],
 ): CodedDoubt[] {
   const { absent, isFinal, sinks } = arrivals;
   const doubts = doubtReads(arrivals, observed);
@@ -91,7 +100,7 @@ function doubtArrivals(
 }
 
 /** Returns why the final reads may have missed ids. If none has ever come through, `Deliveries.doubts` says why. */
-function doubtReads({ deliveries, gaps }: Arrivals, observed: CheckedRun["doubts"]): CodedDoubt[] {
+function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts"]): CodedDoubt[] {
   const { source, inputError, hasComeThrough, sinks } = deliveries;
   const doubts = gaps.map(({ sink, gap }): CodedDoubt => ({
     code: "sink-incomplete",
