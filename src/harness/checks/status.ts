@@ -22,7 +22,7 @@ type OptionalReason =
 /** A sink, or the output without ids that the option `check` reads. */
 export type Destination = SinkOutputs | "check";
 
-/** What the events of a run so far say about its inputs. An input is known by its number. */
+/** The facts about a run's inputs, from its events so far. An input is known by its number. */
 export interface InputFacts {
   readonly expectedSinks: readonly SinkOutputs[];
   readonly variants: ReadonlyMap<number, InputVariant>;

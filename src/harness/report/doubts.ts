@@ -18,7 +18,7 @@ const WITHOUT_UNSUPPORTED = {
   "whole-plan": "No other step is left to play. Use",
 };
 
-/** What keeps a Compose service from having a relay, and the change that gives it one. */
+/** The reason why a Compose service has no relay, and the change that gives it one. */
 const NO_RELAY: Record<NoRelayReason, readonly [cause: string, change: string]> = {
   "shared-port": [
     "another service uses the same port",

@@ -58,7 +58,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
   };
 }
 
-/** What a cluster that is still running has recorded so far. Its faults are much cheaper to read than its requests. */
+/** The ledger of a cluster that is still running. Its faults are much cheaper to read than its requests. */
 export interface LiveLedger {
   faults(): AuditSource["faults"];
   requests(): Pick<AuditSource, "topics" | "events">;

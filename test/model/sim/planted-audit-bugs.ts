@@ -89,7 +89,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: a wait that has run out is forgotten",
     file: "harness/checks/liveness/liveness.ts",
-    from: "this.#lapses.add(name, status, { wasWorking: this.hasRecovered });",
+    from: "this.#lapses.add({ name, status, timedOut }, { wasWorking: this.hasRecovered });",
     to: "",
   },
   {

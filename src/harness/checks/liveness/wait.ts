@@ -31,7 +31,7 @@ export class Wait {
     this.#timeoutMs = goal.timeoutMs ?? work.timeoutMs;
   }
 
-  /** When the wait runs out, unless there is progress. The clock stands still during a start that the run has caused. */
+  /** The time at which the wait runs out, unless there is progress. The clock is paused during a start that the run has caused. */
   get deadlineMs(): number {
     return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs) + this.#timeoutMs;
   }

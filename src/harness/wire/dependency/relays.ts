@@ -47,7 +47,7 @@ export interface Dependency {
 /** A port on another network, such as a Compose project's, through which clients reach a relay. */
 export interface Entrance {
   readonly address: Address;
-  /** Where its connections go. The relay adds its own address once it listens. */
+  /** The destinations of its connections. The relay adds its own address once it listens. */
   readonly upstreams: Address[];
 }
 

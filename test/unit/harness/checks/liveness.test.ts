@@ -215,7 +215,7 @@ describe("one-wait: the clock", () => {
     },
   );
 
-  test("stands still during a start that the run has caused", () => {
+  test("is paused during a start that the run has caused", () => {
     const run = pipeline();
     run.restart();
     const { state } = run.wait("recovery", (second) => {

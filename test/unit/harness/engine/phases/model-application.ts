@@ -19,7 +19,7 @@ export interface Part {
   readonly sink: number | null;
 }
 
-/** What the application does when a fault ends. */
+/** The application's reaction to the end of a fault. */
 export type Reaction =
   | { readonly kind: "none" }
   /** It writes its last outputs again. */
