@@ -60,8 +60,8 @@ export class Deliveries implements InputFacts {
   readonly offsets: number[] = [];
   readonly variants = new Map<number, InputVariant>();
   readonly unaccepted = new Map<number, InputFailure>();
-  /** The inputs of each `InputsTooLargeEvent`. */
-  readonly tooLarge = new Set<number>();
+  /** The inputs of the latest `InputsTooLargeEvent`, which replaces the earlier ones. */
+  tooLarge: ReadonlySet<number> = new Set();
   /** The inputs that the feed has sent a second time. */
   readonly repeated = new Set<number>();
   /** The number of inputs by partition. */
@@ -139,7 +139,9 @@ export class Deliveries implements InputFacts {
     } else if (event.kind === "input-repeat") {
       this.repeated.add(event.input);
     } else if (event.kind === "inputs-too-large") {
-      for (const input of event.inputs) this.tooLarge.add(input);
+      this.tooLarge = new Set(event.inputs);
+      // An input that was written again is required again.
+      this.#firstPending = 0;
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
       this.isLockedOut = [401, 403].some((status) => status === event.httpStatus);

@@ -66,8 +66,9 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
   );
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
-  // An obstacle keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
-  const isExcused = doubts.length + lasting.length > obstacles.length;
+  // An obstacle or a past rejection of input keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
+  const cured = doubts.filter(({ code }) => code === "input-rejected" && check.hasRecovered);
+  const isExcused = doubts.length + lasting.length > obstacles.length + cured.length;
   const checked = checkOutput(check, liveness, { hasEndedEarly, isExcused });
   return {
     hasCheck: aggregate.isChecked,

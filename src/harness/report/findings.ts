@@ -190,11 +190,14 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
 /** Explains why a run fails although its summary counts the pending records as arrived. */
 function describeLateArrival(
   count: number,
-  { lateCount = 0, isRestarted = false }: Partial<Stall> = {},
+  { count: timedOutCount = 0, lateCount = 0, isRestarted = false }: Partial<Stall> = {},
 ): string {
   if (lateCount === 0) return "";
+  // The finding of a lasting stall counts only the records that have never arrived.
   const subject =
-    lateCount < count ? `Of those, ${records(lateCount)}` : agree(count, "It", "They");
+    lateCount < Math.max(count, timedOutCount)
+      ? `Of the ${records(timedOutCount)} pending at the timeout, ${lateCount}`
+      : agree(count, "It", "They");
   return ` ${subject} arrived only after ${isRestarted ? "the run had restarted the application" : "the wait had run out"}.`;
 }
 

@@ -1,4 +1,5 @@
 import { loadCodec } from "../../../protocol/records/compression.ts";
+import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { IdFinder } from "../../checks/evidence/id-matcher.ts";
 import { hasRejected, type LowLimit, lowLimitsOf } from "../../checks/evidence/low-limits.ts";
 import { readSends } from "../../checks/evidence/sends.ts";
@@ -44,13 +45,20 @@ export class TooLargeRecorder implements EventReader {
     const { timeline, ledger, finderOf } = this.#dependencies;
     this.#limits = limits;
     await loadCodec("zstd");
-    const inputs = new Set<number>();
+    // The last write to each topic decides. A write to another one, as of a dead letter, is no retry.
+    const rejectedByTopic = new Map<string, Set<number>>();
     readSends(ledger.requests(), (send, records) => {
-      if (!limits.some((limit) => hasRejected(limit, send))) return;
+      const rejected = getOrCreate(rejectedByTopic, send.topic, () => new Set<number>());
+      const isRejected = limits.some((limit) => hasRejected(limit, send));
+      const mayBeRetry = rejected.size > 0 && send.error !== "MESSAGE_TOO_LARGE";
+      if (!isRejected && !mayBeRetry) return;
       const finder = finderOf(send.topic);
       for (const index of records.identities.keys())
-        for (const input of finder.find(records.fieldsAt(index))) inputs.add(input);
+        for (const input of finder.find(records.fieldsAt(index)))
+          if (isRejected) rejected.add(input);
+          else rejected.delete(input);
     });
+    const inputs = new Set([...rejectedByTopic.values()].flatMap((each) => [...each]));
     timeline.append({ kind: "inputs-too-large", inputs: [...inputs] });
   }
 }

@@ -29,9 +29,17 @@ export class RequestTimeout {
     if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "process-exit")
       this.#exitsMs.set(event.process, event.timeMs).set(UNKNOWN_PROCESS, event.timeMs);
+    else if (event.kind === "wait-begin") this.#forgetExpired(event.timeMs);
     // A request may be read from its log before or after the exit of its process.
     for (const [key, { process, request }] of this.#unanswered)
       if ((this.#exitsMs.get(process) ?? 0) >= request.timestampMs) this.#unanswered.delete(key);
+  }
+
+  /** A wait that is in progress keeps the longer timeout, which includes the time for the client's retry. */
+  #forgetExpired(nowMs: number): void {
+    if (this.announcedMs === 0) return;
+    for (const [key, { request }] of this.#unanswered)
+      if (request.timestampMs + this.announcedMs < nowMs) this.#unanswered.delete(key);
   }
 
   #readRequest(event: RequestEvent): void {

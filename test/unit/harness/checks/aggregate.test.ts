@@ -11,9 +11,14 @@ const WRONG = (): Answer => [1, "expected 2, found 1"];
 
 /** A run with a feed and a check, but no sink. Its recovery timeout is 90 seconds. */
 class CheckedRun extends ScriptedRun {
-  constructor(baseline: (second: number) => Answer = RIGHT) {
+  constructor(baseline: (second: number) => Answer = RIGHT, topic: string | null = "orders") {
     super({ source: null });
-    const source = { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false };
+    const source = {
+      name: topic === null ? "http://shop" : `topic:${topic}`,
+      topic,
+      isFed: true,
+      hasDriver: false,
+    };
     this.append({ kind: "description", source, sinks: [], hasCheck: true });
     this.append({ kind: "phase", phase: "baseline" });
     this.accept(0);
@@ -117,6 +122,24 @@ describe("the option check", () => {
     const { codes } = await new CheckedRun().recover(WRONG).audit({ last });
     expect(codes).toEqual(["wrong-output", "tool-failed"]);
   });
+
+  test.for([
+    ["has cured", [0], ["wrong-output", "input-rejected"]],
+    ["has not cured", [], ["input-rejected"]],
+  ] as const)(
+    "a failing check after rejected input that a restart %s",
+    async ([, accepted, codes]) => {
+      const run = new CheckedRun(RIGHT, null);
+      run.append({ kind: "input-error", error: "HTTP 503" });
+      run.wait("recovery");
+      run.restart();
+      run.wait("recovery", () => {
+        run.send("Fetch");
+        run.accept(...accepted);
+      });
+      expect((await run.recover(WRONG).audit()).codes).toEqual(codes);
+    },
+  );
 
   test("a failing check is no further harm after a stall", async () => {
     const run = new CheckedRun();

@@ -76,6 +76,21 @@ describe("a record that is too large", () => {
     expect((await auditOf(script, [0, 2, 3], { areIdsLate: true })).verdict).toBe("passed");
   });
 
+  test("does not excuse a record whose retry has passed the limit", async () => {
+    const script = rejected("MESSAGE_TOO_LARGE", true);
+    script.send(["102"]);
+    expect((await auditOf(script, [0, 2, 3])).verdict).toBe("failed");
+  });
+
+  test("is pending again when a later list omits it", () => {
+    const run = new ScriptedRun();
+    run.accept(0);
+    run.append({ kind: "inputs-too-large", inputs: [0] });
+    expect(run.liveness.deliveries.firstPending).toBe(1);
+    run.append({ kind: "inputs-too-large", inputs: [] });
+    expect(run.liveness.deliveries.firstPending).toBe(0);
+  });
+
   test("makes the loss a warning, with or without a sink", async () => {
     const report = await auditOf(rejected("MESSAGE_TOO_LARGE", true), [0, 2, 3]);
     expect([report.verdict, ...linesOf(report)]).toEqual([
@@ -372,6 +387,23 @@ describe("stalled", () => {
     expect(message).toContain('"worker#2" made no progress for 91 s');
     expect(cause).toContain("Heartbeat, which failed with NOT_COORDINATOR");
     expect(fault?.kind).toBe("move-coordinator");
+  });
+
+  test("does not say that its absent records have arrived", async () => {
+    const run = new ScriptedRun({}, 1_100);
+    run.send("Fetch", { group: "billing" });
+    run.lags.set("billing", { pending: 2, committed: 2 });
+    run.accept(0, 0);
+    run.deliver();
+    run.wait("recovery", (second) => second === 1 && run.accept(0, 0));
+    run.deliver((_, input) => input === 2);
+    run.wait("end");
+    const { findings } = await pipeline().audit(
+      delivered([0, 1, 2], { input: { isTopic: true }, runEvents: run.events }),
+    );
+    expect(findings.find(({ kind }) => kind === "stalled")?.message).toMatch(
+      /with 1 record pending.* Of the 2 records pending at the timeout, 1 arrived only after/,
+    );
   });
 
   test("counts no record as pending that has arrived since a dead node came back", async () => {

@@ -299,6 +299,14 @@ describe("one-wait: the clock", () => {
       expect([run.wait("end").state, run.waitedMs]).toEqual(["overdue", 91_000]);
     });
 
+    test("does not count in a wait that begins after it has expired", () => {
+      const run = patient();
+      run.send("Produce", IGNORED);
+      run.tick(601);
+      run.accept(0);
+      expect([run.wait("end").state, run.waitedMs]).toEqual(["overdue", 91_000]);
+    });
+
     test.for(["Produce", "Metadata"])("counts in full if a %s request is ignored", (api) => {
       const run = patient();
       run.send(api, IGNORED);
