@@ -101,8 +101,8 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "false finding: a pause of less than the recovery timeout is reported",
     file: "harness/checks/liveness/wait.ts",
-    from: "+ this.#timeoutMs;",
-    to: "+ this.#timeoutMs / 10;",
+    from: "+ timeoutMs;",
+    to: "+ timeoutMs / 10;",
   },
   {
     name: "false finding: the timeline of a killed run is audited as if it were whole",

@@ -19,7 +19,8 @@ const MISDIRECTED: ReadonlySet<string> = new Set([
  */
 export class SuccessorGoal implements Goal {
   isMet: boolean;
-  readonly timeoutMs: number;
+  /** The time that the client gets to reach the successor. */
+  readonly #failoverMs: number;
   readonly #work: Work;
   readonly #goal: FailoverGoal;
   readonly #beginMs: number;
@@ -37,7 +38,7 @@ export class SuccessorGoal implements Goal {
     this.#beginMs = beginMs;
     // A client may leave a failed commit to its next regular one.
     const gapMs = goal.groups.length > 0 ? (work.traffic.intervalOf([goal.api])?.maxGapMs ?? 0) : 0;
-    this.timeoutMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
+    this.#failoverMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
     this.#firstNewInput = work.inputCount;
     this.#movedMs = beginMs;
     // The retry may have come before the wait. It is the last of its kind if each transaction has a new id, as in Flink.
@@ -45,6 +46,12 @@ export class SuccessorGoal implements Goal {
       .flatMap((id) => work.traffic.lastInTransaction(goal.api, id) ?? [])
       .some((request) => this.#isAwaited(request));
     this.#findOldestWaiting();
+  }
+
+  /** An input that has stopped moving during the wait gets a whole timeout from then on. */
+  get timeoutMs(): number {
+    const sinceMs = this.#inputStuckSinceMs;
+    return this.#failoverMs + (sinceMs <= this.#midpointMs ? sinceMs - this.#beginMs : 0);
   }
 
   read(event: RunEvent): boolean {
@@ -65,10 +72,21 @@ export class SuccessorGoal implements Goal {
   label(silence: Silence): WaitStatus {
     const [work, { isAcksAll, downNode }] = [this.#work, this.#goal];
     if (!work.run.isService) return IDLE;
-    const stalls = this.#stalls({ ...silence, downNode }, (this.#beginMs + silence.endMs) / 2);
+    const stalls = this.#stalls({ ...silence, downNode }, this.#midpointMs);
     if (stalls.length > 0) return { state: "stalled", stalls };
     // An application whose work goes on need not send such a request again.
     return work.hasSink || !isAcksAll ? IDLE : noProgress(work, { ...silence, downNode });
+  }
+
+  /** Work that still moves after this time does not depend on the node. */
+  get #midpointMs(): number {
+    return this.#beginMs + this.#failoverMs / 2;
+  }
+
+  /** Infinity if no input is waiting. */
+  get #inputStuckSinceMs(): number {
+    const acceptedMs = this.#work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
+    return Math.max(this.#movedMs, acceptedMs);
   }
 
   /** An input from before the wait that the application has gone past may be lost, and says nothing about this node. */
@@ -83,8 +101,7 @@ export class SuccessorGoal implements Goal {
   /** Returns the work that has not moved since `stuckMs`. */
   #stalls(silence: Silence, stuckMs: number): Stall[] {
     const [work, { groups, topic }] = [this.#work, this.#goal];
-    const acceptedMs = work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
-    const isInputStuck = Math.max(this.#movedMs, acceptedMs) <= stuckMs;
+    const isInputStuck = this.#inputStuckSinceMs <= stuckMs;
     if (isInputStuck) return [stallOfInputs(work, silence, work.pendingInputs(), null)];
     const isAffected = (group: string): boolean =>
       groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;

@@ -21,24 +21,25 @@ export class Wait {
   readonly goal: Goal;
   readonly #work: Work;
   #progressMs: number;
-  /** Invariant: it never shrinks, which would move the deadline into the past. */
+  /** The recovery timeout. Invariant: it never shrinks, which would move the deadline into the past. */
   #timeoutMs: number;
 
   constructor(work: Work, goal: Goal, beginMs: number) {
     this.goal = goal;
     this.#work = work;
     this.#progressMs = beginMs;
-    this.#timeoutMs = goal.timeoutMs ?? work.timeoutMs;
+    this.#timeoutMs = work.timeoutMs;
   }
 
   /** The time at which the wait runs out, unless there is progress. The clock is paused during a start that the run has caused. */
   get deadlineMs(): number {
-    return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs) + this.#timeoutMs;
+    const timeoutMs = this.goal.timeoutMs ?? this.#timeoutMs;
+    return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs) + timeoutMs;
   }
 
   read(event: RunEvent): void {
     if (this.goal.read(event)) this.#progressMs = event.timeMs;
-    this.#timeoutMs = Math.max(this.#timeoutMs, this.goal.timeoutMs ?? this.#work.timeoutMs);
+    this.#timeoutMs = Math.max(this.#timeoutMs, this.#work.timeoutMs);
   }
 
   isOverAt(nowMs: number): boolean {

@@ -431,6 +431,18 @@ describe("while a node stays down", () => {
     expect(status).toMatchObject(RECOVERED);
   });
 
+  test.for([
+    { delay: 80, state: "recovered" },
+    { delay: 100, state: "stalled" },
+  ])("an input that comes during the wait and takes $delay s is $state", ({ delay, state }) => {
+    const run = pipeline();
+    const status = run.wait(WRITE, (second) => {
+      if (second === 40) run.accept(0);
+      if (second === 40 + delay) run.deliver();
+    });
+    expect(status.state).toBe(state);
+  });
+
   test("an input is stuck if the application takes no other", () => {
     const run = pipeline();
     run.accept(0);
