@@ -19,7 +19,7 @@ export interface DependencyScope {
   readonly missed?: readonly MissedDependency[] | undefined;
 }
 
-/** Adds those of the required dependencies to a scope that it does not cover. The scope may be that of several trials. */
+/** Sets `missed` to the required dependencies that lack their fault or call. The scope may be that of several trials. */
 export function withMissed(
   scope: DependencyScope,
   required: readonly Omit<MissedDependency, "wasCalled">[],

@@ -8,8 +8,9 @@ interface Period {
   readonly startMs: number;
   endMs: number;
   /**
-   * The time of the first exit or, once the application has delivered again, of that. The input in between stays required
-   * until then, or an application that keeps exiting would have nothing to deliver.
+   * Input accepted up to this time may have been lost. It is the time of the first exit, and moves on to the time at which
+   * the application delivers again. The input in between stays required until then, or an application that keeps exiting
+   * would have nothing to deliver.
    */
   lostUntilMs: number | null;
   /** When the last passing run of the option `check` before those steps began. */

@@ -163,7 +163,7 @@ export type Obstacle =
       readonly container: string;
       readonly service: string;
     }
-  /** A program through which the run controls the application has failed. `error` says in sentences at what. */
+  /** A program through which the run controls the application has failed. `error` describes the failure. */
   | { readonly code: "tool-failed"; readonly tool: "docker" | "ps"; readonly error: string };
 
 /** The cluster has reported its problems, after a wait for the application had run out. */

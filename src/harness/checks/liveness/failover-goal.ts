@@ -72,7 +72,7 @@ export class SuccessorGoal implements Goal {
   label(silence: Silence): WaitStatus {
     const [work, { isAcksAll, downNode }] = [this.#work, this.#goal];
     if (!work.run.isService) return IDLE;
-    const stalls = this.#stalls({ ...silence, downNode }, this.#midpointMs);
+    const stalls = this.#stalls({ ...silence, downNode });
     if (stalls.length > 0) return { state: "stalled", stalls };
     // An application whose work goes on need not send such a request again.
     return work.hasSink || !isAcksAll ? IDLE : noProgress(work, { ...silence, downNode });
@@ -98,15 +98,15 @@ export class SuccessorGoal implements Goal {
     this.#oldestWaiting = input;
   }
 
-  /** Returns the work that has not moved since `stuckMs`. */
-  #stalls(silence: Silence, stuckMs: number): Stall[] {
+  /** Returns the work that has not moved since the first half of the wait. */
+  #stalls(silence: Silence): Stall[] {
     const [work, { groups, topic }] = [this.#work, this.#goal];
-    const isInputStuck = this.#inputStuckSinceMs <= stuckMs;
+    const isInputStuck = this.#inputStuckSinceMs <= this.#midpointMs;
     if (isInputStuck) return [stallOfInputs(work, silence, work.pendingInputs(), null)];
     const isAffected = (group: string): boolean =>
       groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;
     return [...this.#lagging]
-      .filter(([group, { sinceMs }]) => sinceMs <= stuckMs && isAffected(group))
+      .filter(([group, { sinceMs }]) => sinceMs <= this.#midpointMs && isAffected(group))
       .map(([group]) => stallOfGroup(work, silence, group));
   }
 
