@@ -128,7 +128,7 @@ function keepRecent(lines: OutputLine[], event: OutputEvent & OutputLine): void 
 
 function finalSinksOf({ deliveries, isFinal }: Arrivals): FinalSinks {
   return {
-    arrivedCount: deliveries.hasComeThrough ? deliveries.arrivedCount : 0,
+    hasComeThrough: deliveries.hasComeThrough,
     isReadable: isFinal,
   };
 }

@@ -36,7 +36,8 @@ export interface LivenessResult {
 
 /** The sinks after the application has stopped. */
 export interface FinalSinks {
-  readonly arrivedCount: number;
+  /** Whether any input has had an output in every expected sink. */
+  readonly hasComeThrough: boolean;
   readonly isReadable: boolean;
 }
 
@@ -125,7 +126,7 @@ export class Liveness {
     const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
     const statuses = this.#lapses.finalStatuses(sinks);
     // If nothing has ever arrived, the description of the application is wrong rather than the application.
-    const hasWorked = sinks?.arrivedCount !== 0;
+    const hasWorked = sinks?.hasComeThrough !== false;
     return {
       stalls: statuses.flatMap((each) => (hasWorked && "stalls" in each ? each.stalls : [])),
       lagStalls: this.#lagStalls,

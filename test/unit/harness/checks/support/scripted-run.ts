@@ -187,7 +187,7 @@ export class ScriptedRun {
     for (const event of structuredClone(this.events)) views.read(event);
     const absentCount = this.pending.size;
     const sinks = {
-      arrivedCount: this.#inputCount - absentCount,
+      hasComeThrough: this.#inputCount > absentCount,
       isReadable,
     };
     return views.liveness.result(this.#inputCount === 0 ? null : sinks);
