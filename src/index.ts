@@ -95,7 +95,6 @@ export type {
   CallTrigger,
   DependencyFault,
   DependencyStep,
-  HangFault,
   Phase,
   RelativeFault,
   PlanStep,
@@ -103,6 +102,7 @@ export type {
   ScenarioStep,
   Trigger,
   Until,
+  Write,
 } from "./harness/faults/plan.ts";
 export type { EarlyCommit, FeedControl, OutputView } from "./harness/faults/application.ts";
 export type { InputVariant } from "./harness/timeline/run-events.ts";

@@ -1,6 +1,6 @@
 // Rule `stated-scope`, for the servers that the application calls besides Kafka.
+import { COMBINATIONS } from "../faults/combinations/table.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
-import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
 import type { DependencyDescription, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt, MissedDependency } from "./doubt.ts";
@@ -60,10 +60,10 @@ export class DependencyUse implements EventReader {
     } else if (event.kind === "other-server") this.#undescribed.push(event.address);
     else if (event.kind === "faults-chosen")
       this.#mustBreakAll = event.fromSets.some(
-        (name) => DEPENDENCY_SCENARIOS.get(name)?.outcomes.tcp,
+        (name) => COMBINATIONS.get(name)?.fault.outcomes?.tcp,
       );
     else if (event.kind === "step-begin")
-      this.#isHangPlaying = event.names.some((name) => name.startsWith("dependency-hang"));
+      this.#isHangPlaying = event.names.some((name) => /^(dependency-hang|waiting\/)/.test(name));
     else if (event.kind === "dependency-call") {
       this.#called.add(event.endpoint);
       if (event.fault === "stall" ? this.#isHangPlaying : event.fault !== null)

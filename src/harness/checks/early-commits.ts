@@ -35,6 +35,7 @@ export class EarlyCommits implements OutputView {
   #gapsMs: number[] = [];
   #firstCommitMs = Infinity;
   #stepBeginMs = -Infinity;
+  #nowMs = 0;
 
   /** `deliveries` and `traffic` must read each event before this does. */
   constructor(deliveries: Deliveries, traffic: Traffic) {
@@ -61,7 +62,10 @@ export class EarlyCommits implements OutputView {
 
   get isLearningInterval(): boolean {
     const { uncommittedGroups, committingGroups } = this.#traffic;
-    const hasGroup = uncommittedGroups.length + committingGroups.length > 0;
+    // A group that keeps its offsets elsewhere never commits, and is awaited only once.
+    const hasGroup = [...uncommittedGroups, ...committingGroups].some(
+      ({ firstMs }) => this.#nowMs < firstMs + TIMES.maxFirstCommitMs,
+    );
     const hasTopicFeed = (this.#deliveries.source?.topic ?? null) !== null;
     return hasGroup && hasTopicFeed && this.#gapsMs.length === 0 && this.commitIntervalMs === 0;
   }
@@ -87,6 +91,7 @@ export class EarlyCommits implements OutputView {
   }
 
   read(event: RunEvent): void {
+    this.#nowMs = event.timeMs;
     if (event.kind === "input") this.#uncommitted.push(this.#deliveries.ids.length - 1);
     else if (event.kind === "step-begin") this.#stepBeginMs = event.timeMs;
     else if (event.kind === "request") this.#readRequest(event);

@@ -9,17 +9,16 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { within } from "../../client/wait.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
-import { DEPENDENCY_SCENARIOS } from "../faults/scenarios/dependencies.ts";
-import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
-import { SCENARIOS } from "../faults/scenarios/table.ts";
+import { reportedNameOf } from "../faults/combinations/table.ts";
+import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
 import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
 import {
-  type AnyScenario,
   checkAims,
   SCENARIO_SETS,
   type Scenarios,
   selectScenarios,
+  unknownScenario,
 } from "../faults/selection.ts";
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
@@ -141,7 +140,7 @@ export function configOf(options: RunOptions): RunConfig {
   // This only validates the names. The members of a set depend on the application's traffic.
   if (schedule.kind === "rounds") selectScenarios(schedule.names, scenarios, situation);
   const requested = requestedStepsOf({ schedule, scenarios });
-  const skip = options.skip ?? [];
+  const skip = options.skip?.map(reportedNameOf) ?? [];
   checkSkip(skip, scenarios, requested.map(stepNameOf));
   const programs = targetsOf(application).map(({ name }) => name);
   // A Compose project reveals its services later.
@@ -194,10 +193,7 @@ export function checkSkip(
   requested: readonly string[],
 ): void {
   for (const name of skip) {
-    if (!scenarios.has(name))
-      throw invalid(
-        `Unknown scenario "${name}" in --skip. The choices are ${[...scenarios.keys()].join(", ")}.`,
-      );
+    if (!scenarios.has(name)) throw unknownScenario(name, "--skip", scenarios);
     if (requested.includes(name))
       throw invalid(
         `--skip leaves out ${name}, but --faults or the plan names it. Remove it from one of them.`,
@@ -225,11 +221,7 @@ function withBuiltInScenarios(
   own: readonly [string, Scenario][],
   { scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default }: RunOptions,
 ): Scenarios {
-  const scenarios = new Map<string, AnyScenario>([
-    ...Object.entries(SCENARIOS),
-    ...DEPENDENCY_SCENARIOS,
-    ...IRREGULAR_INPUT_SCENARIOS,
-  ]);
+  const scenarios = new Map(BUILT_IN_SCENARIOS);
   for (const [name, scenario] of own) {
     if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
       throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
@@ -248,7 +240,7 @@ function scheduleOf(options: RunOptions, ownNames: readonly string[]): Schedule 
   if (plan !== undefined)
     return { kind: "plan", plan: withOutage(parsePlan("run: plan", plan), options) };
   const names =
-    faults ??
+    faults?.map(reportedNameOf) ??
     (ownNames.length > 0
       ? ownNames.filter((name) => options.skip?.includes(name) !== true)
       : ["default"]);

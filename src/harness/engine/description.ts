@@ -97,6 +97,9 @@ export function situationOf(
     canVaryInput: feed !== null && feed.requests === undefined,
     isIdempotent: guarantee.includes("idempotent"),
     sink: sinkKindOf(delivery),
+    sinkTopics: delivery.sinks.flatMap(({ topic, isAlternative }) =>
+      isAlternative ? [] : (topic ?? []),
+    ),
     hasCheck: delivery.check !== null,
     hasFixedAddresses: (spec.basePort ?? spec.advertise ?? application.compose) !== null,
     ...clusterSituationOf(spec, feed?.topic),

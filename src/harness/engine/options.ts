@@ -17,7 +17,7 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly skip?: readonly string[] | undefined;
   /** Chooses the order and the details of the rounds. Default: random. */
   readonly seed?: number | undefined;
-  /** How long the scenarios of a long outage last, in milliseconds. Default: 130,000. */
+  /** How long each output is down in milliseconds, unless the application gives up an input sooner. Default: 35,000. */
   readonly outageMs?: number | undefined;
   /** The steps to play once instead of rounds, or the path of a JSON file with them. It excludes `faults` and `seed`. */
   readonly plan?: Plan | string | undefined;

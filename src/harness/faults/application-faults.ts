@@ -3,15 +3,15 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { within } from "../../client/wait.ts";
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { InstanceControl } from "./application.ts";
-import { describeHold, HOLD_MS } from "./held-output.ts";
+import type { RestartHooks } from "./combinations/types.ts";
+import { HOLD_MS } from "./held-output.ts";
 import type { StepContext } from "./step-context.ts";
-import type { HeldCall, HeldRequest, HoldFate } from "./target.ts";
+import { FLUSH_DELAY_MS } from "./steps.ts";
+import type { HeldRequest, HoldFate } from "./target.ts";
 import type { Hold } from "./types.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;
-/** How long requests stay held after SIGTERM. An instance that does not flush exits in that time. */
-export const FLUSH_DELAY_MS = 500;
 /** How long the other instances work on a frozen instance's partitions before it continues. */
 const TAKEOVER_WORK_MS = 1_500;
 /** How long an instance may take from its start to its first request as a group member. */
@@ -20,6 +20,9 @@ const JOIN_TIMEOUT_MS = 30_000;
 const MEMBER_APIS = ["SyncGroup", "Heartbeat", "ConsumerGroupHeartbeat"] as const;
 
 const clock = new SystemClock();
+
+/** Names an instance: by a request or an output that is held, by one of its client ports, or with null as any. */
+type Sender = HeldRequest | Hold | number | null;
 
 /** `ScenarioRun.crashApplication` documents it. */
 export async function crashApplication(
@@ -36,7 +39,7 @@ export async function crashApplication(
     await session.beginApplicationFault("application-crash", null);
     return true;
   }
-  return crashApplicationAt(context, await senderOf(request), failRequest);
+  return crashApplicationAt(context, await portOf(request ?? null), failRequest);
 }
 
 /** `ScenarioRun.crashApplicationAt` documents it. */
@@ -89,31 +92,31 @@ async function killFrozen(
   await context.beforePhase?.("startup", instance.name);
 }
 
-/** `ScenarioRun.restartApplication` documents it. */
+/** `ScenarioRun.restartApplication` documents it. A hold lasts for at most `holdMs` after the signal. */
 export async function restartApplication(
   context: StepContext,
-  request?: HeldCall | Hold,
-  whileDown?: () => Promise<unknown>,
+  sender: Sender,
+  { whileStopping, whileDown, holdMs = HOLD_MS }: RestartHooks & { readonly holdMs?: number } = {},
 ): Promise<boolean> {
   const { session, application } = context;
-  const hold = request !== undefined && "end" in request ? request : null;
-  return withInstance(context, await senderOf(request), async (instance) => {
+  const hold = typeof sender === "object" && sender !== null && "end" in sender ? sender : null;
+  return withInstance(context, await portOf(sender), async (instance) => {
     const clientPorts = await instance.clientPorts();
     await session.beginApplicationFault("application-restart", instance.name);
     await context.beforePhase?.("recovery");
     await context.beforePhase?.("shutdown", instance.name);
     const stopping = instance.interrupt("SIGTERM").then(() => "exited" as const);
+    await whileStopping?.(() => instance.hasExited());
     // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
-    const delayMs = hold !== null && application?.survivesKill === true ? HOLD_MS : FLUSH_DELAY_MS;
-    const hasExited = (await within(delayMs, stopping)) === "exited";
-    const fate = hasExited ? "discard" : "release";
+    const delayMs = hold !== null && application?.survivesKill === true ? holdMs : FLUSH_DELAY_MS;
+    const fate = (await within(delayMs, stopping)) === "exited" ? "discard" : "release";
     await hold?.end(fate);
     await session.releaseAll(null);
     await stopping;
     logShutdown(context, instance, hold, fate);
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
-    await whileDown?.();
+    await whileDown?.(instance.name, clientPorts);
     await context.beforePhase?.("startup", instance.name);
   });
 }
@@ -124,43 +127,37 @@ function logShutdown(
   hold: Hold | null,
   fate: HoldFate,
 ): void {
-  if (hold !== null) log(describeHold(hold, fate));
+  if (hold !== null) log(hold.describe(fate));
   log(`The process "${name}" was stopped with SIGTERM.`);
   if (hold !== null && fate === "discard") log("It exited without waiting for that output.");
 }
 
-/** `ScenarioRun.scaleApplication` documents it. */
-export async function scaleApplication(
+/** `StepRun.handOver` documents it. */
+export async function handOver(
   context: StepContext,
-  request?: HeldRequest,
+  sender: Sender,
+  holdMs: number,
 ): Promise<boolean> {
   const { session, log } = context;
   const joins: (() => Promise<void>)[] = [];
-  const wasRunning = await withInstance(context, await senderOf(request), async (instance) => {
-    const clientPorts = await instance.clientPorts();
-    await session.releaseAll(null);
-    await session.beginApplicationFault("application-restart", instance.name);
-    await context.beforePhase?.("recovery");
-    await context.beforePhase?.("shutdown", instance.name);
-    await instance.interrupt("SIGTERM");
-    await session.expireClients({ clientPorts, abortsTransactions: true });
+  const whileDown: RestartHooks["whileDown"] = async (instance, clientPorts) => {
     // After a coordinator move, the member's last request may have used a connection that is not among these.
     for (const group of await session.groupsAt(clientPorts)) {
       await session.waitForTakeover(group);
       joins.push(() => waitForJoin(context, instance, group));
     }
     await delay(clock, TAKEOVER_WORK_MS);
-    log(`The process "${instance.name}" was stopped with SIGTERM, and traffic went on without it.`);
-    await context.beforePhase?.("startup", instance.name);
-  });
+    log("Traffic went on without it.");
+  };
+  const wasRunning = await restartApplication(context, sender, { whileDown, holdMs });
   for (const join of joins) await join();
   return wasRunning;
 }
 
 /** Waits until an instance is a member of a group, and the group is stable. */
 async function waitForJoin(
-  { session, log }: StepContext,
-  instance: InstanceControl,
+  { session, application, log }: StepContext,
+  instance: string,
   group: string,
 ): Promise<void> {
   const endMs = clock.nowMs() + JOIN_TIMEOUT_MS;
@@ -169,7 +166,7 @@ async function waitForJoin(
     const timeoutMs = Math.ceil(endMs - clock.nowMs());
     const request = await session.next({ apis: MEMBER_APIS, group, timeoutMs });
     if (request === null) break;
-    hasJoined = (await instance.clientPorts()).includes(request.clientPort);
+    hasJoined = (await application?.instanceAt(request.clientPort))?.name === instance;
     await session.release(request);
   }
   await session.releaseAll(null);
@@ -180,10 +177,10 @@ async function waitForJoin(
 /** `ScenarioRun.freezeApplication` documents it. */
 export async function freezeApplication(
   context: StepContext,
-  request?: HeldRequest,
+  clientPort: number | null,
 ): Promise<boolean> {
   const { session, log } = context;
-  return withInstance(context, await senderOf(request), async (instance) => {
+  return withInstance(context, clientPort, async (instance) => {
     await session.beginApplicationFault("application-freeze", instance.name);
     await instance.interrupt("SIGSTOP");
     await context.beforePhase?.("recovery");
@@ -202,13 +199,11 @@ export async function freezeApplication(
   });
 }
 
-/** Returns the client port of a request, once further records have queued up behind a write. A hold needs none. */
-async function senderOf(
-  request: (HeldCall & Partial<HeldRequest>) | Hold | undefined,
-): Promise<number | null> {
-  if (request === undefined) return null;
-  if (!("end" in request) && request.api === "Produce") await delay(clock, BACKLOG_MS);
-  return request.clientPort;
+/** Returns the sender's client port, once further records have queued up behind a write. A hold needs none. */
+async function portOf(sender: Sender): Promise<number | null> {
+  if (sender === null || typeof sender === "number") return sender;
+  if (!("end" in sender) && sender.api === "Produce") await delay(clock, BACKLOG_MS);
+  return sender.clientPort;
 }
 
 /** Injects a fault into the owner of a connection, and lets it run again even if that fails. */

@@ -30,6 +30,8 @@ export interface ApplicationControl {
   waitUntilServed?: ((request: HeldRequest, downMs: number) => Promise<boolean>) | undefined;
   /** `ScenarioRun.unblockApplication` documents it. Resolves with what became of each block. */
   unblock?: (() => Promise<readonly ("skipped" | "given-up")[]>) | undefined;
+  /** `StepRun.waitWhileIdle` documents it. */
+  waitWhileIdle?: (() => Promise<void>) | undefined;
   /** Its calls so far, by the name of the dependency. */
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */
@@ -41,13 +43,10 @@ export interface ApplicationControl {
   warn?: ((sentence: string) => void) | undefined;
 }
 
-/** The time limits of the application so far, in milliseconds. One that is not known is 0. */
+/** The time limits of the application so far, in milliseconds. */
 export interface ApplicationTimeouts {
   /** How long it may make no progress. */
   readonly recoveryMs: number;
-  /** The shortest session timeout and poll interval that a member of a group has announced. */
-  readonly sessionMs: number;
-  readonly pollIntervalMs: number;
 }
 
 /** The relay in front of the run's schema registry, as the target of faults. */
@@ -73,10 +72,17 @@ export interface FeedControl {
   repeat(inputs: readonly number[]): Promise<readonly string[]>;
   /** Resolves with true when these inputs have reached the sinks, or with false when none has for `idleMs`. */
   waitForOutput(inputs: readonly number[], idleMs: number): Promise<boolean>;
-  /** Returns the number of inputs that have reached the sinks. */
-  arrivedCount(): number;
-  /** Returns the rate at which inputs have recently reached the sinks. */
-  arrivalsPerMs(): number;
+  /** Whether each of these inputs has reached the sinks. Null stands for one that was not accepted. */
+  haveArrived(inputs: readonly (number | null)[]): boolean;
+  /**
+   * Sends `count` inputs to one partition at once, or as many as the application is known to handle in `maxWorkMs`.
+   * Resolves with those that were accepted.
+   */
+  pileUp(count: number, maxWorkMs: number): Promise<readonly number[]>;
+  /** Sends a last input to each partition, in a transaction if the feed writes to a topic. Resolves like `send`. */
+  endWithMarkers(): Promise<readonly (number | null)[]>;
+  /** Runs `action` while the feed sends only what it is told to. */
+  whileSilent(action: () => Promise<void>): Promise<void>;
   /** Returns the number of inputs that a partition has acknowledged. */
   inputCount(partition: number): number;
   /** Resolves with true when `inputCount` has reached `count`, or with false after the timeout. */

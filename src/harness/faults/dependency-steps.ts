@@ -1,17 +1,20 @@
-// Plays a fault on the calls to a dependency. The steps of plans and the scenarios on dependencies both end here.
+// Plays a fault on the calls to a dependency. The steps of plans and the faults of combinations both end here.
 import { must } from "../../base/assert.ts";
 import { delay, SystemClock } from "../../base/clock.ts";
-import { FLUSH_DELAY_MS, restartApplication } from "./application-faults.ts";
-import type { ActiveRule, CallFilter, CallRule, DependencyCall } from "./dependency.ts";
+import type { CallOutcomes } from "./combinations/types.ts";
+import {
+  type ActiveRule,
+  type CallFilter,
+  type CallRule,
+  type DependencyCall,
+  SCHEMA_REGISTRY,
+} from "./dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
-import type { DependencyStep, HangFault, ScenarioStep } from "./plan.ts";
-import { scenarioRunOf } from "./play.ts";
-import { playRegistryFault } from "./schema-registry-steps.ts";
-import { type DependencyScenario, rankOf } from "./selection.ts";
-import type { CallSummary } from "./traffic-summary.ts";
+import type { CallTrigger, DependencyFault, DependencyStep } from "./plan.ts";
+import { isWrite, rankOf } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
-import { rebalance } from "./steps.ts";
 import { definitionOf, protocolOfError } from "./table.ts";
+import type { CallSummary } from "./traffic-summary.ts";
 
 /** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
 const POLL_MS = 100;
@@ -33,47 +36,78 @@ interface Hit {
   readonly rule: ActiveRule;
 }
 
-/** Plays the outcome that a scenario has for the protocol of the step's dependency. Resolves like `playDependencyStep`. */
-export async function playDependencyScenario(
-  { outcomes, isForSchemaRegistry }: DependencyScenario,
-  { endpoint, operation, timeoutMs }: ScenarioStep,
+/** A fault whose outcome depends on the protocol of the dependency. */
+interface OutcomeStep {
+  readonly trigger: CallTrigger;
+  readonly outcomes: CallOutcomes;
+  /** Resolves when the fault is to end. Without it, only one call gets the fault. */
+  readonly sustain: (() => Promise<void>) | undefined;
+}
+
+/** Plays the outcome for the dependency's protocol. Resolves like `playDependencyStep`. */
+export async function playOutcome(
+  { trigger, outcomes, sustain }: OutcomeStep,
   context: StepContext,
 ): Promise<boolean> {
-  const { application, log } = context;
-  if (isForSchemaRegistry === true)
-    return playRegistryFault(must(outcomes.http, "a registry speaks HTTP").fault, context);
-  for (const { name, protocol } of application?.dependencies?.list() ?? []) {
-    const outcome = outcomes[protocol];
-    if (outcome === undefined || name !== (endpoint ?? name)) continue;
-    const trigger = { endpoint: name, operation, timeoutMs };
-    return playOutcome({ trigger, ...outcome }, outcomes.tcp, context);
+  const { dependencies, calls } = context.application ?? {};
+  const { protocol = "tcp" } =
+    dependencies?.list().find(({ name }) => name === trigger.endpoint) ?? {};
+  const names = trigger.operation ? [trigger.operation] : namesOf(calls?.get(trigger.endpoint));
+  const fault = possibleOutcomeOf(outcomes, protocol, names);
+  if (fault === undefined) {
+    context.log(
+      `The step is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`,
+      true,
+    );
+    return true;
   }
-  log(`The scenario is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`, true);
-  return true;
+  const isRepeated = sustain !== undefined && fault.kind !== "dependency-down";
+  return playDependencyStep(
+    { trigger, fault, ...(isRepeated && { repeatMs: 0 }) },
+    context,
+    sustain,
+  );
 }
 
-/** An application that only reads or calls functions has no statement that can deadlock, so it gets the outcome for TCP. */
-async function playOutcome(
-  step: DependencyStep,
-  forTcp: DependencyScenario["outcomes"]["tcp"],
-  context: StepContext,
-): Promise<boolean> {
-  const { trigger, fault } = step;
-  if (!isDeadlock(fault) || forTcp === undefined) return playDependencyStep(step, context);
-  const calls = context.application?.calls?.get(trigger.endpoint);
-  const names =
-    trigger.operation === undefined
-      ? calls?.operations.map(({ name }) => name)
-      : [trigger.operation];
-  const mayLock = names?.some((name) => ROW_LOCKERS.test(name)) ?? true;
-  if (mayLock && (await playDependencyStep(step, context))) return true;
-  return playDependencyStep({ trigger, ...forTcp }, context);
+/** Returns the error that the application's work can get from a dependency, and the filters for the calls of that work. */
+export function errorFor(
+  outcomes: Required<CallOutcomes>,
+  calls: CallSummary,
+): { readonly fault: DependencyFault; readonly filters: CallFilter[] } {
+  const fault = possibleOutcomeOf(outcomes, calls.protocol, namesOf(calls)) ?? outcomes.tcp;
+  return { fault, filters: filtersOf({ trigger: { endpoint: calls.name }, fault }, calls) };
 }
 
-/** Plays a validated step. Resolves with whether a call has got its fault, which has ended by then. */
+/** Returns the operations that carry an input, and the recurring writes. */
+export function workOperationsOf(calls: CallSummary | undefined): string[] {
+  return (calls?.operations ?? []).flatMap(({ name, carriesInput, interval }) =>
+    interval.isSteady && (carriesInput || isWrite(name)) ? name : [],
+  );
+}
+
+/** Calls that only read or call functions have no statement that can deadlock, so they get the outcome for TCP. */
+function possibleOutcomeOf(
+  outcomes: CallOutcomes,
+  protocol: CallSummary["protocol"],
+  operations: readonly string[],
+): DependencyFault | undefined {
+  const fault = outcomes[protocol];
+  const mayLock = operations.some((name) => ROW_LOCKERS.test(name));
+  return fault !== undefined && isDeadlock(fault) && !mayLock ? outcomes.tcp : fault;
+}
+
+function namesOf(calls: CallSummary | undefined): string[] {
+  return calls?.operations.map(({ name }) => name) ?? [];
+}
+
+/**
+ * Plays a validated step. Resolves with whether a call has got its fault, which has ended by then. `wait` replaces
+ * the time that the step states.
+ */
 export async function playDependencyStep(
   step: DependencyStep,
   context: StepContext,
+  wait = () => context.session.failRequestsFor(durationOf(step), []),
 ): Promise<boolean> {
   const calls = context.application?.calls?.get(step.trigger.endpoint);
   const obstacle = obstacleTo(step, context);
@@ -83,7 +117,7 @@ export async function playDependencyStep(
   }
   let hit = await hitLaterStatement(step, calls, context);
   for (const filter of filtersOf(step, calls)) hit ??= await hitTrigger(step, filter, context);
-  if (hit !== null) await sustain(step, hit, context);
+  if (hit !== null) await keepInForce(step, hit, context, wait);
   return hit !== null;
 }
 
@@ -186,27 +220,24 @@ async function hitNext(
   return null;
 }
 
-/** Keeps the fault in force for its time, and ends it in any case. */
-async function sustain(step: DependencyStep, hit: Hit, context: StepContext): Promise<void> {
+/** Keeps the fault in force during `wait`, and ends it in any case. */
+async function keepInForce(
+  step: DependencyStep,
+  hit: Hit,
+  context: StepContext,
+  wait: () => Promise<void>,
+): Promise<void> {
   const { session, log } = context;
-  const { fault } = step;
   const rules = step.repeatMs === undefined ? [hit.rule] : [hit.rule, repeat(step, hit, context)];
   const sentence = describe(step, hit.call);
-  const end = (): Promise<void> => {
-    for (const rule of rules) rule.end();
-    return session.endDependencyFault();
-  };
   try {
-    await session.beginDependencyFault(fault.kind, sentence);
+    await session.beginDependencyFault(step.fault.kind, sentence);
     log(`${sentence}.`);
     await context.beforePhase?.("recovery");
-    // A shutdown or a rebalance may wait for the call, so the fault does not wait for them.
-    await Promise.all([
-      session.failRequestsFor(durationOf(step, context), []).then(end),
-      "meanwhile" in fault && disturb(fault, hit, context),
-    ]);
+    await wait();
   } finally {
-    await end();
+    for (const rule of rules) rule.end();
+    await session.endDependencyFault();
   }
 }
 
@@ -220,38 +251,8 @@ function repeat(
   return add({ ...filter, input, fault: definitionOf(fault).action(fault) }, context);
 }
 
-function durationOf({ fault, repeatMs = 0 }: DependencyStep, { application }: StepContext): number {
-  // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
-  const isShutdown = "meanwhile" in fault && fault.meanwhile === "application-restart";
-  if (isShutdown && application?.survivesKill !== true) return Math.min(fault.ms, FLUSH_DELAY_MS);
+function durationOf({ fault, repeatMs = 0 }: DependencyStep): number {
   return Math.max(repeatMs, "ms" in fault ? fault.ms : 0);
-}
-
-/** Injects a fault of Kafka's into the sender of a call that hangs. */
-async function disturb(
-  { meanwhile }: HangFault,
-  { call, rule }: Hit,
-  context: StepContext,
-): Promise<void> {
-  const { session, application, log } = context;
-  if (meanwhile === undefined) return;
-  if (meanwhile === "application-restart") {
-    // A call that its sender has not waited for may never take effect.
-    const beforePhase: StepContext["beforePhase"] = async (phase, instance) => {
-      if (phase === "startup") rule.end("discard");
-      await context.beforePhase?.(phase, instance);
-    };
-    await restartApplication({ ...context, beforePhase }, call);
-    return;
-  }
-  const clientPorts = (await (await application?.instanceAt(call.clientPort))?.clientPorts()) ?? [];
-  if (meanwhile === "rebalance") {
-    for (const group of await session.groupsAt(clientPorts))
-      await rebalance(scenarioRunOf(context, {}), group);
-    return;
-  }
-  for (const group of await session.evictClients(clientPorts))
-    log(`Meanwhile, the session of its sender in group ${JSON.stringify(group)} expired.`);
 }
 
 function add(rule: CallRule, { application }: StepContext): ActiveRule {
@@ -261,7 +262,9 @@ function add(rule: CallRule, { application }: StepContext): ActiveRule {
 function describe({ fault, repeatMs, sameInput }: DependencyStep, call: DependencyCall): string {
   const operation = call.protocol === "tcp" ? "" : `${call.operation} `;
   const predicate = definitionOf(fault).predicate(fault);
-  if (fault.kind === "dependency-down") return `The dependency ${call.endpoint} ${predicate}`;
+  const subject =
+    call.endpoint === SCHEMA_REGISTRY ? "schema registry" : `dependency ${call.endpoint}`;
+  if (fault.kind === "dependency-down") return `The ${subject} ${predicate}`;
   if (repeatMs === undefined) return `One ${operation}call to ${call.endpoint} ${predicate}`;
   const limit = sameInput === true && call.inputs.length > 0 ? " with one id" : "";
   return `Each ${operation}call to ${call.endpoint}${limit} ${predicate}`;

@@ -1,10 +1,12 @@
 // The steps that hold back the application's output, and wait for a commit that is ahead of it.
 import type { EarlyCommit, OutputView } from "./application.ts";
-import type { DependencyControl } from "./dependency.ts";
-import { COMMIT_WAIT_MS, WRITES } from "./steps.ts";
+import type { CallFilter, CallRule } from "./dependency.ts";
+import { COMMIT_WAIT_MS, SLOW_COMMIT_WAIT_MS, WRITES } from "./steps.ts";
 import type { HeldRequest, HoldFate } from "./target.ts";
 import type { Hold, ScenarioRun } from "./types.ts";
 
+/** How long to wait for output to hold. */
+export const OUTPUT_WAIT_MS = 6_000;
 /** How long a hold lasts. It outlasts an automatic commit, and a flush that gives up after five seconds. */
 export const HOLD_MS = 8_000;
 /** The number of writes that may go by in the search for one whose connection carries no commits. */
@@ -15,30 +17,27 @@ const STALL = { action: "stall" } as const;
 
 /**
  * Holds a part of the output, and lets everything else go on: the writes to one partition of a sink, the end of
- * their transaction, or one input's calls to a dependency. Runs `use` with null if no such request comes in time.
- * Afterwards, whatever is still held proceeds.
+ * their transaction, or one input's calls to a dependency. Resolves with null if no such request comes in time.
  */
-export async function withHeldOutput<T>(
+export async function holdOutput(
   run: ScenarioRun,
   timeoutMs: number,
-  use: (hold: Hold | null) => Promise<T>,
-): Promise<T> {
-  const hold = await holdOutput(run, timeoutMs);
-  try {
-    return await use(hold);
-  } finally {
-    await hold?.end("release");
-  }
+  topic = run.output?.topics[0],
+): Promise<Hold | null> {
+  const { output, dependencies } = run;
+  if (output === null || !run.canHoldOutput) return null;
+  const write = topic === undefined ? null : await holdWrites(run, output, topic, timeoutMs);
+  await run.allowTraffic();
+  // A protocol that the relay cannot read, such as TLS, may show no id.
+  const opaque = dependencies?.list().find(({ protocol }) => protocol === "tcp");
+  const filters = [{ input: "any" } as const, ...(opaque ? [{ endpoint: opaque.name }] : [])];
+  return write ?? holdCalls(run, filters, timeoutMs);
 }
 
-/** Returns the sentence for a scenario's log that says what was held, and how the hold ended. */
-export function describeHold({ subject }: Hold, fate: HoldFate): string {
-  return `The application's output was held and then ${fate === "discard" ? "discarded" : "released"}: ${subject}.`;
-}
-
-/** Whether the output passes a broker or a relay on its way to a sink. */
-export function canHoldOutput({ output, dependencies }: ScenarioRun): boolean {
-  return output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0;
+/** Returns `Hold.describe` for a subject such as "the writes to invoices-1". */
+export function describing(subject: string): Hold["describe"] {
+  return (fate: HoldFate) =>
+    `The application's output was held and then ${fate === "discard" ? "discarded" : "released"}: ${subject}.`;
 }
 
 /**
@@ -65,9 +64,9 @@ export async function waitForEarlyCommit(
   return null;
 }
 
-/** Lets all requests proceed until the interval of the commits is known, or for `timeoutMs`. A hold must outlast it. */
-export async function learnCommitInterval(run: ScenarioRun, timeoutMs: number): Promise<void> {
-  const endMs = run.elapsedMs() + timeoutMs;
+/** Lets all requests proceed until the interval of the commits is known, if it can be. A hold must outlast it. */
+export async function learnCommitInterval(run: ScenarioRun): Promise<void> {
+  const endMs = run.elapsedMs() + SLOW_COMMIT_WAIT_MS;
   while (run.output?.isLearningInterval && run.elapsedMs() < endMs && !(await run.isCancelled()))
     await run.allowTraffic(POLL_MS);
 }
@@ -93,7 +92,7 @@ export async function spreadLeaders(run: ScenarioRun): Promise<void> {
 export async function periodicCommit(run: ScenarioRun): Promise<HeldRequest | null> {
   const { watchedMs = 0, commitIntervalMs = 0 } = run.output ?? {};
   const hasCommitted = watchedMs > 0 || commitIntervalMs > 0;
-  if (!canHoldOutput(run) || !hasCommitted || commitIntervalMs > COMMIT_WAIT_MS) return null;
+  if (!run.canHoldOutput || !hasCommitted || commitIntervalMs > COMMIT_WAIT_MS) return null;
   const endMs = run.elapsedMs() + COMMIT_WAIT_MS;
   while (run.elapsedMs() < endMs) {
     // Waiting for writes too keeps the one that follows the commit from slipping through.
@@ -104,48 +103,34 @@ export async function periodicCommit(run: ScenarioRun): Promise<HeldRequest | nu
   return null;
 }
 
-/** Kills the sender of the commit, or else of the held output, and discards that. */
+/**
+ * Kills the sender of the commit, or else of the held output, and discards that. An application may exit when its held
+ * output times out, so if the sender is not running, this waits for an instance that is, and kills that.
+ */
 export async function crashAndDiscard(
   run: ScenarioRun,
   hold: Hold,
   commit: EarlyCommit | null,
-): Promise<void> {
-  await crashSender(run, commit?.clientPort ?? hold.clientPort, async () => {
+): Promise<boolean> {
+  const discard = async (): Promise<void> => {
     await hold.end("discard");
-    run.log(describeHold(hold, "discard"));
-  });
-}
-
-/**
- * Kills the owner of a connection. An application may exit when its held output times out, so if the owner is not
- * running, this waits for an instance that is, and kills that.
- */
-export async function crashSender(
-  run: ScenarioRun,
-  clientPort: number,
-  whileFrozen: () => Promise<void>,
-): Promise<void> {
-  if (!(await run.crashApplicationAt(clientPort, whileFrozen)))
-    await run.crashApplicationAt(null, whileFrozen);
-}
-
-async function holdOutput(run: ScenarioRun, timeoutMs: number): Promise<Hold | null> {
-  const { output, dependencies } = run;
-  if (output === null || !canHoldOutput(run)) return null;
-  const write = await holdWrites(run, output, timeoutMs);
-  await run.allowTraffic();
-  return write ?? (dependencies && holdCalls(dependencies, timeoutMs));
+    run.log(hold.describe("discard"));
+  };
+  return (
+    (await run.crashApplicationAt(commit?.clientPort ?? hold.clientPort, discard)) ||
+    run.crashApplicationAt(null, discard)
+  );
 }
 
 async function holdWrites(
   run: ScenarioRun,
   output: OutputView,
+  topic: string,
   timeoutMs: number,
 ): Promise<Hold | null> {
-  const [topic] = output.topics;
-  for (let count = 0; topic !== undefined; count += 1) {
+  for (let count = 0; ; count += 1) {
     const write = await run.next(WRITES, timeoutMs, { topic });
-    if (write === null) break;
+    if (write === null) return null;
     // A transaction's writes become output only at its end.
     if (write.transactionalIds.length > 0) {
       const end = await run.next(["EndTxn"], timeoutMs);
@@ -156,27 +141,32 @@ async function holdWrites(
       return run.keepHeld(write);
     await run.release(write);
   }
-  return null;
 }
 
-async function holdCalls(dependencies: DependencyControl, timeoutMs: number): Promise<Hold | null> {
-  // A protocol that the relay cannot read, such as TLS, may show no id.
-  const opaque = dependencies
-    .list()
-    .flatMap(({ name, protocol }) => (protocol === "tcp" ? { endpoint: name } : []));
-  for (const filter of [{ input: "any" } as const, ...opaque.slice(0, 1)]) {
-    const first = dependencies.add({ ...filter, times: 1, fault: STALL });
+/** Gives a fault to the next call that passes a filter, and to all later ones for its input. It tries the filters in order. */
+export async function holdCalls(
+  run: ScenarioRun,
+  filters: readonly CallFilter[],
+  timeoutMs: number,
+  fault: CallRule["fault"] = STALL,
+): Promise<(Hold & { readonly isRetried: () => boolean }) | null> {
+  const { dependencies } = run;
+  if (dependencies === null) return null;
+  await run.allowTraffic();
+  for (const filter of filters) {
+    const first = dependencies.add({ ...filter, times: 1, fault });
     const call = await first.waitForHit(timeoutMs);
     if (call === null) {
       first.end();
       continue;
     }
     const { endpoint, clientPort, inputs } = call;
-    const retries = dependencies.add({ endpoint, input: inputs[0], fault: STALL });
+    const retries = dependencies.add({ endpoint, input: inputs[0], fault });
     return {
       clientPort,
       api: null,
-      subject: `a call to ${endpoint}`,
+      describe: describing(`a call to ${endpoint}`),
+      isRetried: () => retries.hits.length > 0,
       end(fate) {
         for (const rule of [first, retries]) rule.end(fate);
         return Promise.resolve();

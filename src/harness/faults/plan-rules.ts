@@ -1,4 +1,5 @@
 // The rules of a plan that relate several properties or steps, and that its schema therefore cannot state.
+import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
 import { nodesOf } from "./fault-steps.ts";
 import {
   type DependencyStep,
@@ -50,12 +51,12 @@ function keptFor(steps: readonly PlanStep[], index: number): FaultStep[] {
   return [...keptFor(steps, index - 1), previous];
 }
 
-function scenarioProblemOf({
-  scenario,
-  endpoint,
-  operation,
-  process,
-}: ScenarioStep): string | null {
+function scenarioProblemOf(step: ScenarioStep): string | null {
+  const { scenario, endpoint, operation, process, durationMs, errorPath } = step;
+  const obstacle = obstacleTo(scenario);
+  if (obstacle !== null) return obstacle;
+  if ((durationMs ?? errorPath) !== undefined && !COMBINATIONS.has(scenario))
+    return `${scenario} is not a state with a fault. Remove "${errorPath ? "errorPath" : "durationMs"}".`;
   if (operation !== undefined && endpoint === undefined)
     return '"operation" selects a call to a dependency. Add "endpoint", or remove it.';
   return process === undefined || scenario === "application-crash"

@@ -3,6 +3,7 @@ import { input, oneOf, variants } from "../../base/schema-builders.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
+import { reportedNameOf } from "./combinations/table.ts";
 import { actionVariants, selector } from "./fault-schemas.ts";
 import { CAPABILITIES } from "./faults.ts";
 import {
@@ -94,7 +95,16 @@ const wait = z.union(
 );
 
 const scenarioStep: z.ZodType<ScenarioStep> = input({
-  scenario: name,
+  scenario: name.transform(reportedNameOf),
+  durationMs: count.optional(),
+  errorPath: z
+    .array(
+      z.union(
+        [input({ topic: name }), input({ endpoint: name, operation: name })],
+        'must be { "topic": NAME } or { "endpoint": NAME, "operation": NAME }',
+      ),
+    )
+    .optional(),
   endpoint: name.optional(),
   operation: name.optional(),
   process: name.optional(),

@@ -1,7 +1,6 @@
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type {
   ApplicationFaultKind,
-  Capability,
   ClusterFault,
   ExpiryFaultKind,
   NodeSelector,
@@ -27,10 +26,14 @@ export interface Plan {
 /** A step of a {@link Plan}: a named scenario, or one fault. */
 export type PlanStep = ScenarioStep | FaultStep | DependencyStep;
 
-/** A step that plays a built-in scenario, or one of the user's. It waits 6 seconds for a request by default. */
+/** A step that plays a scenario: `STATE/FAULT`, a built-in name, or one of the user's. It waits 6 seconds for a request by default. */
 export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
-  /** For a scenario on a dependency, the name of that dependency. Default: the first one to which it applies. */
+  /** How long the fault of a `STATE/FAULT` step lasts, or the state in which it comes. Default: the step's own. */
+  readonly durationMs?: number | undefined;
+  /** The writes that fail too during such a step, because the application makes them only when its output fails. */
+  readonly errorPath?: readonly Write[] | undefined;
+  /** The name of the dependency whose calls are the step's output. Default: the first one to which it applies. */
   readonly endpoint?: string | undefined;
   /** With `endpoint`, the HTTP method or the first keyword of the SQL statement to hit. Default: as for a {@link CallTrigger}. */
   readonly operation?: string | undefined;
@@ -39,6 +42,11 @@ export interface ScenarioStep extends ScenarioAim {
   /** The time without faults after the step. Without a pause, no request slips through before the next step. */
   readonly pauseMs?: number | undefined;
 }
+
+/** A kind of write: to a topic, or to a dependency with one HTTP method or first keyword of SQL. */
+export type Write =
+  | { readonly topic: string }
+  | { readonly endpoint: string; readonly operation: string };
 
 /** A step that injects one fault. */
 export interface FaultStep {
@@ -90,15 +98,8 @@ export type DependencyFault =
   | { readonly kind: "dependency-down"; readonly ms: number; readonly error?: string | undefined }
   /** The response is delayed by `ms`. */
   | { readonly kind: "dependency-slow"; readonly ms: number }
-  | HangFault;
-
-/** The call waits for `ms` before it has any effect. */
-export interface HangFault {
-  readonly kind: "dependency-hang";
-  readonly ms: number;
-  /** A fault on the instance that has sent the call, or on its consumer groups, while the call hangs. */
-  readonly meanwhile?: "expire-member" | "rebalance" | "application-restart" | undefined;
-}
+  /** The call waits for `ms` before it has any effect. */
+  | { readonly kind: "dependency-hang"; readonly ms: number };
 
 /** Selects one Kafka request of the application by its operation and its occurrence. */
 export interface Trigger {
@@ -190,11 +191,4 @@ export function withoutSteps(
       kept[kept.length - 1] = { ...previous, pauseMs: step.pauseMs };
   }
   return kept;
-}
-
-/** Returns what a target must be able to do for a fault on a dependency. It is not in table.ts, which loads zod. */
-export function dependencyCapabilitiesFor(fault: DependencyFault): readonly Capability[] {
-  const kind = "meanwhile" in fault ? fault.meanwhile : undefined;
-  const isOnGroup = kind === "expire-member" || kind === "rebalance";
-  return isOnGroup ? ["admin", "application"] : ["application"];
 }

@@ -7,8 +7,8 @@ import {
   crashApplicationIf,
   freezeApplication,
   restartApplication,
-  scaleApplication,
 } from "./application-faults.ts";
+import { describing } from "./held-output.ts";
 import type { ExpiryFaultKind } from "./faults.ts";
 import { restartIfStopped } from "./restart-if-stopped.ts";
 import { partitionOf } from "./steps.ts";
@@ -16,11 +16,11 @@ import type { StepContext } from "./step-context.ts";
 import type { HeldRequest, SessionSteps } from "./target.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 
-/** Beyond the 120 seconds of the Java producer's `delivery.timeout.ms`. */
-export const DEFAULT_OUTAGE_MS = 130_000;
+/** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
+export const DEFAULT_OUTAGE_MS = 35_000;
 /** How long a node stays down if the caller does not watch the application's requests. */
 const UNWATCHED_DOWNTIME_MS = 10_000;
-const UNKNOWN_TIMEOUTS = { recoveryMs: 0, sessionMs: 0, pollIntervalMs: 0 };
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
 const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
@@ -71,11 +71,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     outageMs,
     log: (sentence) => log(sentence),
     skip: (sentence) => log(sentence, true),
-    feed: context.application?.feed ?? null,
-    // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
-    output: context.beforePhase === undefined ? (context.application?.output ?? null) : null,
-    dependencies: context.application?.dependencies ?? null,
-    timeouts: () => context.application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
+    ...applicationPartsOf(context),
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,
     wallMs: () => clock.wallMs(),
@@ -85,9 +81,10 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     async keepHeld(request) {
       await session.keepHeld(request);
       const { clientPort, api } = request;
-      const subject =
-        api === "Produce" ? `the writes to ${partitionOf(request)}` : `its ${api} request`;
-      return { clientPort, api, subject, end: (fate) => session.endHold(request, fate) };
+      const describe = describing(
+        api === "Produce" ? `the writes to ${partitionOf(request)}` : `its ${api} request`,
+      );
+      return { clientPort, api, describe, end: (fate) => session.endHold(request, fate) };
     },
     allowTrafficUntilServed: (request) => session.releaseAll(request),
     async allowTraffic(durationMs = 0) {
@@ -105,14 +102,27 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),
-    restartApplication: (request, whileDown) => restartApplication(context, request, whileDown),
-    scaleApplication: (request) => scaleApplication(context, request),
-    freezeApplication: (request) => freezeApplication(context, request),
+    restartApplication: (request, whileDown) =>
+      restartApplication(context, request ?? null, whileDown && { whileDown }),
+    freezeApplication: (request) => freezeApplication(context, request?.clientPort ?? null),
     unblockApplication: () => unblockApplication(context),
     async waitForFailover(request) {
       await waitForFailover(context, request);
     },
     waitForClientFailover: (request) => waitForClientFailover(context, request),
+  };
+}
+
+function applicationPartsOf({ application, beforePhase }: StepContext) {
+  const { feed = null, output: view = null, dependencies = null } = application ?? {};
+  // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
+  const output = beforePhase === undefined ? view : null;
+  return {
+    feed,
+    output,
+    dependencies,
+    canHoldOutput: output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0,
+    timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
   };
 }
 

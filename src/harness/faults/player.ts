@@ -3,7 +3,8 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { sleep } from "../../client/wait.ts";
 import type { ApplicationControl } from "./application.ts";
-import { playDependencyScenario, playDependencyStep } from "./dependency-steps.ts";
+import { playCombination } from "./combinations/play.ts";
+import { playDependencyStep } from "./dependency-steps.ts";
 import { nodesOf, playFaultSteps } from "./fault-steps.ts";
 import type { Capability } from "./faults.ts";
 import { Overlap } from "./overlap.ts";
@@ -18,7 +19,7 @@ import {
 } from "./plan.ts";
 import { playScenario } from "./play.ts";
 import { crashProgram } from "./program-crash.ts";
-import type { Scenarios } from "./selection.ts";
+import { type Scenarios, unknownScenario } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import { needsOf, stepNameOf } from "./target-limits.ts";
@@ -79,13 +80,7 @@ export class PlanPlayer {
     for (const step of steps) {
       const name = "scenario" in step ? step.scenario : step.fault.kind;
       const needs = "scenario" in step ? scenarios.get(name)?.needs : capabilitiesFor(step.fault);
-      if (needs === undefined) {
-        const choices = [...scenarios.keys()].join(", ");
-        throw new ClusterError(
-          "INVALID_ARGUMENT",
-          `Unknown scenario "${name}" in the plan. The choices are ${choices}.`,
-        );
-      }
+      if (needs === undefined) throw unknownScenario(name, "the plan", scenarios);
       const missing = needs.find((each) => !capabilities.has(each));
       if (missing === undefined) continue;
       throw new ClusterError(
@@ -234,11 +229,11 @@ export class PlanPlayer {
       name: step.scenario,
       scenario: step.scenario,
       steps: [step],
-      apis: step.process === undefined ? scenario.apis : [],
+      apis: (step.process ?? step.endpoint) === undefined ? scenario.apis : [],
       play(context) {
         if (step.process !== undefined) return crashProgram(step.process, context);
-        return "outcomes" in scenario
-          ? playDependencyScenario(scenario, { ...step, timeoutMs }, context)
+        return "state" in scenario
+          ? playCombination(scenario, { ...step, timeoutMs }, context)
           : playScenario(scenario, { ...step, timeoutMs }, context);
       },
     };
@@ -287,7 +282,7 @@ function checkOverlaps(steps: readonly PlanStep[], scenarios: Scenarios): void {
     if (overlapped === null || !isApplicationFault(step.fault)) continue;
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      `${step.fault.kind} in step ${index + 1} of the plan cannot overlap with ${overlapped}, which also controls the application. Remove "during".`,
+      `${step.fault.kind} in step ${index + 1} of the plan cannot overlap with ${overlapped}, which also controls the application. Use one step with a state instead, such as retrying/sigterm.`,
     );
   }
 }

@@ -3,7 +3,7 @@ import { crashApplicationAt } from "./application-faults.ts";
 import type { ApplicationControl } from "./application.ts";
 import { finalCallsOf } from "./dependency-steps.ts";
 import type { CallFilter, DependencyControl } from "./dependency.ts";
-import { describeHold, HOLD_MS } from "./held-output.ts";
+import { describing, HOLD_MS } from "./held-output.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
 import { WRITES } from "./steps.ts";
@@ -39,7 +39,7 @@ export async function crashProgram(program: string, context: StepContext): Promi
     const only = { instanceAt: () => Promise.resolve(instance) };
     return await crashApplicationAt({ ...context, application: only }, null, async () => {
       await hold?.end("discard");
-      if (hold !== null) log(describeHold(hold, "discard"));
+      if (hold !== null) log(hold.describe("discard"));
     });
   } finally {
     await hold?.end("release");
@@ -94,7 +94,8 @@ async function holdCall(
         rule.end(fate);
         return Promise.resolve();
       };
-      return { clientPort: call.clientPort, api: null, subject: `a call to ${call.endpoint}`, end };
+      const describe = describing(`a call to ${call.endpoint}`);
+      return { clientPort: call.clientPort, api: null, describe, end };
     }
     rule.end();
     if (call === null) break;

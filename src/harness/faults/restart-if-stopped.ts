@@ -39,7 +39,7 @@ export async function restartIfStopped(
     `The process "${instance.name}" was restarted, because its client ${JSON.stringify(request.clientId)} sent no further ${request.api} request for ${request.topic} after an error that clients do not retry. If it cannot go on, it should exit or fail its health check.`,
   );
   const only = { instanceAt: () => Promise.resolve(instance) };
-  await restartApplication({ ...context, application: only });
+  await restartApplication({ ...context, application: only }, null);
 }
 
 /**

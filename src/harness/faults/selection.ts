@@ -1,13 +1,9 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
-import { type DependencyProtocol, SCHEMA_REGISTRY } from "./dependency.ts";
-import {
-  type DependencyFault,
-  type DependencyStep,
-  isFaultStep,
-  type PlanStep,
-  type ScenarioStep,
-} from "./plan.ts";
+import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
+import type { Combination } from "./combinations/types.ts";
+import { SCHEMA_REGISTRY } from "./dependency.ts";
+import { type DependencyFault, isFaultStep, type PlanStep, type ScenarioStep } from "./plan.ts";
 import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
@@ -24,18 +20,21 @@ export const SCENARIO_SETS: ReadonlyMap<
 /** The stages of a run, in their order. `Scenario.stage` defines them. */
 export const STAGES = ["restarting", "ordinary", "irreversible"] as const;
 
-/** The scenarios with which their stage begins: those that expose the most mistakes in a second (docs/reference/scenario-matrix.md). */
-const FIRST_FOR_SERVICES: readonly string[] = [
+/** The steps with which a service's stage begins: those that expose the most mistakes in a second. */
+const DEFAULT_ORDER: readonly string[] = [
   "application-crash",
+  "retrying/sigterm",
   "dependency-error",
-  "dependency-error-once",
-  "dependency-down",
+  "dependency-flaky",
   "dependency-lost-response",
+  "http-401",
+  "write-rejection",
   "application-crash-before-commit",
   "revocation",
   "application-restart",
   "record-too-large",
   "aborted-transaction",
+  "starting/slow-metadata",
   "schema-registry-error",
   "application-freeze",
   "application-scale",
@@ -48,16 +47,7 @@ const MIN_REQUEST_TIMEOUT_MS = 12_000;
 const NON_WRITES =
   /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|FETCH|LOCK)$/;
 
-/** A scenario that is played for each dependency whose protocol has an outcome in it. It holds no Kafka request. */
-export interface DependencyScenario extends Omit<Scenario, "play"> {
-  readonly outcomes: Partial<
-    Record<DependencyProtocol, Omit<DependencyStep, "trigger" | "pauseMs">>
-  >;
-  /** Whether it is played for the schema registry, which the other scenarios leave alone. */
-  readonly isForSchemaRegistry?: true;
-}
-
-export type AnyScenario = Scenario | DependencyScenario;
+export type AnyScenario = Scenario | Combination;
 
 /** Scenarios by name. */
 export type Scenarios = ReadonlyMap<string, AnyScenario>;
@@ -68,6 +58,7 @@ export interface TrafficView {
   intervalOf(apis: readonly string[]): Interval | null;
   /** The application's writers with acks=all and those without, if it has such. A filter limits their topics. */
   writers(filter?: TopicFilter): readonly Writer[];
+  readonly writtenTopics: ReadonlySet<string>;
   /** The calls to each dependency that has had any, by its name. */
   readonly calls: ReadonlyMap<string, CallSummary>;
   /** The names of the application's programs, without drivers and finished jobs. */
@@ -80,11 +71,10 @@ export interface Writer {
   readonly topic: string;
 }
 
-/** The calls at which a scenario aims: those to a dependency, or those with one operation among them. */
-export interface CallAim {
-  readonly endpoint: string;
-  readonly operation?: string;
-  readonly interval: Interval;
+/** The part of the application's traffic at which one step of a scenario aims. */
+export interface Aim extends Pick<ScenarioStep, "topic" | "endpoint" | "operation" | "process"> {
+  /** Tells it from the scenario's other aims, such as " at DATABASE_URL". Empty for any request. */
+  readonly label: string;
 }
 
 /** A scenario that a run is to play. */
@@ -103,8 +93,8 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
 
 /** Returns a number from -1 to 0, which is lower for a scenario that a service gets earlier, and 0 for all that come late. */
 export function priorityOf(name: string): number {
-  const index = FIRST_FOR_SERVICES.indexOf(name);
-  return index === -1 ? 0 : index / FIRST_FOR_SERVICES.length - 1;
+  const index = DEFAULT_ORDER.indexOf(name);
+  return index === -1 ? 0 : index / DEFAULT_ORDER.length - 1;
 }
 
 /** Returns how long to wait for the application's next request of these APIs, in whole milliseconds. */
@@ -136,11 +126,7 @@ export function selectScenarios(
         : members;
     }
     if (scenarios.has(name)) return name;
-    const choices = [...SCENARIO_SETS.keys(), ...scenarios.keys()].join(", ");
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `Unknown scenario "${name}". The choices are ${choices}.`,
-    );
+    throw unknownScenario(name, "--faults", scenarios, [...SCENARIO_SETS.keys()]);
   });
   const forTopics = [...scenarios].flatMap(([name, { isDefaultForTopic: topicFilter }]) =>
     topicFilter !== undefined && names.includes("default") && !selected.includes(name)
@@ -153,25 +139,76 @@ export function selectScenarios(
   ];
 }
 
-/**
- * Returns the aims of a scenario, of which null is any request. A scenario for writes has one for each writer, so that a
- * careful one cannot hide a careless one. It has none if the application sends no request of its APIs.
- */
-export function writersFor(
-  scenario: AnyScenario,
-  traffic: TrafficView,
-  topicFilter?: TopicFilter,
-): readonly (Writer | null)[] {
-  if (traffic.intervalOf(scenario.apis) === null) return [];
-  if (topicFilter !== undefined) return traffic.writers(topicFilter);
-  const isPerWriter = isForWrites(scenario) && !scenario.needs.includes("application");
-  const writers = isPerWriter ? traffic.writers() : [];
-  return writers.length === 0 ? [null] : writers;
+/** Returns the error for a name that is no scenario. `origin` is such as "--skip", and `others` are further choices there. */
+export function unknownScenario(
+  name: string,
+  origin: string,
+  scenarios: Scenarios,
+  others: readonly string[] = [],
+): ClusterError {
+  const named = [...scenarios.keys()].filter(
+    (each) => !COMBINATIONS.has(each) || !each.includes("/"),
+  );
+  return new ClusterError(
+    "INVALID_ARGUMENT",
+    obstacleTo(name) ??
+      `Unknown scenario "${name}" in ${origin}. The choices are STATE/FAULT, such as retrying/sigterm, and ${[...others, ...named].join(", ")}.`,
+  );
 }
 
-/** Returns the programs for which a scenario is played once more. Aimed at a request, a crash would hit only one of them. */
-export function programsFor(scenario: string, { programs }: TrafficView): string[] {
-  return scenario === "application-crash" && programs.size > 1 ? [...programs] : [];
+/** Returns the aims of a scenario, each of which gets a step. It has none if the application sends nothing that it could hit. */
+export function aimsOf(
+  { name, topicFilter }: Omit<Selected, "isNamed">,
+  scenario: AnyScenario,
+  traffic: TrafficView,
+  { sinkTopics }: Situation,
+): Aim[] {
+  if ("state" in scenario && scenario.fault.outcomes !== undefined)
+    return callsFor(scenario, traffic);
+  if (traffic.intervalOf(scenario.apis) === null) return [];
+  if (!("state" in scenario)) return writersFor(scenario, traffic, topicFilter);
+  const { state, fault } = scenario;
+  const topics = sinkTopics
+    .filter((topic) => traffic.writtenTopics.has(topic))
+    .map((topic) => ({ label: ` to ${topic}`, topic }));
+  if (fault.subject === "output") return topics.length > 0 ? topics : writersFor(scenario, traffic);
+  if (state.isPerOutput !== true) return [ANY_REQUEST];
+  const outputs = [...topics, ...dependenciesFor(traffic, { hasOtherOutput: topics.length > 0 })];
+  // Aimed at a request, a crash would hit only one of several programs.
+  const programs =
+    name === "application-crash" && traffic.programs.size > 1 ? traffic.programs : [];
+  return [
+    ...(outputs.length > 0 || state.failsOutput ? outputs : [ANY_REQUEST]),
+    ...Array.from(programs, (process) => ({ label: ` of ${process}`, process })),
+  ];
+}
+
+const ANY_REQUEST: Aim = { label: "" };
+
+/** A scenario for writes has an aim for each writer, so that a careful one cannot hide a careless one. */
+function writersFor(scenario: AnyScenario, traffic: TrafficView, topicFilter?: TopicFilter): Aim[] {
+  const isPerWriter = isForWrites(scenario) && !scenario.needs.includes("application");
+  const writers = topicFilter !== undefined || isPerWriter ? traffic.writers(topicFilter) : [];
+  if (topicFilter === undefined && writers.length === 0) return [ANY_REQUEST];
+  // The label has no topic, because a writer's busiest topic may change during the run.
+  return writers.map(({ isAcksAll, topic }) => ({
+    label: ` ${isAcksAll ? "with" : "without"} acks=all`,
+    topic,
+  }));
+}
+
+/** Returns the dependencies whose calls carry ids. If no output is known that way, any whose calls recur may be one. */
+function dependenciesFor(
+  traffic: TrafficView,
+  { hasOtherOutput }: { hasOtherOutput: boolean },
+): Aim[] {
+  const all = [...traffic.calls.values()].filter(({ name }) => name !== SCHEMA_REGISTRY);
+  const withIds = all.filter(({ operations }) => operations.some((each) => each.carriesInput));
+  const outputs =
+    hasOtherOutput || withIds.length > 0
+      ? withIds
+      : all.filter(({ operations }) => operations.length > 0);
+  return outputs.map(({ name }) => ({ label: ` at ${name}`, endpoint: name }));
 }
 
 /** Whether a scenario aims only at Produce requests. */
@@ -179,25 +216,44 @@ export function isForWrites({ apis }: AnyScenario): boolean {
   return apis.join() === "Produce";
 }
 
+/** Whether an HTTP method or the first keyword of an SQL statement stores something by itself. */
+export function isWrite(operation: string): boolean {
+  return !NON_WRITES.test(operation);
+}
+
+/** Returns how often the requests or the calls come at which a step aims. */
+export function intervalOf(
+  { endpoint, operation }: Omit<Aim, "label">,
+  { apis }: AnyScenario,
+  traffic: TrafficView,
+): Interval | null {
+  if (endpoint === undefined) return traffic.intervalOf(apis);
+  const calls = traffic.calls.get(endpoint);
+  return (calls?.operations.find(({ name }) => name === operation) ?? calls)?.interval ?? null;
+}
+
 /**
- * Returns the aims of a scenario on dependencies: each one that has had a call, in a protocol for which it has an
- * outcome. A step for a dependency hits only one operation, so each other recurring write gets an aim of its own: the
+ * Returns the aims of a fault on dependencies: each one that has had a call, in a protocol for which it has an
+ * outcome. A step for a dependency hits only one operation, so each other recurring write may get an aim of its own: the
  * application may handle the failure of one write and ignore that of another.
  */
-export function callsFor(scenario: AnyScenario, traffic: TrafficView): CallAim[] {
-  if (!("outcomes" in scenario)) return [];
-  return [...traffic.calls.values()].flatMap(
-    ({ name: endpoint, protocol, interval, operations }) => {
-      const fault = scenario.outcomes[protocol]?.fault;
-      const isRegistry = endpoint === SCHEMA_REGISTRY;
-      if (fault === undefined || isRegistry !== isForSchemaRegistry(scenario)) return [];
-      const writes = isRegistry ? [] : otherWritesOf(operations, fault);
-      return [
-        { endpoint, interval },
-        ...writes.map((write) => ({ endpoint, operation: write.name, interval: write.interval })),
-      ];
-    },
-  );
+function callsFor(combination: Combination, traffic: TrafficView): Aim[] {
+  const { outcomes, isPerOperation } = combination.fault;
+  return [...traffic.calls.values()].flatMap(({ name: endpoint, protocol, operations }) => {
+    const fault = outcomes?.[protocol];
+    const isRegistry = endpoint === SCHEMA_REGISTRY;
+    if (fault === undefined || isRegistry !== isForSchemaRegistry(combination)) return [];
+    const isSteady = combination.stage === "ordinary" && combination.isOnInput !== true;
+    const writes = isPerOperation && isSteady ? otherWritesOf(operations, fault) : [];
+    return [
+      { label: ` at ${endpoint}`, endpoint },
+      ...writes.map(({ name }) => ({
+        label: ` at ${endpoint} on ${name}`,
+        endpoint,
+        operation: name,
+      })),
+    ];
+  });
 }
 
 /** Returns the recurring writes that a step without an operation may not hit, because another operation ranks at least as high. */
@@ -208,7 +264,7 @@ function otherWritesOf(
   return operations.filter(
     (each) =>
       each.interval.isSteady &&
-      !NON_WRITES.test(each.name) &&
+      isWrite(each.name) &&
       operations.some((other) => other !== each && rankOf(other, fault) >= rankOf(each, fault)),
   );
 }
@@ -220,11 +276,11 @@ export function rankOf(
 ): number {
   // Inside a transaction, only COMMIT has an effect that outlasts its connection.
   const isDecisive = name === "COMMIT" && kind === "dependency-lost-response";
-  return (carriesInput ? 4 : 0) + (isDecisive ? 2 : 0) + (NON_WRITES.test(name) ? 0 : 1);
+  return (carriesInput ? 4 : 0) + (isDecisive ? 2 : 0) + (isWrite(name) ? 1 : 0);
 }
 
 export function isForSchemaRegistry(scenario: AnyScenario | undefined): boolean {
-  return scenario !== undefined && "isForSchemaRegistry" in scenario;
+  return scenario !== undefined && "state" in scenario && scenario.isForSchemaRegistry === true;
 }
 
 /** The parts of a run at which a step can aim. */
@@ -258,7 +314,8 @@ function scenarioProblemOf(
   const scenario = scenarios.get(name);
   // The player rejects an unknown scenario.
   if (scenario === undefined || isForSchemaRegistry(scenario)) return null;
-  if ("outcomes" in scenario) return endpointProblemOf(name, endpoint, aims);
+  if ("state" in scenario && (scenario.fault.outcomes ?? endpoint) !== undefined)
+    return endpointProblemOf(name, endpoint, aims);
   // `isOnInput` alone does not imply a feed: a user's scenario may supply its own input.
   const needsFeed = scenario.isOnInput === true && scenario.appliesTo?.(situation) === false;
   return needsFeed && !situation.hasFeed

@@ -12,8 +12,10 @@ export const COMMITS: readonly TriggerApi[] = ["OffsetCommit", "TxnOffsetCommit"
 export const RETRY_WAIT_MS = 3_000;
 /** How long to wait for a commit. Clients commit automatically every 5 seconds. */
 export const COMMIT_WAIT_MS = 6_000;
-/** How long the schema registry fails from the first call on. Confluent's clients retry for up to 7 seconds. */
-export const REGISTRY_FAULT_MS = 8_000;
+/** How long to wait for the commit of a group member that sends no writes. Kafka Streams commits every 30 seconds. */
+export const SLOW_COMMIT_WAIT_MS = 35_000;
+/** How long requests stay held after SIGTERM. An instance that does not flush exits in that time. */
+export const FLUSH_DELAY_MS = 500;
 /** How long to wait for a write if a fetch would do as well. */
 export const WRITE_WAIT_MS = 1_000;
 /** Lets a request take effect, and withholds its response for long enough that a crash comes first. */
@@ -136,6 +138,11 @@ export function isKillable({ survivesKill }: Situation): boolean {
   return survivesKill;
 }
 
+/** Whether the run supplies input, and sees it arrive. */
+export function isFed({ hasFeed, sink }: Situation): boolean {
+  return hasFeed && sink !== null;
+}
+
 /** Whether the run can compare the application's commits with its output. */
 export function isPipeline({ hasTopicFeed, sink }: Situation): boolean {
   return hasTopicFeed && sink !== null;
@@ -155,6 +162,14 @@ export function waitsForIsr(run: ScenarioRun, write: HeldRequest): boolean {
     `The writes to ${partitionOf(write)} do not wait for the ISR, so its size cannot fail them.`,
   );
   return false;
+}
+
+/**
+ * Returns the retriable error that a write gets while its partition cannot take it. Stopping the followers of three nodes
+ * would end the controller quorum too, so an outage injects the error (Partition.appendRecordsToLeader).
+ */
+export function outageErrorOf({ isAcksAll }: HeldRequest) {
+  return isAcksAll ? "NOT_ENOUGH_REPLICAS" : "NOT_LEADER_OR_FOLLOWER";
 }
 
 /** Kills the coordinator before it responds to a commit. The seed decides whether the commit has taken effect. */

@@ -15,7 +15,6 @@ import {
   UNPLANNED_FAULT_KINDS,
 } from "./faults.ts";
 import {
-  dependencyCapabilitiesFor,
   type DependencyFault,
   isDependencyFault,
   type PlannedFault,
@@ -356,10 +355,7 @@ export const DEPENDENCY_FAULTS: {
     predicate: ({ ms }) => `took ${ms} ms longer`,
   },
   "dependency-hang": {
-    schema: {
-      ms: count,
-      meanwhile: z.enum(["expire-member", "rebalance", "application-restart"]).optional(),
-    },
+    schema: { ms: count },
     action: () => ({ action: "stall" }),
     predicate: () => "hung",
   },
@@ -418,7 +414,7 @@ export function protocolOfError(error: string): DependencyProtocol {
 
 /** Returns what a target must be able to do for a fault. */
 export function capabilitiesFor(fault: PlannedFault | DependencyFault): readonly Capability[] {
-  if (isDependencyFault(fault)) return dependencyCapabilitiesFor(fault);
+  if (isDependencyFault(fault)) return ["application"];
   if (isClusterFault(fault)) return [CLUSTER_FAULTS[fault.kind].needs];
   if (isApplicationFault(fault)) return APPLICATION_FAULTS[fault.kind].needs;
   return isExpiryFault(fault) ? EXPIRY_FAULTS[fault.kind].needs : ["requests"];

@@ -242,6 +242,9 @@ export interface TargetSession extends SessionSteps {
   keepHeld(request: HeldRequest): Promise<void>;
   /** Ends what `keepHeld` has begun, unless it has ended. Resolves when the requests have succeeded or failed. */
   endHold(request: HeldRequest, fate: HoldFate): Promise<void>;
+  /** Puts faults in force until `endRequestFaults`, and resolves with their ids. Held requests stay held. */
+  beginRequestFaults(faults: readonly LastingFault[]): Promise<readonly number[]>;
+  endRequestFaults(ids: readonly number[]): Promise<void>;
   /** Lets all requests proceed. If one is given, resolves when it has succeeded or failed. */
   releaseAll(request: HeldCall | null): Promise<void>;
   /** Resolves when the last disk fault has hit, or when it is clear that no call will meet it. */

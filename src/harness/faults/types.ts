@@ -14,7 +14,7 @@ export interface Scenario {
   readonly isBrief?: boolean | undefined;
   /** A sentence that says what happens, for the coverage map of an exploration. */
   readonly description?: string | undefined;
-  /** Its typical duration in milliseconds, by which an exploration plans. Default: 5,000. */
+  /** Its typical duration in milliseconds, by which an exploration plans. A function marks an outage. Default: 5,000. */
   readonly estimatedMs?: number | ((outageMs: number) => number) | undefined;
   /**
    * Whether an exploration tries it where it applies. False for one that loses records whatever the application
@@ -74,6 +74,8 @@ export interface Situation {
   readonly hasTopicFeed: boolean;
   /** Whether one of the expected sinks is a topic. Null if the run has no sink. */
   readonly sink: "topic" | "other" | null;
+  /** The expected sinks that are topics. */
+  readonly sinkTopics: readonly string[];
   /** Whether a command of the user's checks an output without ids. */
   readonly hasCheck: boolean;
   /** Whether the configs of the input's topic or of the brokers enable unclean leader elections. */
@@ -91,9 +93,11 @@ export interface ScenarioRun extends SessionSteps {
   readonly feed: FeedControl | null;
   /** Null if the run has no sink, or if another step overlaps with the scenario. */
   readonly output: OutputView | null;
+  /** Whether the output passes a broker or a relay on its way to a sink, so that it can be held. */
+  readonly canHoldOutput: boolean;
   /** Null unless the application has dependencies. */
   readonly dependencies: DependencyControl | null;
-  /** How long a long outage lasts, in milliseconds. */
+  /** How long an outage lasts, in milliseconds. */
   readonly outageMs: number;
   /** Returns the time limits of the application. */
   timeouts(): ApplicationTimeouts;
@@ -155,10 +159,8 @@ export interface ScenarioRun extends SessionSteps {
     request?: HeldRequest | Hold,
     whileDown?: () => Promise<unknown>,
   ): Promise<boolean>;
-  /** Stops an instance with SIGTERM until the others have taken over, and waits until it has joined them again. */
-  scaleApplication(request?: HeldRequest): Promise<boolean>;
   /** Freezes an instance with SIGSTOP until the other members of its groups have taken over. */
-  freezeApplication(request?: HeldRequest): Promise<boolean>;
+  freezeApplication(request?: Pick<HeldCall, "clientPort">): Promise<boolean>;
   /**
    * After invalid or unusual input, waits until the application has got past it. If it is blocked, moves its groups past
    * that input as an operator would, or else ends the run. Resolves with whether it was blocked.
@@ -179,8 +181,8 @@ export interface Hold {
   readonly clientPort: number;
   /** Null for calls to a dependency. */
   readonly api: TriggerApi | null;
-  /** Such as "the writes to invoices-1". */
-  readonly subject: string;
+  /** Returns the sentence for a scenario's log that says what was held, and how the hold has ended. */
+  describe(fate: HoldFate): string;
   /** Lets them proceed or, with `discard`, closes their connections. Only the first call has an effect. */
   end(fate: HoldFate): Promise<void>;
 }
@@ -195,7 +197,7 @@ export interface ScenarioAim {
   readonly seed?: number | undefined;
   /** How long to wait for a request to aim at, in milliseconds. Default: 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** How long a long outage lasts, in milliseconds. Default: 130,000, beyond Java's `delivery.timeout.ms`. */
+  /** How long an outage lasts, in milliseconds. Default: 35,000. */
   readonly outageMs?: number | undefined;
 }
 

@@ -5,8 +5,7 @@ import { isOnApplication, NODE_EXITS } from "../checks/evidence/cluster-history.
 import type { FaultEvent, Timeline } from "../checks/types.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
-import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
-import { SCENARIOS } from "../faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
 import { passLimitsOf } from "./target.ts";
 import { countOf, formatList, formatSeconds, list } from "./text.ts";
 import type { Report } from "./reporter.ts";
@@ -65,7 +64,7 @@ function describeBroken({
 }: Report): string {
   if (coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined)
     return "No fault was asked for.";
-  const hasHitInput = [...Object.entries(SCENARIOS), ...IRREGULAR_INPUT_SCENARIOS].some(
+  const hasHitInput = [...BUILT_IN_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );
   const broken: string[] = [];

@@ -103,11 +103,12 @@ export interface PhaseEvent {
  *
  * - `recovery`: for new input to come through, after a step or a restart. `input` is the same after irregular input.
  * - `catch-up`: for all input so far, at the end of a stage. `end` is the same after the input has stopped for good.
+ * - `idle`: for all input so far, while the feed is silent during a step.
  * - `check`: for the option `check` to pass, while no input flows.
  */
 export type WaitBeginEvent = { readonly kind: "wait-begin" } & WaitGoal;
 export type WaitGoal =
-  | { readonly goal: "recovery" | "catch-up" | "input" | "check" | "end" }
+  | { readonly goal: "recovery" | "catch-up" | "idle" | "input" | "check" | "end" }
   | FailoverGoal;
 
 /** The node that held a request is down, and others have taken over from it. The other fields describe that request. */
@@ -270,7 +271,7 @@ export interface StepEndEvent {
   /** More than one for faults that were in force together. */
   readonly steps: readonly StepIdentity[];
   readonly outcome: StepOutcome;
-  /** Whether its fault is an error that clients do not retry. */
+  /** Whether its fault is an error that clients do not retry, or an outage that outlasts their retries. */
   readonly isFatal?: boolean | undefined;
 }
 

@@ -13,7 +13,7 @@ import {
 import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
 import type { LiveLedger } from "../../timeline/open.ts";
-import type { InputFailure, OutputLine } from "../../timeline/run-events.ts";
+import type { InputFailure, OutputLine, RunEvent } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { withPlaceholder } from "../dependency-option.ts";
 import type { AcceptedIds } from "./accepted.ts";
@@ -139,6 +139,7 @@ export class DeliveryTracker {
         finderOf: (topic) => finderOf(deliveries, matcher, topic),
       }),
     );
+    timeline.follow({ read: (event) => this.#holdRateDuringSteps(event) });
     this.#waitingSinks = spec.sinks.flatMap(({ name, needsSetup }) => (needsSetup ? name : []));
     this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
   }
@@ -404,6 +405,10 @@ export class DeliveryTracker {
     if (error === this.#inputError) return;
     this.#inputError = error;
     this.#dependencies.timeline.append({ kind: "input-error", error, httpStatus });
+  }
+
+  #holdRateDuringSteps({ kind }: RunEvent): void {
+    if (kind === "step-begin" || kind === "step-end") this.#feeder?.holdRate(kind === "step-begin");
   }
 
   #adaptFeed(): void {

@@ -7,7 +7,6 @@ import { ERROR_LINE_MS, errorLineIn } from "./error-line.ts";
 import type { Findings, Tally } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
-const BACKLOGS: ReadonlySet<string> = new Set(["backlog", "long-backlog"]);
 const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
 
 /** An exit or an eviction that no fault has caused. */
@@ -83,7 +82,7 @@ class Interruptions {
   read(event: RunEvent): void {
     const { timeMs } = event;
     if (event.kind === "step-begin")
-      this.#sinceMs = BACKLOGS.has(event.names.join()) ? timeMs : Infinity;
+      this.#sinceMs = event.names.join() === "backlog" ? timeMs : Infinity;
     else if (event.kind === "phase" && event.phase === "stopping") this.#sinceMs = Infinity;
     else if (event.kind === "process-start") this.#members.delete(event.process);
     else if (event.kind === "process-exit" && event.ownCode !== undefined)

@@ -160,6 +160,7 @@ export class Liveness {
       case "check":
         return passingCheck(work, beginMs);
       case "catch-up":
+      case "idle":
         return allInput(work, beginMs, hasHadTime);
       case "end":
         if (!work.run.isService) return commandExit(work, () => this.#completion.hasFinished);
@@ -177,7 +178,7 @@ export class Liveness {
     if (name === "check") return;
     const timedOut = stallOfInputs(this.#work, silence, this.#pendingThroughout(silence), null);
     this.#lapses.add({ name, status, timedOut }, { wasWorking: this.hasRecovered });
-    // A failover changes nothing else, because its node comes back.
+    // A failover changes nothing else, because its node comes back. Nor does a silence, because the input does.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
@@ -197,6 +198,8 @@ export class Liveness {
     const [status, name] = [goal.label(silence), this.goalName];
     if (status.state === "recovered" || name === "check" || !this.#work.run.isService)
       return status;
+    // A sink that the application serves may be what waits for input. If it stays unreadable, the next wait says so.
+    if (name === "idle") return status;
     const doubt = findBlindSpot(this.#work, silence.endMs);
     this.#isBlind ||= doubt !== null;
     if (doubt !== null) return { state: "unknown", doubt };

@@ -70,7 +70,7 @@ const scenarioInput = input({
   group: name.optional().describe("Aim only at this consumer group"),
   seed: z.int().optional().describe("Chooses the details; default 1"),
   timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
-  outageMs: count.optional().describe("How long a long outage lasts; default 130000"),
+  outageMs: count.optional().describe("How long an outage lasts; default 35000"),
 });
 const scenarioResult = z.object({
   name: z.string(),

@@ -5,10 +5,11 @@ import { resolve } from "node:path";
 import * as z from "zod";
 import type { CodedDoubt } from "../../checks/doubt.ts";
 import { describeLimit } from "../../report/target.ts";
-import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import type { Reporter } from "../../report/reporter.ts";
 import { PLAN_VERSION } from "../../faults/plan.ts";
+import { reportedNameOf } from "../../faults/combinations/table.ts";
+import { unknownScenario } from "../../faults/selection.ts";
 import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
 import type { RunOptions } from "../options.ts";
@@ -52,7 +53,7 @@ const schema = z.looseObject({
 export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
   parse("explore", schema, options);
   const {
-    faults,
+    faults: given,
     budgetMs = EXPLORE_OPTIONS.budgetMs.default,
     jobs,
     depth = EXPLORE_OPTIONS.depth.default,
@@ -75,6 +76,7 @@ export function exploreConfigOf(options: ExploreOptions): ExploreConfig {
     jobs,
     plan: { version: PLAN_VERSION, catchUp: true, steps: [] },
   });
+  const faults = given?.map(reportedNameOf);
   checkNames(faults ?? [], run);
   return {
     run,
@@ -99,10 +101,11 @@ function checkNames(faults: readonly string[], { skip, scenarios }: RunConfig): 
   checkSkip(skip, scenarios, faults);
   const unknown = faults.find((name) => !scenarios.has(name) && !isRequestName(name));
   if (unknown === undefined) return;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    `Unknown fault "${unknown}". Name an API such as OffsetCommit, an outcome such as lost-response or NOT_COORDINATOR, or one of the scenarios ${[...scenarios.keys()].join(", ")}.`,
-  );
+  const others = [
+    "an API such as OffsetCommit",
+    "an outcome such as lost-response or NOT_COORDINATOR",
+  ];
+  throw unknownScenario(unknown, "--faults", scenarios, others);
 }
 
 /** An outcome counts only if the target can cause it for no request at all. */

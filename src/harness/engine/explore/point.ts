@@ -109,18 +109,21 @@ export function scenarioPointOf(
     endpoint,
     operation,
     process,
+    outageMs: longerMs,
     isOptional = false,
     isDefault,
     hitsApplication,
     estimatedMs,
     timeoutMs,
   }: SurveyedScenario,
-  { seed, outageMs }: Settings,
+  { seed, ...settings }: Settings,
 ): SearchPoint {
+  const outageMs = longerMs ?? settings.outageMs;
   const aim =
     operation === undefined ? (endpoint ?? process ?? topic) : `${operation} at ${endpoint}`;
   const subject = aim === undefined ? "Scenario" : `Scenario for ${aim}`;
-  const [id, isRoutine] = [`${subject}: ${name}`, name === "application-restart"];
+  const length = longerMs === undefined ? "" : ` for ${longerMs / 1_000} s`;
+  const [id, isRoutine] = [`${subject}: ${name}${length}`, name === "application-restart"];
   const pauseMs = isRoutine ? TIMES.longPointPauseMs : TIMES.pointPauseMs;
   return {
     id,

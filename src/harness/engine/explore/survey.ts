@@ -2,6 +2,7 @@
 import { groupBy } from "../../../base/group-by.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import { Occurrences } from "../../checks/occurrences.ts";
+import { TIMES } from "../../checks/times.ts";
 import type { Traffic } from "../../checks/traffic.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { EventReader } from "../../timeline/writer.ts";
@@ -10,14 +11,13 @@ import type { RequestTraits } from "../../faults/outcomes/types.ts";
 import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import {
   type AnyScenario,
-  callsFor,
+  aimsOf,
+  intervalOf,
   isDefaultIn,
   isForSchemaRegistry,
-  programsFor,
   requestTimeoutOf,
   timeoutOf,
   type TrafficView,
-  writersFor,
 } from "../../faults/selection.ts";
 import { TRIGGER_APIS, type TriggerApi } from "../../faults/target.ts";
 import type { Situation } from "../../faults/types.ts";
@@ -39,6 +39,8 @@ const STEADY_APIS: ReadonlySet<TriggerApi> = new Set([
 /** The max number of topics or groups that get their own points for one API. */
 const MAX_NAMES_PER_API = 4;
 const DEFAULT_SCENARIO_MS = 5_000;
+/** How far an outage goes past a timeout, so that the client notices it. */
+const PAST_TIMEOUT_MS = 2_000;
 
 /** The application's behaviour in the run without faults. */
 export interface Survey {
@@ -76,6 +78,8 @@ export interface SurveyedScenario {
   readonly process?: string | undefined;
   /** Whether the calls that it aims at may be those of a start or of an error path, so that it need not hit. */
   readonly isOptional?: boolean | undefined;
+  /** Set for a longer outage than usual, which ends just past one of the clients' timeouts. */
+  readonly outageMs?: number | undefined;
   readonly isDefault: boolean;
   readonly hitsApplication: boolean;
   readonly estimatedMs: number;
@@ -182,11 +186,12 @@ export class SurveyReader implements EventReader {
   }
 
   surveyOf(
-    { situation, scenarios, skip, outageMs }: RunConfig,
+    { situation, scenarios, skip, outageMs = DEFAULT_OUTAGE_MS }: RunConfig,
     ofTarget: readonly Capability[],
   ): Survey {
     const capabilities: Capability[] = [...ofTarget, "application"];
     const steady = this.#running.steady(this.#traffic);
+    const outagesMs = [outageMs, ...longerOutagesOf(steady, this.#traffic, outageMs)];
     return {
       situation,
       capabilities,
@@ -201,7 +206,7 @@ export class SurveyReader implements EventReader {
         )
         .filter(([name]) => !skip.includes(name))
         .filter(([, scenario]) => isExplored(scenario, situation))
-        .flatMap(([name, scenario]) => aimsOf(name, scenario, this.#traffic, situation, outageMs))
+        .flatMap(([name, scenario]) => stepsOf(name, scenario, this.#traffic, situation, outagesMs))
         .filter(
           ({ isOptional, endpoint }) =>
             isOptional !== true || this.#calls.get(endpoint)?.isSteady === true,
@@ -219,40 +224,59 @@ function isExplored(
   );
 }
 
-function aimsOf(
+/** Returns the outages that end just past each timeout which a client has announced, and past Java's delivery timeout. */
+function longerOutagesOf(
+  steady: readonly SteadyRequest[],
+  { maxTimeoutMs, memberTimeouts }: Traffic,
+  outageMs: number,
+): number[] {
+  const timeoutsMs = [
+    ...steady.map(({ traits }) => traits.timeoutMs),
+    ...Object.values(memberTimeouts),
+    maxTimeoutMs,
+    TIMES.deliveryTimeoutMs,
+  ];
+  return [...new Set(timeoutsMs)]
+    .filter((timeoutMs) => timeoutMs >= outageMs && timeoutMs <= TIMES.maxRecoveryMs)
+    .sort((a, b) => a - b)
+    .map((timeoutMs) => timeoutMs + PAST_TIMEOUT_MS);
+}
+
+/** Returns a step for each aim of a scenario. An outage gets one for each of `outagesMs`, of which the first is the usual one. */
+function stepsOf(
   name: string,
   scenario: AnyScenario,
   traffic: TrafficView,
   situation: Situation,
-  outageMs = DEFAULT_OUTAGE_MS,
+  outagesMs: readonly number[],
 ): SurveyedScenario[] {
-  const { apis, estimatedMs = DEFAULT_SCENARIO_MS } = scenario;
-  const writers = writersFor(scenario, traffic, scenario.isDefaultForTopic);
-  const hasTopic = writers.length > 1 || scenario.isDefaultForTopic !== undefined;
-  const aims = [
-    ...writers.map((writer) => ({
-      topic: hasTopic ? writer?.topic : undefined,
-      timeoutMs: requestTimeoutOf(traffic, apis),
-    })),
-    ...programsFor(name, traffic).map((process) => ({
-      process,
-      timeoutMs: requestTimeoutOf(traffic, apis),
-    })),
-    ...callsFor(scenario, traffic).map(({ interval, ...aim }) => ({
-      ...aim,
-      isOptional:
-        aim.operation !== undefined || (!interval.isSteady && !isForSchemaRegistry(scenario)),
+  const { isDefaultForTopic: topicFilter, estimatedMs = DEFAULT_SCENARIO_MS } = scenario;
+  const aims = aimsOf({ name, ...(topicFilter && { topicFilter }) }, scenario, traffic, situation);
+  // The application may generate the name of its only topic in each run.
+  const namesTopic = aims.length > 1 || topicFilter !== undefined;
+  const lengths =
+    typeof estimatedMs === "number"
+      ? [{ estimatedMs, outageMs: undefined }]
+      : outagesMs.map((ms, index) => ({
+          estimatedMs: estimatedMs(ms),
+          outageMs: index > 0 ? ms : undefined,
+        }));
+  return aims.flatMap(({ label: _label, topic, ...aim }) => {
+    const interval = intervalOf(aim, scenario, traffic);
+    const isRare =
+      aim.endpoint !== undefined && interval?.isSteady !== true && !isForSchemaRegistry(scenario);
+    return lengths.map((length) => ({
+      name,
+      description: scenario.description ?? `The scenario ${name}.`,
+      isDefault: isDefaultIn(scenario, situation) && length.outageMs === undefined,
+      hitsApplication: scenario.needs.includes("application"),
+      topic: namesTopic ? topic : undefined,
+      isOptional: aim.operation !== undefined || isRare,
       timeoutMs: timeoutOf(interval),
-    })),
-  ];
-  return aims.map((aim) => ({
-    name,
-    description: scenario.description ?? `The scenario ${name}.`,
-    isDefault: isDefaultIn(scenario, situation),
-    hitsApplication: scenario.needs.includes("application"),
-    estimatedMs: typeof estimatedMs === "number" ? estimatedMs : estimatedMs(outageMs),
-    ...aim,
-  }));
+      ...length,
+      ...aim,
+    }));
+  });
 }
 
 /** Returns null for a request that cannot trigger a fault. */

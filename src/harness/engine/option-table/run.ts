@@ -321,8 +321,8 @@ export const FAULT_OPTIONS = {
         z.int32("must be a whole number of milliseconds, below 24 days").min(0),
     },
     flag: "--outage <time>",
-    help: "How long the scenarios of a long outage last",
-    defaultHelp: "130s",
+    help: "How long each output is down, unless the application gives up an input sooner",
+    defaultHelp: "35s",
     save: save.asIs,
   },
   scenarios: {

@@ -61,10 +61,8 @@ export class FaultPhase {
         ...dependencies.application,
         calls: dependencies.state.traffic.calls,
         writes: dependencies.state.traffic.processes,
-        timeouts: () => ({
-          ...dependencies.state.traffic.memberTimeouts,
-          recoveryMs: dependencies.recovery.liveness.timeoutMs,
-        }),
+        timeouts: () => ({ recoveryMs: dependencies.recovery.liveness.timeoutMs }),
+        waitWhileIdle: () => dependencies.recovery.waitWhileIdle(this.#stopped.signal),
         waitUntilServed: (request, downMs) =>
           dependencies.recovery.waitUntilServed(request, downMs, this.#stopped.signal),
         unblock: () => dependencies.recovery.unblock(this.#stopped.signal),

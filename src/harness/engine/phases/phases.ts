@@ -18,6 +18,7 @@ const GOAL_WORDS = {
   input: "the application to get past that input",
   failover: "a request to the new leader",
   "catch-up": "all input so far",
+  idle: "the last input before a silence",
   check: "--check to pass",
 };
 

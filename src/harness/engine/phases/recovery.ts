@@ -69,6 +69,11 @@ export class Recovery {
     return status.state === "recovered" && status.isIdle !== true;
   }
 
+  /** Waits for all input so far while the feed is silent. */
+  async waitWhileIdle(signal: AbortSignal): Promise<void> {
+    await this.#wait({ goal: "idle" }, signal);
+  }
+
   /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */
   async unblock(signal: AbortSignal): Promise<("skipped" | "given-up")[]> {
     const skipped: number[] = [];

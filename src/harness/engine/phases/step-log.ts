@@ -1,3 +1,4 @@
+import { COMBINATIONS } from "../../faults/combinations/table.ts";
 import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
 import { isFaultStep, type PlanStep } from "../../faults/plan.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
@@ -48,7 +49,7 @@ export class StepLog {
       name: result.name,
       steps: ended.map(({ id, name }) => ({ id, name })),
       outcome,
-      isFatal: ended.some(({ step }) => isFatalStep(step)),
+      isFatal: ended.some(({ step }) => isFatalStep(step) || isOutage(step)),
     });
   }
 
@@ -61,6 +62,11 @@ export class StepLog {
       [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
     );
   }
+}
+
+/** An outage is meant to outlast the retries, after which it is correct to exit. */
+function isOutage(step: PlanStep): boolean {
+  return "scenario" in step && COMBINATIONS.get(step.scenario)?.durationMs === "outage";
 }
 
 function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {

@@ -4,28 +4,32 @@ import { TIMES } from "../../checks/times.ts";
 import type { Traffic } from "../../checks/traffic.ts";
 import { type PlanStep, type ScenarioStep, withoutSteps } from "../../faults/plan.ts";
 import {
+  aimsOf,
   type AnyScenario,
-  callsFor,
+  intervalOf,
   isForSchemaRegistry,
   isForWrites,
-  programsFor,
   type Selected,
   selectScenarios,
+  STAGES,
   timeoutOf,
-  writersFor,
 } from "../../faults/selection.ts";
 import { WRITES } from "../../faults/steps.ts";
 import type { Interval } from "../../faults/traffic-summary.ts";
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
+import { ErrorPaths } from "./error-paths.ts";
 import { withStartTimeout } from "./fixed-plan.ts";
-import { expectsFirstCommit, type Point, type Strategy, type Until } from "./strategy.ts";
+import {
+  expectsFirstCommit,
+  type Point,
+  type ScenarioPoint,
+  type Strategy,
+  type Until,
+} from "./strategy.ts";
 
 /** The range of the pauses in later rounds, which fill a duration and vary the moments of the faults. */
 const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
-
-/** A point of a round, which is one scenario with its aim. */
-type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
 
 /** Returns the list of a run: the scenarios that `names` select, except those that are skipped or impossible. */
 export function scenariosOf(names: readonly string[], config: RunConfig): Selected[] {
@@ -63,6 +67,7 @@ export class Rounds implements Strategy {
   readonly #latest = new Map<string, ScenarioPoint>();
   /** The ids of the points whose traffic had recurred by the end of the last round. */
   #recurringAtEnd: ReadonlySet<string> | null = null;
+  readonly #errorPaths = new ErrorPaths();
   #inputCount = 0;
   /** The start of the latest step, the number of its first input, and the sinks at which one of its inputs has arrived. */
   #step = { startMs: Infinity, firstInput: 0, reachedSinks: new Set<string>() };
@@ -99,6 +104,7 @@ export class Rounds implements Strategy {
 
   read(event: RunEvent): void {
     this.#nowMs = Math.max(this.#nowMs, event.timeMs);
+    this.#errorPaths.read(event);
     if (event.kind === "input") this.#inputCount += 1;
     else if (event.kind === "step-begin")
       this.#step = { startMs: event.timeMs, firstInput: this.#inputCount, reachedSinks: new Set() };
@@ -139,6 +145,7 @@ export class Rounds implements Strategy {
     return points.map(({ id, steps: [aim] }, index) => {
       this.#begun.add(id);
       this.#latest.set(aim.scenario, { id, steps: [aim] });
+      this.#errorPaths.begin({ id, steps: [aim] }, this.#scenarioOf(aim.scenario));
       const timeoutMs = timeoutOf(this.#intervalOf(aim));
       const step = {
         ...aim,
@@ -254,41 +261,37 @@ export class Rounds implements Strategy {
     if (this.#count > 0 && !this.#isOver && this.#nowMs >= this.#endMs) return [];
     const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
       this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
-    return this.#order
-      .flatMap((selected) => this.#pointsOf(selected))
-      .filter((point) => isAlive(point) && !this.#begun.has(point.id));
+    const points = this.#order.flatMap((selected) =>
+      [...this.#pointsOf(selected), ...this.#errorPaths.pointsOf(selected.name)].map(
+        (point, repetition) => ({ point, repetition, stage: this.#stageOf(selected) }),
+      ),
+    );
+    // Each kind of step is played once before any is repeated for another output, but no step leaves its stage.
+    if (this.#count === 0) points.sort((a, b) => a.stage - b.stage || a.repetition - b.repetition);
+    return points.flatMap(({ point }) =>
+      isAlive(point) && !this.#begun.has(point.id) ? point : [],
+    );
   }
 
-  /** The id has no topic, because a writer's busiest topic may change during the run. */
-  #pointsOf({ name, isNamed, topicFilter }: Selected): ScenarioPoint[] {
-    const scenario = this.#scenarioOf(name);
+  /** A command is never restarted, and scenarios that the user has named keep their order. */
+  #stageOf({ name }: Selected): number {
+    if (!this.#config.situation.isService || this.named.length > 0) return 0;
+    return STAGES.indexOf(this.#scenarioOf(name).stage ?? "ordinary");
+  }
+
+  #pointsOf(selected: Selected): ScenarioPoint[] {
+    const [{ name, isNamed }, scenario] = [selected, this.#scenarioOf(selected.name)];
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
-    if ("outcomes" in scenario) {
-      return callsFor(scenario, this.#traffic).map(({ endpoint, operation }) => ({
-        id: `${name} at ${endpoint}${operation === undefined ? "" : ` on ${operation}`}`,
-        steps: [{ scenario: name, endpoint, operation }],
-      }));
-    }
-    return [
-      ...writersFor(scenario, this.#traffic, topicFilter).map((writer): ScenarioPoint => ({
-        id: writer === null ? name : `${name} ${writer.isAcksAll ? "with" : "without"} acks=all`,
-        steps: [{ scenario: name, topic: writer?.topic }],
-      })),
-      ...programsFor(name, this.#traffic).map((process): ScenarioPoint => ({
-        id: `${name} of ${process}`,
-        steps: [{ scenario: name, process }],
-      })),
-    ];
+    return aimsOf(selected, scenario, this.#traffic, this.#config.situation).map(
+      ({ label, ...aim }) => ({ id: name + label, steps: [{ scenario: name, ...aim }] }),
+    );
   }
 
-  /** Returns how often the requests or the calls come at which a step aims. */
-  #intervalOf({ scenario, endpoint, operation }: ScenarioStep): Interval | null {
-    if (endpoint === undefined) return this.#traffic.intervalOf(this.#scenarioOf(scenario).apis);
-    const calls = this.#traffic.calls.get(endpoint);
-    return (calls?.operations.find(({ name }) => name === operation) ?? calls)?.interval ?? null;
+  #intervalOf(step: ScenarioStep): Interval | null {
+    return intervalOf(step, this.#scenarioOf(step.scenario), this.#traffic);
   }
 
-  /** Returns the sources of those, which are APIs or a dependency, each with the time of its last traffic. */
+  /** Returns the sources of the traffic at which a step aims, which are APIs or a dependency, each with the time of its last traffic. */
   #sourcesOf(step: ScenarioStep): [source: string, lastMs: number][] {
     const { apis } = this.#scenarioOf(step.scenario);
     return step.endpoint === undefined

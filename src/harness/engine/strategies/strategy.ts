@@ -1,6 +1,6 @@
 import { TIMES } from "../../checks/times.ts";
 import type { Traffic } from "../../checks/traffic.ts";
-import type { PlanStep } from "../../faults/plan.ts";
+import type { PlanStep, ScenarioStep } from "../../faults/plan.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { StepIdentity } from "../../timeline/run-events.ts";
 import type { EventReader } from "../../timeline/writer.ts";
@@ -13,6 +13,9 @@ export interface Point {
   readonly id: string;
   readonly steps: readonly PlanStep[];
 }
+
+/** A point of a run's round, which is one scenario with its aim. */
+export type ScenarioPoint = Point & { readonly steps: readonly [ScenarioStep] };
 
 /**
  * Chooses the points of a trial: `Rounds` for a run, `FixedPlan` for a replay or a plan, and `Attempts` for an

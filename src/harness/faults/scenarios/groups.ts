@@ -1,12 +1,5 @@
 // Scenarios that disturb consumer groups and coordinators.
-import {
-  canHoldOutput,
-  crashAndDiscard,
-  describeHold,
-  periodicCommit,
-  waitForEarlyCommit,
-  withHeldOutput,
-} from "../held-output.ts";
+import { crashAndDiscard, holdOutput, periodicCommit, waitForEarlyCommit } from "../held-output.ts";
 import {
   canMove,
   COMMITS,
@@ -72,7 +65,7 @@ export const REVOCATION: Scenario = {
   appliesTo: isPipeline,
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
-    let [count, needsHold] = [0, canHoldOutput(run)];
+    let [count, needsHold] = [0, run.canHoldOutput];
     for (; count < REBALANCE_COUNT || (needsHold && count < MAX_HOLD_ATTEMPTS); count += 1) {
       const [hasHeld, isStable] = needsHold
         ? await revoke(run, group)
@@ -118,14 +111,17 @@ async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<boole
   const heartbeat = overtaking ?? (await run.next(HEARTBEATS, HEARTBEAT_MS));
   if (heartbeat === null) return run.allowTraffic().then(() => false);
   const news = await run.keepHeld(heartbeat);
-  return await withHeldOutput(run, WRITE_WAIT_MS, async (hold) => {
+  const hold = await holdOutput(run, WRITE_WAIT_MS);
+  try {
     await news.end("release");
     if (hold === null) return false;
     const early = await waitForEarlyCommit(run, REVOCATION_HOLD_MS);
-    if (early === null) run.log(describeHold(hold, "release"));
+    if (early === null) run.log(hold.describe("release"));
     else await crashAndDiscard(run, hold, early);
     return true;
-  });
+  } finally {
+    await hold?.end("release");
+  }
 }
 
 /** Slows the successor's reads of the coordinator's log, so that each API responds as it does during a real load. */

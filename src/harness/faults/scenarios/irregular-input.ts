@@ -44,28 +44,20 @@ export const UNUSUAL_INPUT: Scenario = scenarioOf(
   UNUSUAL_VARIANTS,
 );
 
-/** Each kind alone, and beside a restart. */
+/** Each kind alone. */
 export const IRREGULAR_INPUT_SCENARIOS = new Map(
-  [...UNUSUAL_VARIANTS, ...INVALID_VARIANTS].flatMap((variant): [string, Scenario][] => {
-    const name = `${isInvalid(variant) ? "invalid" : "unusual"}-input-${variant}`;
-    const subject = IRREGULAR_INPUTS[variant];
-    return [
-      [name, scenarioOf(subject, [variant])],
-      [`${name}-restart`, scenarioOf(subject, [variant], { restarts: true })],
-    ];
-  }),
+  [...UNUSUAL_VARIANTS, ...INVALID_VARIANTS].map((variant) => [
+    `${isInvalid(variant) ? "invalid" : "unusual"}-input-${variant}`,
+    scenarioOf(IRREGULAR_INPUTS[variant], [variant]),
+  ]),
 );
 
-function scenarioOf(
-  subject: string,
-  variants: readonly IrregularVariant[],
-  { restarts = false } = {},
-): Scenario {
+function scenarioOf(subject: string, variants: readonly IrregularVariant[]): Scenario {
   const canFeed = ({ canVaryInput, hasTopicFeed }: Situation): boolean =>
     hasTopicFeed || (canVaryInput && variants.some((each) => OF_ANY_FEED.has(each)));
   return {
-    description: `Among ordinary inputs, the feed sends ${subject}${restarts ? ", and the application gets SIGTERM" : ""}.`,
-    estimatedMs: restarts ? 10_000 : 6_000,
+    description: `Among ordinary inputs, the feed sends ${subject}.`,
+    estimatedMs: 6_000,
     apis: [...WRITES, ...FETCHES],
     needs: ["application"],
     isOnInput: true,
@@ -88,7 +80,6 @@ function scenarioOf(
       const endMs = run.elapsedMs() + ONE_BY_ONE_MS;
       while (left.length > 0 && !(await run.isCancelled())) {
         await send(run, feed, left.splice(0, run.elapsedMs() < endMs ? 1 : left.length));
-        if (restarts) await run.restartApplication();
         if (await run.unblockApplication()) return;
       }
     },

@@ -5,7 +5,6 @@ import {
   FETCHES,
   forServices,
   killLeader,
-  waitsForIsr,
   writeOrFetch,
   WRITES,
 } from "../steps.ts";
@@ -63,35 +62,11 @@ export const SHORT_OUTAGE: Scenario = {
 };
 
 export const LONG_OUTAGE: Scenario = {
-  description: "All nodes crash, and stay down beyond the delivery timeout.",
+  description: "All nodes crash, and stay down for the length of an outage.",
   estimatedMs: (outageMs) => outageMs + 2 * RESTART_MS,
   apis: [...WRITES, ...FETCHES],
   needs: ["processes"],
   play: (run) => keepAllDown(run, run.outageMs),
-};
-
-// Stopping the followers of three nodes would end the controller quorum too, so this injects the error with which
-// Kafka rejects a write before it appends it (Partition.appendRecordsToLeader).
-export const LONG_BELOW_MIN_ISR: Scenario = {
-  description:
-    "The brokers respond, but reject the writes to a topic with NOT_ENOUGH_REPLICAS beyond the delivery timeout.",
-  estimatedMs: (outageMs) => outageMs + RESTART_MS,
-  apis: WRITES,
-  needs: ["requests"],
-  async play(run, write) {
-    if (!waitsForIsr(run, write)) return;
-    const { topic, clientId } = write;
-    run.log(`The writes to ${topic} lacked replicas for ${run.outageMs} ms.`);
-    await run.failRequestsFor(run.outageMs, [
-      {
-        api: "Produce",
-        topic,
-        clientId: clientId ?? undefined,
-        action: "error",
-        error: "NOT_ENOUGH_REPLICAS",
-      },
-    ]);
-  },
 };
 
 async function keepLeaderDown(run: ScenarioRun, request: HeldRequest): Promise<void> {

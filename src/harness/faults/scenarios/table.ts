@@ -12,7 +12,8 @@ import * as outages from "./outages.ts";
 import * as writes from "./writes.ts";
 
 /**
- * The built-in scenarios, in the order of a plan's first round, except for `FIRST_FOR_SERVICES`.
+ * The scenarios that are a sequence of their own, and not a state with a fault. A first round plays them in this order,
+ * except for `DEFAULT_ORDER`.
  * docs/testing/scenarios.md says what each exposes.
  */
 export const SCENARIOS = {
@@ -44,7 +45,6 @@ export const SCENARIOS = {
   "rolling-restart": brokers.ROLLING_RESTART,
   "short-outage": outages.SHORT_OUTAGE,
   "long-outage": outages.LONG_OUTAGE,
-  "long-below-min-isr": outages.LONG_BELOW_MIN_ISR,
   reassignment: changes.REASSIGNMENT,
   "added-input-partition": changes.ADDED_INPUT_PARTITION,
   "added-output-partition": changes.ADDED_OUTPUT_PARTITION,
@@ -57,27 +57,23 @@ export const SCENARIOS = {
   "aborted-transaction": errors.ABORTED_TRANSACTION,
   "record-too-large": errors.RECORD_TOO_LARGE,
   revocation: groups.REVOCATION,
-  "application-restart": application.APPLICATION_RESTART,
-  "application-crash": application.APPLICATION_CRASH,
   "application-crash-before-commit": application.APPLICATION_CRASH_BEFORE_COMMIT,
   "application-crash-after-early-commit": application.APPLICATION_CRASH_AFTER_EARLY_COMMIT,
-  "application-freeze": application.APPLICATION_FREEZE,
-  "application-scale": application.APPLICATION_SCALE,
   "aborted-input": inputFlow.ABORTED_INPUT,
-  "aborted-input-restart": inputFlow.ABORTED_INPUT_RESTART,
   "repeated-input": inputFlow.REPEATED_INPUT,
   "repeated-input-restart": inputFlow.REPEATED_INPUT_RESTART,
-  backlog: inputFlow.BACKLOG,
-  "long-backlog": inputFlow.LONG_BACKLOG,
   "unusual-input": irregular.UNUSUAL_INPUT,
   "invalid-input": irregular.INVALID_INPUT,
 } as const satisfies Record<string, Scenario>;
 
 /** The name of a built-in scenario: a sequence of faults that is known to lose or duplicate records. */
-export type ScenarioName = keyof typeof SCENARIOS;
+export type ScenarioName = keyof typeof SCENARIOS | "application-crash";
 
 // The keys of an object literal are the ones that its type lists.
-export const SCENARIO_NAMES = Object.keys(SCENARIOS) as readonly ScenarioName[];
+export const SCENARIO_NAMES = [
+  ...Object.keys(SCENARIOS),
+  "application-crash",
+] as readonly ScenarioName[];
 
 /** Whether a scenario ends with a kill of the application, which a caller can therefore do itself. */
 export function isCrashScenario(name: ScenarioName): boolean {

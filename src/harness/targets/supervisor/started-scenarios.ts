@@ -1,7 +1,11 @@
+import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import { isCrashScenario, SCENARIOS } from "../../faults/scenarios/table.ts";
+import { playCombination } from "../../faults/combinations/play.ts";
 import { playScenario } from "../../faults/play.ts";
+import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
+import { isCrashScenario } from "../../faults/scenarios/table.ts";
+import type { AnyScenario } from "../../faults/selection.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
 import type { InputOf, OutputOf } from "../../control/api/operations.ts";
 
@@ -14,14 +18,15 @@ export class StartedScenarios {
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
   async start(target: Target, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
-    const { needs, apis } = SCENARIOS[name];
+    const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
+    const { needs, apis } = scenario;
     if (needs.includes("application") && !isCrashScenario(name)) {
       throw new ClusterError(
         "INVALID_ARGUMENT",
         `scenario: ${name} must control the application's processes or its input. Use it with "holdfast run".`,
       );
     }
-    const result = play(await target.open({ scenario: name, apis }), input);
+    const result = play(await target.open({ scenario: name, apis }), scenario, input);
     // The caller may never ask for the result.
     result.catch(ignore);
     return this.#results.push(result);
@@ -36,6 +41,7 @@ export class StartedScenarios {
 
 async function play(
   session: TargetSession,
+  scenario: AnyScenario,
   { name, ...aim }: InputOf<"scenario">,
 ): Promise<ScenarioResult> {
   const steps: string[] = [];
@@ -46,7 +52,9 @@ async function play(
   };
   try {
     const context = { session, application: null, log };
-    const metTraffic = await playScenario(SCENARIOS[name], aim, context);
+    const metTraffic = await ("state" in scenario
+      ? playCombination(scenario, { scenario: name, ...aim }, context)
+      : playScenario(scenario, aim, context));
     return { name, metTraffic, steps, ...skip };
   } finally {
     await session.close();

@@ -75,7 +75,7 @@ export interface SessionDependencies extends SessionRequestsDependencies {
 
 /** A scenario's use of a supervised cluster, and the cleanup after it. `TargetSession` documents the methods. */
 export class ClusterSession implements TargetSession {
-  /** True from the first request that it has got until it closes. Faults at other times are not the scenario's. */
+  /** True from its first request or fault until it closes. Faults at other times are not the scenario's. */
   hasBegun = false;
   readonly #dependencies: SessionDependencies;
   readonly #cluster: Operations;
@@ -179,14 +179,23 @@ export class ClusterSession implements TargetSession {
 
   async failRequestsFor(durationMs: number, faults: readonly LastingFault[]): Promise<void> {
     const { gate, signal } = this.#dependencies;
+    const ids = await this.beginRequestFaults(faults);
+    gate.open();
+    await sleep(durationMs, AbortSignal.any([signal, this.#cancelled]));
+    await this.endRequestFaults(ids);
+  }
+
+  async beginRequestFaults(faults: readonly LastingFault[]): Promise<number[]> {
     const ids: number[] = [];
     for (const rule of faults) {
       const { id } = await invoke(this.#cluster, "injectRequestFault", rule);
       this.#faultIds.push(id);
       ids.push(id);
     }
-    gate.open();
-    await sleep(durationMs, AbortSignal.any([signal, this.#cancelled]));
+    return ids;
+  }
+
+  async endRequestFaults(ids: readonly number[]): Promise<void> {
     for (const id of ids) await this.#cluster.removeFault({ id });
   }
 
@@ -283,6 +292,7 @@ export class ClusterSession implements TargetSession {
   }
 
   beginApplicationFault(kind: ApplicationFaultKind, instance: string | null): Promise<void> {
+    this.hasBegun = true;
     const subject = instance === null ? "The application" : `The process "${instance}"`;
     this.#dependencies.history.onApplicationFault(kind, APPLICATION_FAULTS[kind].sentence(subject));
     return Promise.resolve();

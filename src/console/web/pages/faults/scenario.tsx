@@ -10,7 +10,9 @@ import { useAction } from "../../data/use-action.ts";
 import { choiceOf, optionalTextOf } from "../../text/form.ts";
 
 /** Only the process that runs the application can crash it. */
-const NAMES = SCENARIO_NAMES.filter((name) => !SCENARIOS[name].needs.includes("application"));
+const NAMES = SCENARIO_NAMES.filter(
+  (name) => name !== "application-crash" && !SCENARIOS[name].needs.includes("application"),
+);
 
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard() {

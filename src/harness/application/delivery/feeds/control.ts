@@ -27,7 +27,7 @@ interface FeedControlDependencies {
 
 /** Returns the means by which scenarios steer a feed. */
 export function feedControlOf(dependencies: FeedControlDependencies): FeedControl {
-  const { feed, isStored, feeder, timeline, deliveries, inputOf, clock } = dependencies;
+  const { feed, isStored, feeder, timeline, deliveries, clock } = dependencies;
   const topicFeed = feed instanceof TopicFeed ? feed : null;
   const inputCount = (partition: number): number => deliveries.inputCounts.get(partition) ?? 0;
   const until = async (condition: () => boolean, timeoutMs: number): Promise<boolean> => {
@@ -38,10 +38,13 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
   return {
     topic: topicFeed?.topic ?? null,
     variants: feed.variants ?? [],
-    async send(variants) {
-      const inputs = (await feeder.sendNow(variants)).map((id) => inputOf(id));
-      return variants.map((_, at) => inputs[at] ?? null);
+    ...sendingOf(dependencies, topicFeed),
+    async whileSilent(action) {
+      feeder.isSilent = true;
+      await action().finally(() => (feeder.isSilent = false));
     },
+    haveArrived: (inputs) =>
+      inputs.every((input) => input !== null && deliveries.hasArrived(input)),
     async repeat(inputs) {
       const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
       for (const input of inputs) timeline.append({ kind: "input-repeat", input });
@@ -61,8 +64,6 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
       return pending.length === 0;
     },
     isStored,
-    arrivedCount: () => deliveries.arrivedCount,
-    arrivalsPerMs: () => feeder.arrivalsPerMs,
     inputCount,
     usePartitions: (count) => topicFeed?.usePartitions(count),
     waitForInputs: (partition, count, timeoutMs) =>
@@ -77,6 +78,32 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
       } finally {
         feeder.isPaused = false;
       }
+    },
+  };
+}
+
+/** Returns the means to send inputs besides those that flow. */
+function sendingOf(
+  { feeder, inputOf }: FeedControlDependencies,
+  topicFeed: TopicFeed | null,
+): Pick<FeedControl, "send" | "pileUp" | "endWithMarkers"> {
+  const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
+    const inputs = (await feeder.sendNow(...args)).map((id) => inputOf(id));
+    return args[0].map((_, at) => inputs[at] ?? null);
+  };
+  return {
+    send,
+    async pileUp(count, maxWorkMs) {
+      // Keys of the user's decide the partitions, so each of those needs a pile.
+      const hasKeys = topicFeed?.chosenKeys.size === 0;
+      const wanted = hasKeys ? count * topicFeed.partitionCount : count;
+      const length = Math.ceil(Math.min(wanted, (feeder.provenRate * maxWorkMs) / 1_000));
+      const ordinary = Array.from({ length }, () => null);
+      return (await send(ordinary, !hasKeys)).filter((input) => input !== null);
+    },
+    endWithMarkers() {
+      if (topicFeed === null) return send([null]);
+      return send(Array.from({ length: topicFeed.partitionCount }, () => "committed"));
     },
   };
 }

@@ -29,6 +29,10 @@ const MAX_LAG_MS = 3_000;
 const [MIN_OUTSTANDING, MAX_OUTSTANDING] = [10, 100];
 /** After a delay, the feeder makes up for at most this much time. */
 const MAX_CATCH_UP_MS = 50;
+/** During a step, input comes this much faster than it has ever arrived, so that a slow application is never idle. */
+const STEP_RATE_FACTOR = 1.25;
+/** A shorter span of arrivals may be a single batch, and shows no rate. */
+const MIN_RATE_SPAN_MS = 2_000;
 const INPUTS_PER_TICK = 256;
 /** How long `stop` waits for the inputs in flight. */
 const STOP_TIMEOUT_MS = 5_000;
@@ -39,6 +43,8 @@ const SEND_TIMEOUT_MS = 30_000;
 export class Feeder {
   /** While true, no input is sent. */
   isPaused = false;
+  /** Like `isPaused`, for a silence that must outlast the pauses which begin and end during it. */
+  isSilent = false;
   /** While true, the application counts as behind, whatever has arrived. */
   isSlowed = false;
   readonly #options: FeederOptions;
@@ -56,6 +62,9 @@ export class Feeder {
   /** The arrivals of the last THROUGHPUT_WINDOW_MS, oldest first. Empty if nothing shows them. */
   readonly #samples: { readonly timeMs: number; readonly arrived: number }[] = [];
   #lastArrivedIndex = -1;
+  /** The highest rate of arrivals so far, and the constant rate of the step in progress, in inputs per second. */
+  #peakRate = 0;
+  #stepRate: number | null = null;
 
   constructor(options: FeederOptions) {
     this.#options = options;
@@ -75,8 +84,18 @@ export class Feeder {
     return Array.from({ length: this.#sentCount }, (_, position) => this.idAt(position));
   }
 
+  /** The inputs per second that the application is known to keep up with, or the default rate if nothing shows arrivals. */
+  get provenRate(): number {
+    return this.#peakRate || DEFAULT_RATE;
+  }
+
+  /** Keeps the rate constant from the beginning of a step to its end. Between steps, the feed waits for a sink that lags. */
+  holdRate(isInStep: boolean): void {
+    this.#stepRate = isInStep ? Math.min(DEFAULT_RATE, STEP_RATE_FACTOR * this.provenRate) : null;
+  }
+
   /** The recent rate of arrivals. The application may be able to handle far more. */
-  get arrivalsPerMs(): number {
+  get #arrivalsPerMs(): number {
     const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
     if (oldest === undefined || newest === undefined) return 0;
     return (newest.arrived - oldest.arrived) / Math.max(1, newest.timeMs - oldest.timeMs);
@@ -112,14 +131,16 @@ export class Feeder {
    * input as described. Resolves with the ids sent when each has been accepted or has failed, when that takes too long,
    * or when the feeder stops.
    */
-  async sendNow(variants: readonly (InputVariant | null)[]): Promise<string[]> {
+  async sendNow(
+    variants: readonly (InputVariant | null)[],
+    // An invalid or unusual input must share its partition and its batch with its neighbours.
+    isTogether = variants.some((variant) => isIrregular(variant ?? undefined)),
+  ): Promise<string[]> {
     const { clock } = this.#options;
     const endMs = clock.nowMs() + SEND_TIMEOUT_MS;
     const goesOn = (): boolean => this.isRunning && clock.nowMs() < endMs;
     const wait = () => within(endMs - clock.nowMs(), this.#nextSettled(), clock);
     const positions: number[] = [];
-    // An invalid or unusual input must share its partition and its batch with its neighbours.
-    const isTogether = variants.some((variant) => isIrregular(variant ?? undefined));
     const beside = isTogether ? this.idAt(this.#sentCount) : undefined;
     for (const variant of variants) {
       while (goesOn() && this.#isFull) await wait();
@@ -136,6 +157,8 @@ export class Feeder {
     this.#samples.push({ timeMs, arrived });
     while ((this.#samples[1]?.timeMs ?? timeMs) < timeMs - THROUGHPUT_WINDOW_MS)
       this.#samples.shift();
+    if (timeMs - (this.#samples[0]?.timeMs ?? timeMs) >= MIN_RATE_SPAN_MS)
+      this.#peakRate = Math.max(this.#peakRate, 1_000 * this.#arrivalsPerMs);
   }
 
   /** Resolves when no further id can be accepted. */
@@ -165,7 +188,7 @@ export class Feeder {
   }
 
   async #run(): Promise<void> {
-    const { clock, rate } = this.#options;
+    const { clock } = this.#options;
     let [dueMs, lastSentMs] = [clock.nowMs(), -Infinity];
     while (this.#state === "running") {
       const nowMs = clock.nowMs();
@@ -176,9 +199,11 @@ export class Feeder {
       } else if (this.#isFull) {
         await this.#nextSettled();
       } else {
+        const rate = this.#options.rate ?? this.#stepRate;
         dueMs = Math.max(dueMs, nowMs - MAX_CATCH_UP_MS) + 1_000 / (rate ?? DEFAULT_RATE);
         if (
           this.isPaused ||
+          this.isSilent ||
           (rate === null && this.#isBehind() && nowMs - lastSentMs < this.#trickleMs())
         )
           continue;
@@ -191,7 +216,7 @@ export class Feeder {
 
   /** A slow application gets half of what it handles. Otherwise each recovery would leave a larger backlog for the next. */
   #trickleMs(): number {
-    const { arrivalsPerMs } = this;
+    const arrivalsPerMs = this.#arrivalsPerMs;
     return Math.max(TRICKLE_MS, arrivalsPerMs === 0 ? 0 : 2 / arrivalsPerMs);
   }
 
@@ -200,7 +225,7 @@ export class Feeder {
     if (this.isSlowed) return true;
     const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
     if (oldest === undefined || newest === undefined) return false;
-    const work = this.arrivalsPerMs * Math.max(MAX_LAG_MS, 2 * this.#batchIntervalMs());
+    const work = this.#arrivalsPerMs * Math.max(MAX_LAG_MS, 2 * this.#batchIntervalMs());
     const limit = Math.max(
       MIN_OUTSTANDING,
       Math.min(MAX_OUTSTANDING, newest.arrived - oldest.arrived, work),

@@ -66,6 +66,10 @@ export class TopicFeed implements Feed {
     }
   }
 
+  get partitionCount(): number {
+    return this.#producers.length;
+  }
+
   get variants(): InputVariant[] {
     return ["aborted", "committed", ...recordVariantsOf(this.#inputs)];
   }
