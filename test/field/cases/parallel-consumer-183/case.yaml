@@ -1,0 +1,25 @@
+title: A concurrent consumer, after Parallel Consumer
+reports:
+  - https://github.com/astubbs/parallel-consumer/issues/183
+  - https://github.com/astubbs/parallel-consumer/pull/31
+blind: true
+include: [../../shared/reenacted, ../../shared/plumbing]
+truth:
+  inputs: topic:in
+  outputs: [file:done.txt]
+variants:
+  buggy:
+    verdict: failed
+    harm: [missing]
+    cause: >-
+      A rebalance while the control thread registers a batch leaves stale work at some offsets. The
+      records that are fetched again are dropped in its favor, and wait for the next rebalance.
+    causeCodes: [fetched-without-result]
+    note: >-
+      The original failed about once a month in production, and no delay widens the race here.
+      Reproduced by hand only with a pause added to the loop, and a rebalance during that pause.
+  fixed:
+    verdict: passed
+    note: >-
+      Re-enacted with confluent-kafka, the library's defaults of 16 workers and five seconds, and
+      two instances instead of twelve. The twin replaces stale work, like the real fix.
