@@ -118,7 +118,9 @@ function hasTrueCounts({ report: { totals, findings } }: CheckedRun, truth: Trut
   return (
     totals.accepted === truth.accepted &&
     totals.arrived === truth.accepted - truth.missing &&
-    count("missing") + count("stalled") === truth.missing &&
+    // The inputs of a stall that was cured have arrived.
+    count("missing") <= truth.missing &&
+    truth.missing <= count("missing") + count("stalled") &&
     count("duplicated") === truth.duplicated
   );
 }

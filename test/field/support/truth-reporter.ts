@@ -1,12 +1,13 @@
 // Reads the truth of a run while its cluster is still up, and compares the report with it.
-import { execSync } from "node:child_process";
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import type { FindingKind, Reporter, RunOptions, RunPhase, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
+import { LineStore } from "./line-store.ts";
 import { startReading } from "./topic-reader.ts";
 import {
   type Harm,
   hasHarm,
+  type Observed,
   type StoredRecord,
   type Truth,
   truthOf,
@@ -32,6 +33,8 @@ const CLAIMS: Readonly<Record<FindingKind, Harm>> = {
 
 /** How many characters of earlier output the pattern `blocked` may span. */
 const TAIL_LENGTH = 4_000;
+/** The time between two samples of a file or a query. */
+const SAMPLE_INTERVAL_MS = 5_000;
 
 /** A run's report, and how it compares with the truth. */
 export interface CheckedRun {
@@ -71,6 +74,8 @@ export class TruthReporter implements Reporter {
   readonly #logFile: string;
   readonly #onResult: (result: CheckedRun) => void;
   readonly #lines: { text: string; timeMs: number }[] = [];
+  readonly #lineStores: ReadonlyMap<string, LineStore>;
+  #sampler: NodeJS.Timeout | undefined;
   #partialLine = "";
   #tail = "";
   #isBlocked = false;
@@ -78,12 +83,16 @@ export class TruthReporter implements Reporter {
   #firstStepMs: number | undefined;
   #endMs: number | undefined;
   #reads: (() => StoredRecord[])[] = [];
-  #truth: Truth | null = null;
+  #stores: Omit<Observed, "faults"> | undefined;
 
   constructor(sources: TruthSources, logFile: string, onResult: (result: CheckedRun) => void) {
     this.#sources = sources;
     this.#logFile = logFile;
     this.#onResult = onResult;
+    const stores = [sources.inputs, ...sources.outputs].filter((each) =>
+      /^(file|exec):/.test(each),
+    );
+    this.#lineStores = new Map(stores.map((store) => [store, new LineStore(store)]));
   }
 
   onBegin({ bootstrapServers }: { readonly bootstrapServers: string }): void {
@@ -113,6 +122,10 @@ export class TruthReporter implements Reporter {
 
   onPhase(phase: RunPhase): void {
     this.#log(`Phase ${phase}`);
+    if (phase === "baseline")
+      this.#sampler ??= setInterval(() => {
+        for (const store of this.#lineStores.values()) void store.sample();
+      }, SAMPLE_INTERVAL_MS);
     if (phase === "stopping") this.#endMs ??= Date.now();
     if (phase === "auditing") {
       const { inputs, outputs } = this.#sources;
@@ -122,7 +135,7 @@ export class TruthReporter implements Reporter {
   }
 
   onEnd(report: RunReport): void {
-    const truth = this.#truth;
+    const truth = this.#truthUnder(report.timeline.faults);
     this.#log(`The verdict is ${report.verdict}. The truth is ${JSON.stringify(truth)}`);
     this.#onResult(checkReport(report, truth));
   }
@@ -130,8 +143,8 @@ export class TruthReporter implements Reporter {
   #startReading(store: string): () => StoredRecord[] {
     const name = store.slice(store.indexOf(":") + 1);
     if (store.startsWith("topic:")) return startReading(this.#bootstrapServers, name);
-    if (store.startsWith("file:")) return () => linesOf(readFileSync(name));
-    if (store.startsWith("exec:")) return () => linesOf(execSync(name, { maxBuffer: Infinity }));
+    const lineStore = this.#lineStores.get(store);
+    if (lineStore !== undefined) return () => lineStore.read();
     const pattern = new RegExp(name);
     return () =>
       this.#lines.flatMap(({ text, timeMs }) => {
@@ -141,30 +154,26 @@ export class TruthReporter implements Reporter {
   }
 
   #finishReading(): void {
+    clearInterval(this.#sampler);
     try {
       const [inputs, ...outputs] = this.#reads.map((finish) => finish());
       if (inputs === undefined) throw new Error("The run ended before its audit.");
       const endMs = this.#endMs ?? Date.now();
-      const observed = { inputs, outputs, endMs, firstStepMs: this.#firstStepMs ?? endMs };
-      // This is the place to look when a report and the truth disagree.
-      writeFileSync(`${this.#logFile}.stores.json`, JSON.stringify(observed));
-      this.#truth = {
-        ...truthOf(this.#sources, observed),
-        ...(this.#isBlocked && { isBlocked: true }),
-      };
+      this.#stores = { inputs, outputs, endMs, firstStepMs: this.#firstStepMs ?? endMs };
     } catch (error) {
       this.#log(`The truth is unknown. ${String(error)}`);
     }
   }
 
+  #truthUnder(faults: Observed["faults"]): Truth | null {
+    if (this.#stores === undefined) return null;
+    const observed = { ...this.#stores, faults };
+    // This is the place to look when a report and the truth disagree.
+    writeFileSync(`${this.#logFile}.stores.json`, JSON.stringify(observed));
+    return { ...truthOf(this.#sources, observed), ...(this.#isBlocked && { isBlocked: true }) };
+  }
+
   #log(sentence: string): void {
     appendFileSync(this.#logFile, `### ${new Date().toISOString()} ${sentence}\n`);
   }
-}
-
-function linesOf(content: Buffer): StoredRecord[] {
-  const lines = String(content).split("\n");
-  return lines.flatMap((value) =>
-    value === "" ? [] : { partition: 0, timeMs: 0, key: null, value },
-  );
 }

@@ -1,8 +1,14 @@
-// What really happened in a run, from the application's own inputs and outputs. It uses none of the run's evidence.
+// What really happened in a run, from the application's own inputs and outputs. Of the run, it knows only when faults were in force.
 import * as z from "zod";
+import { groupBy } from "../../../src/base/group-by.ts";
 
 /** An application has stalled if it has made no progress for this long when the run stops it. */
 const STALL_MS = 25_000;
+/**
+ * A pause that has ended was a stall if it lasted this long without a fault. A correct circuit breaker stays open for
+ * 60 s after an outage, a run intervenes after 90 s, and a sample of a store may be 5 s late.
+ */
+const CURED_STALL_MS = 75_000;
 /** The magic byte and the schema id of Confluent's wire format. */
 const AVRO_HEADER_BYTES = 5;
 
@@ -46,6 +52,7 @@ export interface Truth {
   readonly reordered: number;
   /** The time from the last progress to the end of the run. */
   readonly idleMs: number;
+  /** Whether it has stalled at the end, or earlier until a restart or later input cured that. */
   readonly isStalled: boolean;
   /** Set if the application has stopped at an invalid record. */
   readonly isBlocked?: true;
@@ -54,7 +61,7 @@ export interface Truth {
 /** A committed record, with one character per byte. A line counts as a record without a key in partition 0. */
 export interface StoredRecord {
   readonly partition: number;
-  /** In ms since the epoch, or 0 if the store keeps no time. */
+  /** In ms since the epoch. For a line of a file or a query, when it was first seen. */
   readonly timeMs: number;
   readonly key: string | null;
   readonly value: string | null;
@@ -68,7 +75,12 @@ export interface Observed {
   readonly firstStepMs: number;
   /** When the run began to stop the application. */
   readonly endMs: number;
+  /** The faults of the run, oldest first. One without an end is a lasting change, such as an added partition. */
+  readonly faults: readonly { readonly startMs: number; readonly endMs: number | null }[];
 }
+
+/** A time in which the application had work and made no progress. */
+type Pause = readonly [fromMs: number, toMs: number];
 
 /** An id in a store. Order is defined only among the ids of one partition. */
 interface Sighting extends StoredRecord {
@@ -90,7 +102,7 @@ export function truthOf({ inputs, form }: TruthSources, observed: Observed): Tru
   return truthOfFeed(form === "avro" ? decodeAvro(observed) : observed);
 }
 
-function truthOfFeed({ inputs, outputs, firstStepMs, endMs }: Observed): Truth {
+function truthOfFeed({ inputs, outputs, firstStepMs, endMs, faults }: Observed): Truth {
   const accepted = firstOfEach(sightingsIn(inputs, validIds));
   const all = outputs.map((records) => sightingsIn(records, fedIds));
   const sinks = all.map((sink) => sink.filter(({ id }) => accepted.has(id)));
@@ -107,11 +119,12 @@ function truthOfFeed({ inputs, outputs, firstStepMs, endMs }: Observed): Truth {
     ...(aborted > 0 && { aborted }),
     reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
     idleMs,
-    isStalled: idleMs >= STALL_MS,
+    isStalled:
+      idleMs >= STALL_MS || pausesOf(accepted, arrived).some((each) => isStall(each, faults)),
   };
 }
 
-function truthOfOwnIds({ inputs, outputs, endMs }: Observed): Truth {
+function truthOfOwnIds({ inputs, outputs, endMs, faults }: Observed): Truth {
   const accepted = firstOfEach(sightingsIn(inputs, (value) => [value]));
   const sinks = outputs.map((each) =>
     sightingsIn(each, words).filter(({ id }) => accepted.has(id)),
@@ -126,13 +139,18 @@ function truthOfOwnIds({ inputs, outputs, endMs }: Observed): Truth {
     );
   // A producer always has work. It has stalled if it accepts nothing, or stores nothing of what it accepts.
   const idleMs = endMs - Math.min(lastMsOf(accepted), lastMsOf(arrived));
+  const acceptedMs = Array.from(accepted.values(), ({ timeMs }) => timeMs);
+  const pauses = [
+    ...acceptedMs.map((timeMs, index): Pause => [acceptedMs[index - 1] ?? timeMs, timeMs]),
+    ...pausesOf(accepted, arrived),
+  ];
   return {
     accepted: accepted.size,
     missing: accepted.size - arrived.size,
     duplicated: Math.max(countCopies(sinks), countCopies(stored)),
     reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
     idleMs,
-    isStalled: idleMs >= STALL_MS,
+    isStalled: idleMs >= STALL_MS || pauses.some((each) => isStall(each, faults)),
   };
 }
 
@@ -184,6 +202,30 @@ function partitionIdleMsOf(accepted: Sightings, arrived: Sightings, endMs: numbe
     }
   }
   return endMs - Math.min(endMs, ...waitingSinceMs.values());
+}
+
+/** Returns, for each input that has arrived, the time in which it waited while nothing of its partition arrived. */
+function pausesOf(accepted: Sightings, arrived: Sightings): Pause[] {
+  const inOrder = [...accepted.values()]
+    .filter(({ id }) => arrived.has(id))
+    .map(({ id, partition, timeMs }) => ({ partition, timeMs, arrivalMs: arrived.get(id)!.timeMs }))
+    .toSorted((a, b) => a.arrivalMs - b.arrivalMs);
+  return [...groupBy(inOrder, ({ partition }) => partition).values()].flatMap((inputs) =>
+    inputs.map(({ timeMs, arrivalMs }, index): Pause => [
+      Math.max(timeMs, inputs[index - 1]?.arrivalMs ?? timeMs),
+      arrivalMs,
+    ]),
+  );
+}
+
+/** Each fault gives the application its time again, because a backoff may begin at the very end of an outage. */
+function isStall([fromMs, toMs]: Pause, faults: Observed["faults"]): boolean {
+  let sinceMs = fromMs;
+  for (const { startMs, endMs } of faults) {
+    if (Math.min(startMs, toMs) - sinceMs >= CURED_STALL_MS) return true;
+    sinceMs = Math.max(sinceMs, endMs ?? startMs);
+  }
+  return toMs - sinceMs >= CURED_STALL_MS;
 }
 
 /** Returns the inputs that were fed without a fault before a consumer had started, which auto.offset.reset=latest skips. */

@@ -92,6 +92,11 @@ describe("a grade", () => {
     expect(gradeOf(variant, runOf(verdict, errors, truth), {}).outcome).toBe(outcome);
   });
 
+  test("has true counts if the inputs of a cured stall have arrived", () => {
+    const run = runOf("failed", [LOSS, "stalled stall"], { missing: 1, isStalled: true });
+    expect(gradeOf(FAULTY, run, {}).hasTrueCounts).toBe(true);
+  });
+
   test("is a false pass if the truth breaks the stated guarantee", () => {
     const run = runOf("passed", [], { duplicated: 1 });
     expect(gradeOf(CORRECT, run, { guarantee: ["exactly-once"] }).outcome).toBe("false pass");

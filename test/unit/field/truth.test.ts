@@ -1,5 +1,14 @@
-import { describe, expect, test } from "vitest";
-import { type StoredRecord, truthOf, type TruthSources } from "../../field/support/truth.ts";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { LineStore } from "../../field/support/line-store.ts";
+import {
+  type Observed,
+  type StoredRecord,
+  truthOf,
+  type TruthSources,
+} from "../../field/support/truth.ts";
 
 const [FIRST, SECOND, THIRD] = ["10000000000001", "10000000000002", "10000000000003"];
 
@@ -13,7 +22,7 @@ function truth(
   output: StoredRecord[],
   sources: Partial<TruthSources> = {},
 ) {
-  const observed = { inputs, outputs: [output], firstStepMs: 0, endMs: 30_000 };
+  const observed = { inputs, outputs: [output], firstStepMs: 0, endMs: 30_000, faults: [] };
   return truthOf({ inputs: "topic:in", outputs: ["topic:out"], ...sources }, observed);
 }
 
@@ -97,4 +106,56 @@ describe("the truth about a feed", () => {
       { accepted: 2, missing: 1 },
     );
   });
+});
+
+describe("a pause that has ended", () => {
+  function isStalled(
+    inputs: StoredRecord[],
+    output: StoredRecord[],
+    { faults = [] as Observed["faults"], source = "topic:in" } = {},
+  ): boolean {
+    const observed = { inputs, outputs: [output], firstStepMs: 0, endMs: 100_000, faults };
+    return truthOf({ inputs: source, outputs: ["topic:out"] }, observed).isStalled;
+  }
+
+  test("was a stall if one partition has waited for 90 s, also while another went on", () => {
+    const other = { key: null, value: SECOND, timeMs: 45_000, partition: 1 };
+    const output = [other, ...at(90_000, FIRST)];
+    expect(isStalled([...at(0, FIRST), other], output)).toBe(true);
+    const faults = [{ startMs: 90_000, endMs: 91_000 }];
+    expect(isStalled([...at(0, FIRST), other], output, { faults })).toBe(true);
+  });
+
+  test("was no stall if it is an outage and a breaker's 60 s", () => {
+    const faults = [{ startMs: 0, endMs: 35_000 }];
+    expect(isStalled(at(0, FIRST), at(99_000, FIRST), { faults })).toBe(false);
+  });
+
+  test("was no stall if the partition went on, or had only input that was lost", () => {
+    const inputs = at(0, FIRST, SECOND);
+    expect(isStalled(inputs, [...at(45_000, SECOND), ...at(90_000, FIRST)])).toBe(false);
+    expect(isStalled([...at(0, FIRST), ...at(90_000, SECOND)], at(90_000, SECOND))).toBe(false);
+  });
+
+  test("was a stall of a producer that has accepted nothing", () => {
+    const records = [...at(0, "a-1"), ...at(90_000, "b-1")];
+    expect(isStalled(records, records, { source: "stdout:(.+)" })).toBe(true);
+  });
+});
+
+test.each(["file:", "exec:cat "])("a line of %s has the time of its first sample", async (kind) => {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-lines-"));
+  const now = vi.spyOn(Date, "now");
+  onTestFinished(() => {
+    now.mockRestore();
+    rmSync(folder, { recursive: true });
+  });
+  const store = new LineStore(kind + join(folder, "out"));
+  for (const timeMs of [1, 2, 3]) {
+    now.mockReturnValue(timeMs);
+    await store.sample();
+    appendFileSync(join(folder, "out"), `after ${timeMs}\n`);
+  }
+  now.mockReturnValue(4);
+  expect(store.read().map(({ timeMs }) => timeMs)).toEqual([2, 3, 4]);
 });
