@@ -65,7 +65,7 @@ export async function runChecks(
     doubts: doubts.filter(({ code }) => code !== "bailed" || verdict !== "failed"),
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
-    warnings: findWarnings(evidence, results),
+    warnings: [...(run?.warnings ?? []), ...findWarnings(evidence, results)],
     target: source.target,
     profile: source.profile,
     totals: {

@@ -8,7 +8,9 @@ import { type CodedDoubt, withoutEffectsOfExit } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
+import { Pace } from "./pace.ts";
 import { RunViews } from "./views.ts";
+import type { CodedWarning } from "./warning.ts";
 
 /** The last lines of the application's output that traces can quote. */
 const MAX_OUTPUT_LINES = 20_000;
@@ -34,6 +36,7 @@ export interface CheckedRun {
   readonly wrongOutput: WrongOutput | undefined;
   readonly output: readonly OutputLine[];
   readonly doubts: readonly CodedDoubt[];
+  readonly warnings: readonly CodedWarning[];
 }
 
 /**
@@ -43,13 +46,14 @@ export interface CheckedRun {
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
   const [views, coverage] = [new RunViews(), new Coverage()];
-  const dependencies = new DependencyUse();
+  const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
   const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
   for (const event of evidence.source.runEvents()) {
     views.read(event);
     coverage.read(event);
     dependencies.read(event);
+    pace.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "output") keepRecent(output, event);
   }
@@ -79,12 +83,8 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     deliveries,
     arrivals,
     output,
-    doubts: [
-      ...doubts,
-      ...dependencies.doubts(checked),
-      ...coverage.doubts(checked),
-      ...checked.doubts,
-    ],
+    doubts: doubts.concat(dependencies.doubts(checked), coverage.doubts(checked), checked.doubts),
+    warnings: pace.warnings(),
   };
 }
 

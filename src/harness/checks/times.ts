@@ -42,6 +42,15 @@ export const TIMES = {
   /** The time limit for each request of the feed and of the readers, because a paused broker never responds. */
   ownRequestTimeoutMs: 10_000,
 
+  // The computed warnings
+
+  /** How long a backlog must last to show the application's speed. A sink is read about once a second. */
+  minSpeedSampleMs: 5_000,
+  /** Output keeps arriving if it pauses for no longer. A longer pause may be a backoff, in which no commit is due. */
+  maxOutputGapMs: 5_000,
+  /** How long a group may work without a commit: half as much again as the 30 seconds of Kafka Streams. */
+  commitStallMs: 45_000,
+
   // Kafka and its clients, for the audit of the ledger
 
   /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */

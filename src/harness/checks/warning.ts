@@ -21,6 +21,9 @@ export type CodedWarning = Coded<{
   "unclean-election": Exposure;
   /** `fix` is null if the sinks show that no redelivery has left a duplicate. */
   redelivery: Omit<Exposure, "fix"> & { count: number; fix: Fix | null };
+  /** `pollMs` is the time that a full poll would take. */
+  "slow-poll": { group: string; pollMs: number; pollIntervalMs: number };
+  "commits-stalled": { group: string };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

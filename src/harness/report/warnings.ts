@@ -1,6 +1,17 @@
+import { FULL_POLL_RECORDS } from "../checks/pace.ts";
+import { TIMES } from "../checks/times.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import { describeFix } from "./advice.ts";
-import { acksConfig, agree, list, quote, records, wordsOf, type WordsByCode } from "./text.ts";
+import {
+  acksConfig,
+  agree,
+  formatSeconds,
+  list,
+  quote,
+  records,
+  wordsOf,
+  type WordsByCode,
+} from "./text.ts";
 import type { AuditReport, Warning } from "./types.ts";
 
 /** The words for each warning. A code without them does not compile. */
@@ -20,6 +31,14 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   redelivery: ({ count, fix }) =>
     `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
     (fix === null ? " The sinks show no duplicate." : ""),
+  "slow-poll": ({ group, pollMs, pollIntervalMs }) =>
+    `At the speed measured under a backlog, a poll of ${FULL_POLL_RECORDS} records would take ${formatSeconds(pollMs)}, ` +
+    `but group ${quote(group)} has a max.poll.interval.ms of ${formatSeconds(pollIntervalMs)}. ` +
+    "A consumer that takes so many at once is removed from its group, and may process the same records forever. " +
+    "Unless it already takes fewer (max.poll.records), lower that number or raise the interval.",
+  "commits-stalled": ({ group }) =>
+    `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
+    "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>

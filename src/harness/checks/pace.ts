@@ -1,0 +1,125 @@
+// The warnings about harm that would take too long to provoke, and follows from how fast the application works and commits.
+import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
+import type { Library } from "./cause.ts";
+import type { Evidence } from "./evidence/evidence.ts";
+import { TIMES } from "./times.ts";
+import type { RunViews } from "./views.ts";
+import type { CodedWarning } from "./warning.ts";
+
+/** The default `max.poll.records`. */
+export const FULL_POLL_RECORDS = 500;
+
+/**
+ * The libraries that announce their max poll interval as the rebalance timeout. Kafka Streams does so too, but it polls
+ * again in time by itself.
+ */
+const POLLING_LIBRARIES: ReadonlySet<Library> = new Set([
+  "java",
+  "connect",
+  "librdkafka",
+  "kafka-python",
+] as const);
+
+/** Measures how fast the application works through a backlog, and how long it works without a commit. */
+export class Pace {
+  readonly #evidence: Evidence;
+  readonly #views: RunViews;
+  /** For each group, the member that has joined last. */
+  readonly #members = new Map<string, { clientId: string; pollIntervalMs: number }>();
+  /** The offset of the newest input of each partition. */
+  readonly #endOffsets = new Map<number, number>();
+  #lastArrivalMs = -Infinity;
+  /** The arrivals since `startMs`. No fault was in force since then, and a full poll was always waiting. */
+  #backlog: { readonly startMs: number; count: number } | null = null;
+  /** The min time per input over all backlogs. A slower one may have included a backoff or a rebalance. */
+  #msPerInput = Infinity;
+  /** The total time in which outputs kept arriving without a fault. */
+  #workedMs = 0;
+  /** For each group, the first measurement of its current offsets, and `#workedMs` at that time. */
+  readonly #lastCommits = new Map<string, GroupLagEvent & { readonly workedMs: number }>();
+  readonly #stalledGroups = new Set<string>();
+
+  /** `views` must get each event first. */
+  constructor(evidence: Evidence, views: RunViews) {
+    this.#evidence = evidence;
+    this.#views = views;
+  }
+
+  read(event: RunEvent): void {
+    if (event.kind === "request") {
+      const { groups, clientId, sender } = event.request;
+      const { pollIntervalMs } = sender;
+      if (pollIntervalMs === undefined) return;
+      for (const group of groups)
+        this.#members.set(group, { clientId: clientId ?? "", pollIntervalMs });
+    } else if (event.kind === "input" && event.offset !== undefined) {
+      this.#endOffsets.set(event.partition, event.offset);
+    } else if (event.kind === "sink-read") {
+      this.#readArrivals(event.timeMs);
+    } else if (event.kind === "group-lag") {
+      this.#readLag(event);
+    } else if (event.kind === "process-start") {
+      // The commit interval begins again.
+      this.#lastCommits.clear();
+    }
+  }
+
+  warnings(): CodedWarning[] {
+    const { traffic, deliveries } = this.#views;
+    const pollMs = FULL_POLL_RECORDS * this.#msPerInput;
+    const warnings: CodedWarning[] = [];
+    for (const [group, { clientId, pollIntervalMs }] of this.#members) {
+      const library = this.#evidence.clients.libraryOf(clientId);
+      const readsInput = traffic.groups.get(group)?.topics.has(deliveries.source?.topic ?? "");
+      const isSlow = Number.isFinite(pollMs) && pollMs > pollIntervalMs;
+      if (isSlow && readsInput === true && POLLING_LIBRARIES.has(library))
+        warnings.push({ code: "slow-poll", group, pollMs, pollIntervalMs });
+      // Kafka Connect commits once a minute.
+      if (this.#stalledGroups.has(group) && library !== "connect")
+        warnings.push({ code: "commits-stalled", group });
+    }
+    return warnings;
+  }
+
+  #readArrivals(timeMs: number): void {
+    const { justArrived } = this.#views.deliveries;
+    if (justArrived.length === 0) return;
+    const gapMs = timeMs - this.#lastArrivalMs;
+    const hadFault = this.#evidence.source.faults.some(
+      ({ startMs, endMs }) => startMs <= timeMs && this.#lastArrivalMs <= (endMs ?? Infinity),
+    );
+    this.#lastArrivalMs = timeMs;
+    if (!hadFault && gapMs <= TIMES.maxOutputGapMs) this.#workedMs += gapMs;
+    if (!this.#isFullPollBehind(justArrived)) {
+      this.#backlog = null;
+    } else if (hadFault || this.#backlog === null) {
+      this.#backlog = { startMs: timeMs, count: 0 };
+    } else {
+      this.#backlog.count += justArrived.length;
+      const { startMs, count } = this.#backlog;
+      if (timeMs - startMs >= TIMES.minSpeedSampleMs)
+        this.#msPerInput = Math.min(this.#msPerInput, (timeMs - startMs) / count);
+    }
+  }
+
+  /** Whether a full poll waits behind these inputs on one of their partitions. If not, the feed may set the speed. */
+  #isFullPollBehind(inputs: readonly number[]): boolean {
+    const { partitions, offsets } = this.#views.deliveries;
+    const newest = new Map(
+      inputs.toSorted((a, b) => a - b).map((input) => [partitions[input] ?? -1, offsets[input]]),
+    );
+    return [...newest].some(
+      ([partition, offset = Infinity]) =>
+        (this.#endOffsets.get(partition) ?? 0) - offset >= FULL_POLL_RECORDS,
+    );
+  }
+
+  /** A group whose lag does not grow has no input, so the outputs are those of another group. */
+  #readLag(lag: GroupLagEvent): void {
+    const last = this.#lastCommits.get(lag.group);
+    if (last?.committed !== lag.committed)
+      this.#lastCommits.set(lag.group, { ...lag, workedMs: this.#workedMs });
+    else if (lag.pending > last.pending && this.#workedMs - last.workedMs >= TIMES.commitStallMs)
+      this.#stalledGroups.add(lag.group);
+  }
+}
