@@ -31,6 +31,7 @@ export type { DependencyScope } from "./harness/checks/dependency-use.ts";
 export type {
   AuditOptions,
   AuditTotals,
+  ClientUse,
   FaultEvent,
   FindingKind,
   Guarantee,

@@ -6,12 +6,13 @@ import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Arrivals } from "./evidence/arrivals.ts";
+import { distinctUses } from "./evidence/clients.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, AuditTotals, Timeline } from "./types.ts";
+import type { AuditOptions, AuditTotals, ClientUse, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
 import { verdictOf } from "./verdict.ts";
@@ -66,6 +67,7 @@ export async function runChecks(
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
     warnings: [...(run?.warnings ?? []), ...findWarnings(evidence, results)],
+    clients: clientUsesOf(evidence),
     target: source.target,
     profile: source.profile,
     totals: {
@@ -203,6 +205,20 @@ function isOnTheWay({ kind, isEndToEnd, log }: Incident, run: CheckedRun | undef
   if (arrivals === null) return hasCheck && kind !== "reordered";
   if (kind === "aborted-read" && arrivals.deliveries.source?.hasDriver === true) return false;
   return !arrivals.isSinkTopic(log.topic);
+}
+
+function clientUsesOf({ clients, producers }: Evidence): ClientUse[] {
+  const useOf = (clientId: string, role: ClientUse["role"]): ClientUse => {
+    const version = clients.versionOf(clientId);
+    return { library: clients.libraryOf(clientId), ...(version && { version }), role };
+  };
+  return distinctUses(
+    producers
+      .all()
+      .map((each) =>
+        useOf(each.clientId, each.isTransactional ? "transactional-producer" : "producer"),
+      ),
+  );
 }
 
 function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {

@@ -55,6 +55,8 @@ export const TIMES = {
 
   /** The default `delivery.timeout.ms`: how long a running producer may still retry a record. */
   deliveryTimeoutMs: 120_000,
+  /** The default `message.timeout.ms`, which is librdkafka's delivery timeout. */
+  librdkafkaDeliveryTimeoutMs: 300_000,
   /** No client's request timeout is shorter, so no timeout explains an earlier repetition. */
   minRequestTimeoutMs: 100,
   /** The longest time from a success to its repetition by a retry: twice kafkajs's max backoff. */

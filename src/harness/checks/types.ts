@@ -1,4 +1,5 @@
 import type { FaultKind } from "../faults/faults.ts";
+import type { Library } from "./cause.ts";
 
 /** The kinds of finding, in the order in which a report lists them. docs/testing/findings.md defines each. */
 export const FINDING_KINDS = [
@@ -68,6 +69,14 @@ export interface AuditTotals {
   readonly outputsPerInput?:
     | readonly { readonly sink: string; readonly count: number }[]
     | undefined;
+}
+
+/** A client library, and one way in which the application uses it. */
+export interface ClientUse {
+  readonly library: Library;
+  /** Its major and minor version, if the client has named them. */
+  readonly version?: readonly number[] | undefined;
+  readonly role: "producer" | "transactional-producer";
 }
 
 /** The points on a record's way through a topic, in their order. */

@@ -3,6 +3,7 @@ import { must } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
 import { type DependencyScope, withMissed } from "../checks/dependency-use.ts";
+import { distinctUses } from "../checks/evidence/clients.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
 import type { AuditTotals } from "../checks/types.ts";
 import { type Results, verdictOf } from "../checks/verdict.ts";
@@ -32,6 +33,7 @@ export function combine(reports: readonly AuditReport[]): AuditReport {
     dependencies: combineDependencies(reports.flatMap(({ dependencies }) => dependencies ?? [])),
     findings: reports.flatMap(({ findings }) => findings).sort(compareFindings),
     warnings: combineWarnings(reports),
+    clients: distinctUses(reports.flatMap(({ clients = [] }) => clients)),
     target,
     profile,
     totals: reports.map(({ totals }) => totals).reduce(addTotals),

@@ -2,6 +2,7 @@
 import { parseAddress } from "../../base/address.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication, NODE_EXITS } from "../checks/evidence/cluster-history.ts";
+import { TIMES } from "../checks/times.ts";
 import type { FaultEvent, Timeline } from "../checks/types.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
@@ -13,6 +14,11 @@ import type { Report } from "./reporter.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
 const DATABASE_PORTS = new Set([1433, 1521, 3306, 5432, 6379, 9042, 9200, 27_017]);
+/** The default delivery timeouts that hold in every version, the longest first. A transaction's own timeout comes earlier. */
+const DELIVERY_TIMEOUTS = [
+  { library: "librdkafka", name: "librdkafka", timeoutMs: TIMES.librdkafkaDeliveryTimeoutMs },
+  { library: "java", name: "the Java client", timeoutMs: TIMES.deliveryTimeoutMs },
+] as const;
 const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], undescribed: [] };
 
 /**
@@ -25,6 +31,7 @@ export function describeScope(report: Report): string[] {
     describeBroken(report) +
       (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
     ...describeOutages(report.timeline),
+    ...describeDeliveryTimeout(report),
     untested.length > 0 &&
       `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
@@ -35,7 +42,8 @@ export function describeScope(report: Report): string[] {
 }
 
 /** Such as "Longest outage: 3.0 s of Kafka, 9.2 s of one broker and 5.0 s of a dependency." */
-function describeOutages({ faults, nodeIds, endMs }: Timeline): string[] {
+function describeOutages(timeline: Timeline): string[] {
+  const { faults, nodeIds, endMs } = timeline;
   const exits = faults.filter(({ kind }) => NODE_EXITS.has(kind));
   const overlapMs = (...all: FaultEvent[]): number =>
     Math.min(...all.map((each) => each.endMs ?? endMs)) -
@@ -47,6 +55,7 @@ function describeOutages({ faults, nodeIds, endMs }: Timeline): string[] {
   const outages = Object.entries({
     Kafka: ofAllNodes.map((group) => overlapMs(...group)),
     "one broker": nodeIds.length > 1 ? exits.map((each) => overlapMs(each)) : [],
+    "writes to a topic": [writeOutageMsOf(timeline)],
     "a dependency": faults.flatMap((each) =>
       each.kind === "dependency-down" ? overlapMs(each) : [],
     ),
@@ -55,6 +64,30 @@ function describeOutages({ faults, nodeIds, endMs }: Timeline): string[] {
     return maxMs > 0 ? `${formatSeconds(maxMs)} of ${subject}` : [];
   });
   return outages.length === 0 ? [] : [`Longest outage: ${list(outages)}.`];
+}
+
+/** Returns the longest time for which the writes to a topic have failed, or 0. */
+function writeOutageMsOf({ faults, endMs }: Timeline): number {
+  const outages = faults.filter(
+    ({ kind, scenario }) => kind === "error" && scenario === "write-outage",
+  );
+  return Math.max(0, ...outages.map((each) => (each.endMs ?? endMs) - each.startMs));
+}
+
+/** A client hides a shorter outage by its retries, so the application's handling of a failed write has not been tested. */
+function describeDeliveryTimeout({ timeline, clients = [] }: Report): string[] {
+  const outageMs = writeOutageMsOf(timeline);
+  const known = DELIVERY_TIMEOUTS.find(({ library }) =>
+    clients.some((each) => each.library === library && each.role === "producer"),
+  );
+  if (known === undefined || outageMs === 0 || outageMs > known.timeoutMs) return [];
+  const [seconds, longerSeconds] = [
+    known.timeoutMs / 1000,
+    (known.timeoutMs + TIMES.retryMarginMs) / 1000,
+  ];
+  return [
+    `By default, ${known.name} retries a write for ${seconds} s. To outlast that, pass --outage ${longerSeconds}s.`,
+  ];
 }
 
 function describeBroken({

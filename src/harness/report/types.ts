@@ -1,5 +1,5 @@
 import type { Cause, Fix } from "../checks/cause.ts";
-import type { AuditTotals, Timeline, Verdict } from "../checks/types.ts";
+import type { AuditTotals, ClientUse, Timeline, Verdict } from "../checks/types.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
@@ -31,6 +31,8 @@ export interface AuditReport {
   readonly findings: readonly Finding[];
   /** Whatever else is worth knowing. Warnings do not change the verdict. */
   readonly warnings: readonly Warning[];
+  /** The application's client libraries. */
+  readonly clients?: readonly ClientUse[] | undefined;
   /** The brokers on which the application ran. */
   readonly target: TargetInfo;
   /** The broker profile of the cluster. It has a meaning only if the target is Holdfast. */

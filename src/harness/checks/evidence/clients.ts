@@ -1,5 +1,6 @@
 import type { ApiVersionsEvent } from "../../timeline/events.ts";
 import type { Library } from "../cause.ts";
+import type { ClientUse } from "../types.ts";
 import { getOrCreate } from "./collections.ts";
 
 type Patterns = readonly (readonly [RegExp, Library])[];
@@ -63,6 +64,11 @@ export class Clients {
       "";
     return /^v?(\d+)\.(\d+)/.exec(version)?.slice(1).map(Number);
   }
+}
+
+/** Returns each use once. */
+export function distinctUses(uses: readonly ClientUse[]): ClientUse[] {
+  return [...new Map(uses.map((use) => [JSON.stringify(use), use])).values()];
 }
 
 function identify(event: ApiVersionsEvent): Library | undefined {

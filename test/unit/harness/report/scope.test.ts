@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
 import type { FaultCoverage } from "../../../../src/harness/checks/coverage.ts";
 import type { DependencyScope } from "../../../../src/harness/checks/dependency-use.ts";
-import type { FaultEvent } from "../../../../src/harness/checks/types.ts";
+import type { ClientUse, FaultEvent } from "../../../../src/harness/checks/types.ts";
 import { describeScope } from "../../../../src/harness/report/scope.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import { auditReport, KILL, LOST } from "../../../support/audit-reports.ts";
+import { Script } from "../checks/support/script.ts";
 
 const CRASH: FaultEvent[] = [
   { ...KILL, kind: "blackhole", scenario: "application-crash" },
@@ -73,6 +74,41 @@ describe("stated-scope", () => {
     expect(scopeOf([...inTurn, ...together, database])).toContain(
       "Longest outage: 3.0 s of Kafka, 9.0 s of one broker and 5.0 s of a dependency.",
     );
+  });
+
+  describe("after an outage of a topic's writes", () => {
+    const JAVA: ClientUse = { library: "java", role: "producer" };
+    const linesOf = (
+      endMs: number,
+      clients: readonly ClientUse[] | undefined,
+      scenario = "write-outage",
+    ) => {
+      const faults = [{ ...KILL, kind: "error", scenario, startMs: 0, endMs } as const];
+      const timeline = { ...auditReport().timeline, faults };
+      return describeScope(auditReport({ scope: "end-to-end", clients, timeline })).slice(1);
+    };
+
+    test("a pass names it, and the --outage that would outlast the producer's retries", async () => {
+      const script = new Script();
+      script.connect("app", "apache-kafka-java");
+      script.send(["a"], { clientId: "app" });
+      expect(linesOf(35_000, (await script.audit()).clients).slice(0, 2)).toEqual([
+        "Longest outage: 35.0 s of writes to a topic.",
+        "By default, the Java client retries a write for 120 s. To outlast that, pass --outage 135s.",
+      ]);
+      expect(linesOf(135_000, [JAVA, { ...JAVA, library: "librdkafka" }])[1]).toContain(
+        "--outage 315s",
+      );
+    });
+
+    test.for<[string, number, ClientUse, string?]>([
+      ["the outage was longer", 135_000, JAVA],
+      ["the library has no known timeout", 35_000, { ...JAVA, library: "kafkajs" }],
+      ["the producer is transactional", 35_000, { ...JAVA, role: "transactional-producer" }],
+      ["the errors were no outage", 35_000, JAVA, "retriable-errors"],
+    ])("a pass names no delivery timeout if %s", ([, endMs, client, scenario]) => {
+      expect(linesOf(endMs, [client], scenario).join()).not.toContain("--outage");
+    });
   });
 
   test("a pass names the processes that no fault has ended", () => {
