@@ -207,18 +207,19 @@ function isOnTheWay({ kind, isEndToEnd, log }: Incident, run: CheckedRun | undef
   return !arrivals.isSinkTopic(log.topic);
 }
 
-function clientUsesOf({ clients, producers }: Evidence): ClientUse[] {
+function clientUsesOf({ clients, producers, consumers }: Evidence): ClientUse[] {
   const useOf = (clientId: string, role: ClientUse["role"]): ClientUse => {
     const version = clients.versionOf(clientId);
     return { library: clients.libraryOf(clientId), ...(version && { version }), role };
   };
-  return distinctUses(
-    producers
+  return distinctUses([
+    ...producers
       .all()
       .map((each) =>
         useOf(each.clientId, each.isTransactional ? "transactional-producer" : "producer"),
       ),
-  );
+    ...Array.from(consumers.memberClientIds, (clientId) => useOf(clientId, "group-member")),
+  ]);
 }
 
 function timelineOf({ producers, consumers, logs, traffic }: Evidence): Timeline {

@@ -76,7 +76,7 @@ export interface ClientUse {
   readonly library: Library;
   /** Its major and minor version, if the client has named them. */
   readonly version?: readonly number[] | undefined;
-  readonly role: "producer" | "transactional-producer";
+  readonly role: "producer" | "transactional-producer" | "group-member";
 }
 
 /** The points on a record's way through a topic, in their order. */

@@ -7,7 +7,9 @@ import type { Evidence } from "../checks/evidence/evidence.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { UNKNOWN_PROCESS } from "../checks/traffic.ts";
+import type { ClientUse } from "../checks/types.ts";
 import type { RunEvent } from "../timeline/run-events.ts";
+import type { Report } from "./reporter.ts";
 
 /** A bug with a public report. */
 export interface KnownBug {
@@ -22,6 +24,8 @@ export interface KnownBug {
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;
   readonly workaround: readonly ClientChange[];
+  /** Set if a step stalls every client with this role, so that only `explore` plays it. A pass of `run` mentions that. */
+  readonly exposedBy?: { readonly step: string; readonly role: ClientUse["role"] };
   /** For a stall, `requests` has a client's last request of each API, the most recent first. */
   matches(finding: CodedFinding, requests: readonly RequestLogEntry[]): boolean;
 }
@@ -44,6 +48,7 @@ const KNOWN_BUGS: readonly KnownBug[] = [
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer does not retry it, and never fetches those partitions.",
     workaround: ["exit-at-coordinator-error"],
+    exposedBy: { step: "starting/coordinator-move", role: "group-member" },
     matches(finding, requests) {
       const last = requests.find(({ api }) => api === "OffsetFetch");
       return (
@@ -111,6 +116,27 @@ export function knownBugOf(evidence: Evidence, finding: CodedFinding): KnownBug 
 
 export function describeKnownBug({ library, versions, url, symptom }: KnownBug): string {
   return `The requests match a known bug of ${library} (${versions}), which may be the cause: ${url}. ${symptom}`;
+}
+
+/** Returns a line for each bug of the application's clients that a run has avoided by leaving out its step. */
+export function describeAvoidedBugs({
+  run,
+  exploration,
+  coverage,
+  clients = [],
+}: Report): string[] {
+  if (run === undefined || exploration !== undefined) return [];
+  return KNOWN_BUGS.flatMap((bug) => {
+    const { library, exposedBy, url } = bug;
+    if (exposedBy === undefined || coverage?.hit.includes(exposedBy.step) === true) return [];
+    const isAffected = clients.some(
+      (each) =>
+        each.library === library && each.role === exposedBy.role && mayAffect(bug, each.version),
+    );
+    return isAffected
+      ? `Not played: ${exposedBy.step}, which stalls ${library} through a known bug (${url}).`
+      : [];
+  });
 }
 
 function mayAffect({ since, fixedIn }: KnownBug, version: readonly number[] | undefined): boolean {

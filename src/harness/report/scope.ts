@@ -8,6 +8,7 @@ import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import { SCENARIOS } from "../faults/scenarios/table.ts";
+import { describeAvoidedBugs } from "./known-bugs.ts";
 import { passLimitsOf } from "./target.ts";
 import { countOf, formatList, formatSeconds, list } from "./text.ts";
 import type { Report } from "./reporter.ts";
@@ -35,6 +36,7 @@ export function describeScope(report: Report): string[] {
     untested.length > 0 &&
       `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
+    ...describeAvoidedBugs(report),
     ...passLimitsOf(report.target),
     report.scope === "brokers" &&
       `To check end to end, give holdfast ${report.exploration ? "explore" : "run"} the application's input with --feed or --accepted, and its output with --expect.`,

@@ -89,6 +89,8 @@ interface GroupPartition {
 /** The consumers' fetches and offset commits, for the partitions that have a final log. */
 export class Consumers {
   deliveredCount = 0;
+  /** The client ids of the members of all groups. */
+  readonly memberClientIds = new Set<string>();
   readonly #logs: LogIndexes;
   readonly #readers = new Map<LogIndex, Map<string, Reader>>();
   readonly #groups = new Map<LogIndex, Map<string, GroupPartition>>();
@@ -119,6 +121,7 @@ export class Consumers {
   }
 
   readAssignment({ partitions, group, clientId, timeMs }: AssignmentEvent): void {
+    this.memberClientIds.add(clientId);
     for (const partition of partitions) {
       const log = this.#logs.of(partition);
       if (log === undefined) continue;

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { FaultCoverage } from "../../../../src/harness/checks/coverage.ts";
 import type { DependencyScope } from "../../../../src/harness/checks/dependency-use.ts";
 import type { ClientUse, FaultEvent } from "../../../../src/harness/checks/types.ts";
+import type { Report } from "../../../../src/harness/report/reporter.ts";
 import { describeScope } from "../../../../src/harness/report/scope.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
@@ -108,6 +109,35 @@ describe("stated-scope", () => {
       ["the errors were no outage", 35_000, JAVA, "retriable-errors"],
     ])("a pass names no delivery timeout if %s", ([, endMs, client, scenario]) => {
       expect(linesOf(endMs, [client], scenario).join()).not.toContain("--outage");
+    });
+  });
+
+  describe("the known bug that a run avoids", () => {
+    const RUN = { run: {} } as Partial<Report>;
+    async function linesOf(software: string, isMember: boolean, changes = RUN): Promise<string[]> {
+      const script = new Script();
+      script.connect("reader", software);
+      script.send(["a"], { clientId: "reader" });
+      if (isMember) script.join();
+      const lines = describeScope({ ...(await script.audit()), ...changes });
+      return lines.filter((line) => line.includes("known bug"));
+    }
+
+    test("is named if librdkafka is a member of a group", async () => {
+      expect(await linesOf("librdkafka", true)).toEqual([
+        "Not played: starting/coordinator-move, which stalls librdkafka through a known bug (https://github.com/confluentinc/librdkafka/issues/5586).",
+      ]);
+    });
+
+    const coverage = { hit: ["starting/coordinator-move"], missed: [], untested: [], skipped: [] };
+    test.for<[string, ...Parameters<typeof linesOf>]>([
+      ["for a producer", "librdkafka", false],
+      ["for another library", "sarama", true],
+      ["if the step was played", "librdkafka", true, { ...RUN, coverage }],
+      ["by an exploration", "librdkafka", true, { ...RUN, exploration: {} } as Partial<Report>],
+      ["by the audit of a cluster", "librdkafka", true, {}],
+    ])("is not named %s", async ([, ...args]) => {
+      expect(await linesOf(...args)).toEqual([]);
     });
   });
 
