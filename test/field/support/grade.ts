@@ -67,7 +67,7 @@ export function gradeOf(
       variant.verdict === "failed" && outcome === "found"
         ? errors.every(({ causeCode }) => variant.causeCodes.includes(causeCode))
         : null,
-    hasTrueCounts: isComparable ? hasTrueCounts(run, truth) : null,
+    hasTrueCounts: isComparable ? hasTrueCounts(run, truth, variant.truth.outputs) : null,
     truth,
   };
 }
@@ -112,15 +112,23 @@ function outcomeOf(
   return variant.harm.some((harm) => confirmed.includes(harm)) ? "found" : "other failure";
 }
 
-function hasTrueCounts({ report: { totals, findings } }: CheckedRun, truth: Truth): boolean {
-  const count = (kind: FindingKind) =>
-    findings.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
+function hasTrueCounts(
+  { report: { totals, findings } }: CheckedRun,
+  truth: Truth,
+  outputs: readonly string[],
+): boolean {
+  // The report also counts the duplicates in other topics, such as a changelog, which the truth does not read.
+  const inOutputs = findings.filter(
+    ({ topic }) => topic === null || outputs.includes(`topic:${topic}`),
+  );
+  const count = (kind: FindingKind, among = findings) =>
+    among.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
   return (
     totals.accepted === truth.accepted &&
     totals.arrived === truth.accepted - truth.missing &&
     // The inputs of a stall that was cured have arrived.
     count("missing") <= truth.missing &&
     truth.missing <= count("missing") + count("stalled") &&
-    count("duplicated") === truth.duplicated
+    count("duplicated", inOutputs) === truth.duplicated
   );
 }

@@ -28,7 +28,7 @@ const CLEAN: Truth = {
 };
 const LOSS = "missing call-abandoned";
 
-/** A run whose report counts one missing input. Each error is "KIND CAUSE". */
+/** A run whose report counts one missing input. Each error is "KIND CAUSE", or "KIND CAUSE TOPIC". */
 function runOf(
   verdict: Verdict,
   errors: readonly string[],
@@ -36,8 +36,8 @@ function runOf(
   isInterrupted = false,
 ) {
   const findings = errors.map((each) => {
-    const [kind, causeCode] = each.split(" ");
-    return { severity: "error", kind, causeCode, count: 1 };
+    const [kind, causeCode, topic = null] = each.split(" ");
+    return { severity: "error", kind, causeCode, topic, count: 1 };
   });
   const report = { verdict, findings, totals: { accepted: 9, arrived: 8 }, run: { isInterrupted } };
   return checkReport(report as unknown as RunReport, { ...CLEAN, ...truth });
@@ -95,6 +95,13 @@ describe("a grade", () => {
   test("has true counts if the inputs of a cured stall have arrived", () => {
     const run = runOf("failed", [LOSS, "stalled stall"], { missing: 1, isStalled: true });
     expect(gradeOf(FAULTY, run, {}).hasTrueCounts).toBe(true);
+  });
+
+  test("compares only the duplicates in the truth's outputs", () => {
+    const run = runOf("failed", [LOSS, "duplicated processed-again table"], { missing: 1 });
+    const withOutput = { ...FAULTY, truth: { ...FAULTY.truth, outputs: ["topic:table"] } };
+    expect(gradeOf(FAULTY, run, {}).hasTrueCounts).toBe(true);
+    expect(gradeOf(withOutput, run, {}).hasTrueCounts).toBe(false);
   });
 
   test("is a false pass if the truth breaks the stated guarantee", () => {
