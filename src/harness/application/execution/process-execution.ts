@@ -6,7 +6,7 @@ import { within } from "../../../client/wait.ts";
 import type { Execution, ExecutionOptions } from "./execution.ts";
 import type { Outcome } from "./exit.ts";
 import { LineSplitter } from "./lines.ts";
-import { socketsOf, type TcpSocket } from "./process-table.ts";
+import { type SocketCache, socketsOf, type TcpSocket } from "./process-table.ts";
 import { ProcessTree } from "./process-tree.ts";
 
 const POLL_MS = 50;
@@ -35,6 +35,7 @@ export class ProcessExecution implements Execution {
   hasExited = false;
   readonly seenPorts = new Set<number>();
   readonly #options: ProcessExecutionOptions;
+  readonly #sockets: SocketCache = new Map();
   readonly #tree: ProcessTree;
   readonly #lines = { stdout: new LineSplitter(), stderr: new LineSplitter() };
   #child: ChildProcess | undefined;
@@ -91,12 +92,14 @@ export class ProcessExecution implements Execution {
   }
 
   async localPorts(): Promise<readonly number[]> {
+    // The port of a connection that was reset may belong to another process by now.
+    this.#sockets.clear();
     return this.#clientPortsOf(await this.sockets());
   }
 
   async sockets(): Promise<readonly TcpSocket[]> {
     const pids = this.#tree.search()?.map(({ pid }) => pid) ?? [];
-    const sockets = await socketsOf(pids).catch((error: unknown) => {
+    const sockets = await socketsOf(pids, this.#sockets).catch((error: unknown) => {
       this.#options.onListingFailed?.(error);
       return [];
     });

@@ -52,10 +52,21 @@ export interface TcpSocket {
   readonly remote: Address | null;
 }
 
-/** Resolves with the TCP sockets of processes. Rejects if lsof fails. */
-export function socketsOf(pids: readonly number[]): Promise<TcpSocket[]> {
+/** The sockets that the previous call of `socketsOf` found, by inode. A Unix domain socket is null. */
+export type SocketCache = Map<string, TcpSocket | null>;
+
+/**
+ * Resolves with the TCP sockets of processes. Rejects if lsof fails.
+ *
+ * Linux takes about 10 ms of CPU to list all sockets. With a `cache`, they are listed only if a process has a new
+ * one, and a connection that was reset stays in the result until its process closes it.
+ */
+export function socketsOf(
+  pids: readonly number[],
+  cache: SocketCache = new Map(),
+): Promise<TcpSocket[]> {
   if (pids.length === 0) return Promise.resolve([]);
-  if (HAS_PROC) return Promise.resolve(socketsFromProc(pids));
+  if (HAS_PROC) return Promise.resolve(socketsFromProc(pids, cache));
   const args = ["-nPw", "-a", "-p", pids.join(","), "-iTCP", "-Fn"];
   return new Promise((resolve, reject) => {
     execFile(LSOF, args, TOOL_LIMITS, (error, stdout, stderr) => {
@@ -87,24 +98,35 @@ export function parseProcAddress(text: string): Address {
   return { host, port: Number.parseInt(port, 16) };
 }
 
-function socketsFromProc(pids: readonly number[]): TcpSocket[] {
-  const files = new Set(
-    pids.flatMap((pid) =>
-      orElse(() => readdirSync(`/proc/${pid}/fd`), []).map((fd) =>
-        orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), ""),
-      ),
-    ),
-  );
-  // A JVM connects to IPv4 addresses through IPv6 sockets.
-  const rows = ["tcp", "tcp6"].flatMap((table) => textOf(`/proc/net/${table}`).split("\n"));
-  return rows.flatMap((row) => {
-    const { 1: local = "", 2: remote = "", 9: inode } = row.trim().split(/\s+/);
-    if (!files.has(`socket:[${inode}]`)) return [];
-    return {
-      localPort: parseProcAddress(local).port,
-      remote: remote.endsWith(":0000") ? null : parseProcAddress(remote),
-    };
+function socketsFromProc(pids: readonly number[], cache: SocketCache): TcpSocket[] {
+  const inodes = new Set(pids.flatMap(socketInodesOf));
+  for (const inode of cache.keys()) if (!inodes.has(inode)) cache.delete(inode);
+  // A JVM connects to IPv4 addresses through IPv6 sockets. A TCP socket is in no table until it connects or
+  // listens, so a socket is known not to be one only if it is in the table "unix".
+  for (const table of ["tcp", "unix", "tcp6"]) {
+    if (cache.size === inodes.size) break;
+    for (const row of textOf(`/proc/net/${table}`).split("\n")) {
+      const fields = row.trim().split(/\s+/);
+      const inode = fields[table === "unix" ? 6 : 9] ?? "";
+      if (inodes.has(inode)) cache.set(inode, table === "unix" ? null : tcpSocketOf(fields));
+    }
+  }
+  return [...cache.values()].filter((socket) => socket !== null);
+}
+
+function socketInodesOf(pid: number): string[] {
+  return orElse(() => readdirSync(`/proc/${pid}/fd`), []).flatMap((fd) => {
+    const file = orElse(() => readlinkSync(`/proc/${pid}/fd/${fd}`), "");
+    return /^socket:\[(\d+)\]$/.exec(file)?.[1] ?? [];
   });
+}
+
+/** Parses the fields of a row of /proc/net/tcp or tcp6. */
+function tcpSocketOf([, local = "", remote = ""]: readonly string[]): TcpSocket {
+  return {
+    localPort: parseProcAddress(local).port,
+    remote: remote.endsWith(":0000") ? null : parseProcAddress(remote),
+  };
 }
 
 function processesFromProc(): ProcessEntry[] {

@@ -1,8 +1,12 @@
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { expect, onTestFinished, test } from "vitest";
 import {
   parseLsof,
   parseProcAddress,
   parsePs,
+  type SocketCache,
+  socketsOf,
 } from "../../../../../src/harness/application/execution/process-table.ts";
 
 test("the output of ps gives the processes other than zombies", () => {
@@ -34,3 +38,26 @@ test.for([
 ] as const)("the address %s of /proc is port 5432 of %s", ([text, host]) => {
   expect(parseProcAddress(text)).toEqual({ host, port: 5432 });
 });
+
+test.runIf(process.platform === "linux")(
+  "a cache follows the sockets that open and close",
+  async () => {
+    const cache: SocketCache = new Map();
+    const server = createServer().listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
+    const listener = { localPort: port, remote: null };
+    expect(await socketsOf([process.pid], cache)).toContainEqual(listener);
+
+    const client = connect(port, "127.0.0.1");
+    await once(client, "connect");
+    const connection = { localPort: client.localPort, remote: { host: "127.0.0.1", port } };
+    expect(await socketsOf([process.pid], cache)).toContainEqual(connection);
+
+    await once(client.destroy(), "close");
+    const sockets = await socketsOf([process.pid], cache);
+    expect(sockets).toContainEqual(listener);
+    expect(sockets).not.toContainEqual(connection);
+  },
+);
