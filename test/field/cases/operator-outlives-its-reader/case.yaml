@@ -1,0 +1,19 @@
+title: An input operator outlives its reader thread
+reports: ["https://github.com/apache/apex-malhar/pull/633"]
+blind: true
+include: [../../shared/reenacted]
+truth:
+  inputs: topic:in
+  outputs: [file:done.txt]
+variants:
+  buggy:
+    verdict: failed
+    harm: [missing, stalled]
+    cause: An error from a poll ends the reader thread, and the operator lives on without input.
+    causeCodes: [stall]
+    note: "Reproduced by hand: records are deleted beyond the reader's position."
+  fixed:
+    verdict: passed
+    note: >-
+      Re-enacted with confluent-kafka, assigned partitions, and no automatic offset reset. The report names no
+      particular error. The twin exits when its reader has ended, like the real fix.

@@ -1,0 +1,1 @@
+insert into orders values (%s) on conflict do nothing

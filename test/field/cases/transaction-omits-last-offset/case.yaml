@@ -1,0 +1,21 @@
+title: A transaction omits the offset of its last record
+reports: ["https://github.com/akka/alpakka-kafka/pull/752"]
+blind: true
+include: [../../shared/reenacted]
+truth:
+  inputs: topic:in
+  outputs: [topic:out]
+variants:
+  buggy:
+    verdict: failed
+    harm: [duplicated]
+    cause: >-
+      An acknowledgement counts at once, but its offset waits in the mailbox. A commit in between has the
+      output without the offset, and a restart before the next commit copies the record again.
+    causeCodes: [processed-again, resent-after-interruption, resent-after-redelivery]
+    note: "Reproduced by hand: at a few hundred records per second, some commits lacked offsets, and the flow was restarted right after them."
+  fixed:
+    verdict: passed
+    note: >-
+      Re-enacted with confluent-kafka, and the original's intervals and parallelism. The twin adds the
+      offset when it sends the record, like the real fix.
