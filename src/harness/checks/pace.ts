@@ -9,6 +9,9 @@ import type { CodedWarning } from "./warning.ts";
 /** The default `max.poll.records`. */
 export const FULL_POLL_RECORDS = 500;
 
+/** The inputs that must wait on a partition for the application, and not the feed, to set the speed. */
+const MIN_WAITING_COUNT = 50;
+
 /**
  * The libraries that announce their max poll interval as the rebalance timeout. Kafka Streams does so too, but it polls
  * again in time by itself.
@@ -29,7 +32,7 @@ export class Pace {
   /** The offset of the newest input of each partition. */
   readonly #endOffsets = new Map<number, number>();
   #lastArrivalMs = -Infinity;
-  /** The arrivals since `startMs`. No fault was in force since then, and a full poll was always waiting. */
+  /** The arrivals since `startMs`. No fault was in force since then, and input was always waiting. */
   #backlog: { readonly startMs: number; count: number } | null = null;
   /** The min time per input over all backlogs. A slower one may have included a backoff or a rebalance. */
   #msPerInput = Infinity;
@@ -90,7 +93,7 @@ export class Pace {
     );
     this.#lastArrivalMs = timeMs;
     if (!hadFault && gapMs <= TIMES.maxOutputGapMs) this.#workedMs += gapMs;
-    if (!this.#isFullPollBehind(justArrived)) {
+    if (!this.#hasBacklogBehind(justArrived)) {
       this.#backlog = null;
     } else if (hadFault || this.#backlog === null) {
       this.#backlog = { startMs: timeMs, count: 0 };
@@ -102,15 +105,15 @@ export class Pace {
     }
   }
 
-  /** Whether a full poll waits behind these inputs on one of their partitions. If not, the feed may set the speed. */
-  #isFullPollBehind(inputs: readonly number[]): boolean {
+  /** Whether a backlog waits behind these inputs on one of their partitions. */
+  #hasBacklogBehind(inputs: readonly number[]): boolean {
     const { partitions, offsets } = this.#views.deliveries;
     const newest = new Map(
       inputs.toSorted((a, b) => a - b).map((input) => [partitions[input] ?? -1, offsets[input]]),
     );
     return [...newest].some(
       ([partition, offset = Infinity]) =>
-        (this.#endOffsets.get(partition) ?? 0) - offset >= FULL_POLL_RECORDS,
+        (this.#endOffsets.get(partition) ?? 0) - offset >= MIN_WAITING_COUNT,
     );
   }
 

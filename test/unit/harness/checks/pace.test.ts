@@ -19,9 +19,9 @@ class Member extends PipelineRun {
     return this.feed(...Array.from({ length: count }, () => 0));
   }
 
-  /** Piles up 1,000 inputs, and works through them. */
-  drain(perSecond: number): void {
-    const pile = this.feedMany(1_000);
+  /** Piles up inputs, and works through them. */
+  drain(perSecond: number, count = 1_000): void {
+    const pile = this.feedMany(count);
     while (pile.length > 0) {
       this.tick();
       this.write(pile.splice(0, perSecond));
@@ -56,6 +56,12 @@ describe("slow-poll", () => {
     const run = new Member({ pollIntervalMs: 20_000 });
     run.drain(20);
     expect(await run.warning("slow-poll")).toMatch(/would take 25\.0 s.*"billing".* 20\.0 s/);
+  });
+
+  test("is reported for an application that is too slow to be given a full poll", async () => {
+    const run = new Member({ pollIntervalMs: 300_000 });
+    run.drain(1, 90);
+    expect(await run.warning("slow-poll")).toMatch(/would take 500\.0 s/);
   });
 
   test.for([
