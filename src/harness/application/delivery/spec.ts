@@ -49,7 +49,7 @@ export interface DeliveryOptions {
   readonly wireFormat?: "confluent" | "plain" | undefined;
   /** The templates of an input's record headers or HTTP headers, by name. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** Inputs per second. Default: 20, and fewer while the application falls behind. */
+  /** Inputs per second. Default: 10, and fewer for an application that cannot keep up with that. */
   readonly rate?: number | undefined;
   /** Instead of `feed`, the ids for which the application has taken responsibility: `stdout:REGEX` or `file:PATH`. */
   readonly accepted?: string | undefined;

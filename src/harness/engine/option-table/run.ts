@@ -111,7 +111,7 @@ export const APPLICATION_OPTIONS = {
     type: values.positiveNumber,
     flag: "--rate <count>",
     help: "Inputs per second",
-    defaultHelp: "20",
+    defaultHelp: "10",
     save: save.asIs,
   },
   accepted: {

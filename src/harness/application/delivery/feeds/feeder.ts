@@ -20,7 +20,8 @@ export interface FeederOptions {
   readonly onResult: (error: string | null, httpStatus?: number) => void;
 }
 
-const DEFAULT_RATE = 20;
+/** Most of a run's CPU time is per record, and a fault that holds its request needs no more traffic than this. */
+const DEFAULT_RATE = 10;
 /** The interval between inputs while the application is behind. Batches must fill, and faults need traffic. */
 const TRICKLE_MS = 500;
 const THROUGHPUT_WINDOW_MS = 10_000;

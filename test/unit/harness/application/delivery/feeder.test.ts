@@ -27,7 +27,7 @@ test("keeps an explicit rate although nothing arrives", async () => {
 
 test("slows down to two inputs per second while nothing arrives", async () => {
   const { clock, ids } = start(null);
-  await clock.advance(499);
+  await clock.advance(999);
   expect(ids).toHaveLength(10);
   await clock.advance(5_000);
   expect(ids).toHaveLength(20);
@@ -36,7 +36,7 @@ test("slows down to two inputs per second while nothing arrives", async () => {
 test("keeps the default rate although most ids are lost", async () => {
   const { clock, feeder, ids } = start(null);
   for (let poll = 1; poll <= 20; poll += 1) {
-    await clock.advance(249.9);
+    await clock.advance(499.9);
     feeder.onProgress(poll, ids.length - 1);
   }
   expect(ids).toHaveLength(100);
@@ -61,7 +61,7 @@ test("keeps a slow application busy with three seconds of work", async () => {
 
 test("fills the batches of an application that writes every five seconds", async () => {
   const { sent } = await paceOf((timeMs, all, arrived) => (timeMs % 5_000 === 0 ? all : arrived));
-  expect(sent).toBeGreaterThan(800);
+  expect(sent).toBeGreaterThan(400);
 });
 
 test("sends further inputs in order while it is paused, within the feed's limit", async () => {
