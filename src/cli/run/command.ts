@@ -13,7 +13,7 @@ import {
 } from "../../harness/engine/option-table/run.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
-import { printDiagnostic } from "../common/output.ts";
+import { printDiagnostic, printResult } from "../common/output.ts";
 import { SECURITY_FLAGS } from "../common/security.ts";
 import { mergeFlags, optionsOf, REPLAY_DIRECTORY, RUN_FLAGS, type RunFlags } from "./flags.ts";
 
@@ -73,6 +73,7 @@ export function runCommand(): Command {
     .addHelpText("before", EXAMPLES);
   return addRunFlags(runner, { ...PLAN_OPTIONS, report: RUN_OPTIONS.report })
     .option(...VERBOSE_FLAG)
+    .option("--list", "Print the steps that would be played, and start nothing")
     .action(run);
 }
 
@@ -155,8 +156,17 @@ export async function runOptionsOf(
   return options;
 }
 
-async function run(command: readonly string[], flags: CliFlags, runner: Command): Promise<void> {
+async function run(
+  command: readonly string[],
+  { list, ...flags }: CliFlags & { readonly list?: true },
+  runner: Command,
+): Promise<void> {
   const { report = RUN_OPTIONS.report.default, ...options } = await runOptionsOf(command, runner);
+  if (list) {
+    const { listSteps } = await import("./list.ts");
+    printResult(listSteps(options), flags.json === true);
+    return;
+  }
   const { runInTerminal } = await import("./execute.ts");
   await runInTerminal({ ...options, report }, flags);
 }

@@ -64,7 +64,7 @@ describe("holdfast.yaml", () => {
   test("has a key for each flag", () => {
     const flags = runCommand().options.map((option) => option.name());
     const { properties }: { readonly properties?: object } = runFileJsonSchema();
-    expect([...Object.keys(properties!), "file", "json", "verbose"].sort()).toEqual(
+    expect([...Object.keys(properties!), "file", "json", "list", "verbose"].sort()).toEqual(
       [...flags, "command", "processes", "services", "env", "setup"].sort(),
     );
   });
