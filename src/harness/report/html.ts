@@ -4,6 +4,7 @@ import type { TargetInfo } from "../faults/target.ts";
 import { card, type Content, type Markup, markup, prose, section } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { Part, Report, RunDetails } from "./reporter.ts";
+import { MATRIX_STYLES, renderStateMatrix } from "./state-matrix.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
@@ -41,10 +42,11 @@ export function renderHtml(report: Report): string {
   const groups = groupsOf(report);
   return renderPage({
     title: `${conclusion.headline} - Holdfast audit`,
-    styles: COVERAGE_STYLES,
+    styles: COVERAGE_STYLES + MATRIX_STYLES,
     body: markup`${renderVerdict(conclusion, groups, report)}
 ${renderTotals(report)}
 ${section("Findings", groups.map(renderGroup))}
+${renderStateMatrix(report, groups)}
 ${section("Timeline", timelineCards(report))}
 ${section("Parts", (report.parts ?? []).map(renderPart))}
 ${renderCoverage(report.exploration?.points ?? [])}

@@ -68,7 +68,7 @@ const ON_REGISTRY = { isForSchemaRegistry: true, durationMs: REGISTRY_MS } as co
 
 // The keys of an object literal are the ones that its type lists.
 export const STATE_NAMES = Object.keys(STATES) as readonly StateName[];
-const FAULT_NAMES = Object.keys(FAULTS) as readonly FaultName[];
+export const FAULT_NAMES = Object.keys(FAULTS) as readonly FaultName[];
 
 /** The possible combinations, by the name that reports show. */
 export const COMBINATIONS: ReadonlyMap<string, Combination> = new Map([
