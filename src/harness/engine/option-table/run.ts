@@ -209,7 +209,7 @@ export const PLAN_OPTIONS = {
   faults: {
     type: values.names,
     flag: "--faults <names>",
-    help: `The scenarios to inject, by their names in docs/testing/scenarios.md, or as a set: ${[...SCENARIO_SETS.keys()].join(", ")}`,
+    help: `The steps to play: STATE/FAULT, the names in docs/testing/scenarios.md, or a set: ${[...SCENARIO_SETS.keys()].join(", ")}`,
     defaultHelp: "those of --scenario, or else default",
     overrides: ["plan"],
     save: save.never,

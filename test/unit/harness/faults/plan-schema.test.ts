@@ -1,5 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
+import {
+  COMBINATIONS,
+  FAULT_NAMES,
+  STATE_NAMES,
+} from "../../../../src/harness/faults/combinations/table.ts";
 import { SCENARIO_NAMES, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
 import { parsePlan, parseScenarios } from "../../../../src/harness/faults/plan-schema.ts";
@@ -117,5 +122,7 @@ test("the guides list every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
     names.filter((name) => !page.includes(`\`${name}\``));
   expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
-  expect(missingIn(readFileSync("docs/testing/scenarios.md", "utf8"), SCENARIO_NAMES)).toEqual([]);
+  const names = [...SCENARIO_NAMES, ...STATE_NAMES, ...FAULT_NAMES, ...COMBINATIONS.keys()];
+  const withoutPairs = names.filter((name) => !name.includes("/"));
+  expect(missingIn(readFileSync("docs/testing/scenarios.md", "utf8"), withoutPairs)).toEqual([]);
 });
