@@ -14,6 +14,8 @@ export const TIMES = {
   usualFirstCommitMs: 6_500,
   /** How long any group may take for that. Kafka Streams commits every 30 seconds. */
   maxFirstCommitMs: 35_000,
+  /** How long a connected application that does not fetch its input gets to create its output topics. */
+  topicCreationMs: 10_000,
   /** How long the run watches a working application, to learn which requests it sends. */
   minSampleMs: 2_000,
   /** How long it watches a slow one, to learn how many outputs an input has. */

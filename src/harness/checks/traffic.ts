@@ -53,6 +53,8 @@ export class Traffic implements TrafficView {
   readonly firstFetchesMs = new Map<string, number>();
   /** The configs of the written topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
+  /** Whether a service has exited by itself with an error. */
+  hasCrashed = false;
   /** The longest session or transaction timeout that a client has announced. */
   maxTimeoutMs = 0;
   /** The shortest that a member of a group has announced, or 0. */
@@ -110,6 +112,7 @@ export class Traffic implements TrafficView {
     this.#programs.read(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
+    else if (event.kind === "crash") this.hasCrashed = true;
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
       if (process !== undefined) process.assignedMs = Infinity;

@@ -107,6 +107,23 @@ test("an id behind a transaction that was open before the run is hidden, not mis
   ]);
 });
 
+test("a missing output topic gets one partition more than the input, unless the application creates it", async () => {
+  await cluster.createTopic("carts", { partitions: 2 });
+  const tracker = await prepare({
+    feed: "topic:carts",
+    expect: ["topic:checkouts"],
+    orExpect: ["topic:own"],
+  });
+  expect(tracker.lacksOutputTopic).toBe(true);
+  await cluster.createTopic("own", { partitions: 1 });
+  await tracker.createOutputTopics();
+  const client = connect("test");
+  const counts = async () =>
+    (await client.metadata(["checkouts", "own"])).topics.map((each) => each.partitions.length);
+  await expect.poll(counts, { timeout: 30_000 }).toEqual([3, 1]);
+  await finish(tracker);
+});
+
 test("the topic feed stores each accepted id once and in order, across a leader kill and a power loss", async () => {
   const feeding = await prepare({ feed: "topic:orders", rate: 500, expect: ["stdout:(.+)"] });
   const reading = await prepare({ accepted: "stdout:(.+)", expect: ["topic:orders"] });

@@ -26,6 +26,7 @@ import { feedControlOf } from "./feeds/control.ts";
 import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
+import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { SinkWatcher } from "./sinks/watcher.ts";
@@ -175,6 +176,20 @@ export class DeliveryTracker {
     for (const each of this.#sinks)
       if (this.#waitingSinks.includes(each.name)) await this.#prepareSink(each);
     this.#waitingSinks = [];
+  }
+
+  /** Whether the run has a feed, and a sink that is a topic which did not exist before the application started. */
+  get lacksOutputTopic(): boolean {
+    return this.#feed !== null && this.#sinks.some(({ sink }) => sink.wasMissing === true);
+  }
+
+  /**
+   * Creates those topics, unless the application has. They get one partition more than the input, so that the outputs of one
+   * input partition span several, as in production. Rejects with ClusterError START_FAILED.
+   */
+  async createOutputTopics(): Promise<void> {
+    const partitionCount = (this.#feed?.partitionCount ?? NEW_TOPIC_PARTITIONS) + 1;
+    for (const { name, sink } of this.#sinks) await preparing(name, sink.create?.(partitionCount));
   }
 
   /** Takes every line of the application's output. */

@@ -12,7 +12,13 @@ export interface BaselineDependencies {
   readonly state: Pick<LiveState, "traffic" | "nowMs" | "until">;
   readonly tracker: Pick<
     DeliveryTracker,
-    "startFeed" | "pauseFeed" | "feedControl" | "deliveries" | "check"
+    | "startFeed"
+    | "pauseFeed"
+    | "feedControl"
+    | "deliveries"
+    | "check"
+    | "lacksOutputTopic"
+    | "createOutputTopics"
   >;
   /** When the application must be working, in ms since the epoch. */
   readonly deadlineMs: number;
@@ -29,6 +35,10 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
     onWait(subject);
     return state.until((nowMs) => condition() || nowMs > deadlineMs, signal);
   };
+  if (tracker.lacksOutputTopic) {
+    await waitForOwnTopics(dependencies, (isReady) => waitFor("the application to start", isReady));
+    if (!signal.aborted) await tracker.createOutputTopics();
+  }
   const hasOnlyCheck = tracker.check !== undefined && deliveries.sinks.length === 0;
   if (hasOnlyCheck) tracker.pauseFeed(true);
   tracker.startFeed();
@@ -51,6 +61,29 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   const startMs = state.nowMs;
   await state.until((nowMs) => hasSample(deliveries, nowMs - startMs), signal);
   return true;
+}
+
+/**
+ * Gives the application the time to create its own topics, which it does before it fetches its input or is ready for any
+ * other. The feed must not run yet, because the first write of many clients creates a topic with one partition.
+ */
+async function waitForOwnTopics(
+  { state, tracker }: BaselineDependencies,
+  wait: (isReady: () => boolean) => Promise<unknown>,
+): Promise<void> {
+  const { source, fetchedTopics } = tracker.deliveries;
+  const topic = source?.topic ?? null;
+  let connectedMs = Infinity;
+  await wait(() => {
+    if (state.traffic.processes.size > 0) connectedMs = Math.min(connectedMs, state.nowMs);
+    return (
+      topic === null ||
+      fetchedTopics.has(topic) ||
+      // The missing topic may be the cause.
+      state.traffic.hasCrashed ||
+      state.nowMs >= connectedMs + TIMES.topicCreationMs
+    );
+  });
 }
 
 /** Waits for the first Fetch of the input, or with another feed for any work. Some applications need an input for that. */

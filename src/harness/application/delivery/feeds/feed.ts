@@ -34,6 +34,8 @@ export interface Feed {
   readonly variants?: readonly InputVariant[];
   /** The keys that the feed has chosen itself, by id. */
   readonly chosenKeys?: ReadonlyMap<string, string>;
+  /** The number of partitions that it writes to, if it is a topic. */
+  readonly partitionCount?: number;
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
   /**

@@ -1,20 +1,17 @@
 import { must } from "../../../../base/assert.ts";
-import { checked } from "../../../../client/checked.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
 import { PartitionProducer } from "../../../../client/producer.ts";
+import { ensureTopic } from "../../../../client/topic-admin.ts";
 import { writeTransaction } from "../../../../client/transaction.ts";
-import { Deadline, Pending } from "../../../../client/wait.ts";
-import { APIS } from "../../../../protocol/apis.ts";
-import { errorName, isRetriable } from "../../../../protocol/errors/kafka-error.ts";
+import { Deadline } from "../../../../client/wait.ts";
 import { FEED_CLIENT_ID, type InputVariant } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
 import { recordOf, recordVariantsOf } from "./variants.ts";
 
-const NEW_TOPIC_PARTITIONS = 3;
-const CREATE_TIMEOUT_MS = 5_000;
+export const NEW_TOPIC_PARTITIONS = 3;
 /** How long a transaction stays open. Consumers fetch meanwhile, and ordinary input queues up behind it. */
 const OPEN_TRANSACTION_MS = 1_000;
 
@@ -46,16 +43,12 @@ export class TopicFeed implements Feed {
 
   /** Creates the topic if it does not exist. */
   async prepare(): Promise<void> {
-    const [topic, { signal }] = [this.topic, this.#closed];
-    const length = await new Deadline(signal).until(`topic ${topic}`, async () => {
-      const [found] = (await this.#client.metadata([topic])).topics;
-      const error = errorName(found?.errorCode ?? -1);
-      if (error === "UNKNOWN_TOPIC_OR_PARTITION") await this.#create();
-      return isRetriable(error)
-        ? new Pending(`The metadata has ${error}.`)
-        : checked(found).partitions.length;
-    });
-    this.usePartitions(length);
+    const topic = { name: this.topic, numPartitions: NEW_TOPIC_PARTITIONS };
+    this.usePartitions(await ensureTopic(this.#client, new Deadline(this.#closed.signal), topic));
+  }
+
+  get partitionCount(): number {
+    return this.#producers.length;
   }
 
   /** Spreads later inputs over this many partitions, if that is more than before. */
@@ -106,20 +99,5 @@ export class TopicFeed implements Feed {
       this.chosenKeys.set(id, key.toString());
       return key;
     }
-  }
-
-  async #create(): Promise<void> {
-    const topic = {
-      name: this.topic,
-      numPartitions: NEW_TOPIC_PARTITIONS,
-      replicationFactor: -1,
-      assignments: [],
-      configs: [],
-    };
-    const { topics } = await this.#client.withAnyBroker((send) =>
-      send(APIS.createTopics, 7, { topics: [topic], timeoutMs: CREATE_TIMEOUT_MS }),
-    );
-    const error = errorName(topics[0]?.errorCode ?? -1);
-    if (error !== "TOPIC_ALREADY_EXISTS" && !isRetriable(error)) checked(topics[0]);
   }
 }

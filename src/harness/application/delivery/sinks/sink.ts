@@ -21,6 +21,10 @@ export type InputsIn = (records: readonly Content[]) => number[];
 export interface Sink {
   /** Runs before the application starts, to exclude what the sink already holds. */
   prepare?(): Promise<void>;
+  /** Whether it is a topic that `prepare` has not found. */
+  readonly wasMissing?: boolean;
+  /** Creates the topic, unless it exists by now. */
+  create?(partitionCount: number): Promise<void>;
   /** Set for a sink whose every read visits all contents: the lines that it held before the run. */
   readonly oldLines?: readonly string[];
   onOutput?(line: OutputLine): void;

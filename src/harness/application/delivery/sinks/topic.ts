@@ -1,5 +1,6 @@
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { CommittedReader, type ReadBatch, recordsOf } from "../../../../client/committed-reader.ts";
+import { ensureTopic } from "../../../../client/topic-admin.ts";
 import { Deadline } from "../../../../client/wait.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../../intercept/call.ts";
 import { batchProducerId } from "../../../../protocol/records/batch.ts";
@@ -43,6 +44,15 @@ class TopicSink implements Sink {
   async prepare(): Promise<void> {
     await this.#reader.seekToEnd(new Deadline(this.#closed.signal));
     this.#startOffsets = new Map(this.#reader.positions);
+  }
+
+  get wasMissing(): boolean {
+    return this.#startOffsets.size === 0;
+  }
+
+  async create(numPartitions: number): Promise<void> {
+    const topic = { name: this.#topic, numPartitions };
+    await ensureTopic(this.#client, new Deadline(this.#closed.signal), topic);
   }
 
   async read(visit: Visit, signal: AbortSignal): Promise<void> {

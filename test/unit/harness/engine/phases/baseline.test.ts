@@ -9,6 +9,7 @@ const START_TIMEOUT_MS = 60_000;
 async function baseline(
   application: (run: PipelineRun, second: number, inputs: readonly number[]) => void,
   run = new PipelineRun(),
+  onCreate?: (second: number, isFeeding: boolean) => void,
 ) {
   const [traffic, startMs] = [new Traffic(), run.nowMs];
   const secondOf = () => (run.nowMs - startMs) / 1_000;
@@ -33,6 +34,8 @@ async function baseline(
       deliveries: run.deliveries,
       check: undefined,
       feedControl: undefined,
+      lacksOutputTopic: onCreate !== undefined,
+      createOutputTopics: () => Promise.resolve(onCreate?.(secondOf(), isFeeding)),
       pauseFeed: () => undefined,
       startFeed: () => (isFeeding = true),
     },
@@ -83,3 +86,29 @@ test.each([
     expect(result).toMatchObject({ works: false, seconds: 61, doubts: [doubt] });
   },
 );
+
+test.each([
+  { when: "at the first fetch of the input", topic: "orders", fetchSecond: 5, second: 5 },
+  { when: "10 s after a connection without a fetch", topic: "orders", fetchSecond: 14, second: 12 },
+  {
+    when: "when the application crashes",
+    topic: "orders",
+    crashSecond: 3,
+    fetchSecond: 5,
+    second: 3,
+  },
+  { when: "at once if the feed is no topic", topic: null, fetchSecond: 5, second: 0 },
+])("creates a missing output topic $when, before any input", async (row) => {
+  const creations: unknown[] = [];
+  const { works } = await baseline(
+    (run, second, inputs) => {
+      if (second === row.crashSecond) run.append({ kind: "crash" });
+      if (second >= 2) run.send(second >= row.fetchSecond ? "Fetch" : "Metadata");
+      run.write(inputs);
+    },
+    new PipelineRun(undefined, { topic: row.topic }),
+    (second, isFeeding) => creations.push({ second, isFeeding }),
+  );
+  expect(works).toBe(true);
+  expect(creations).toEqual([{ second: row.second, isFeeding: false }]);
+});
