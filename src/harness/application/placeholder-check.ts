@@ -8,7 +8,7 @@ import type { ApplicationOptions, SetupStep } from "./options.ts";
 
 /** Shorter names resemble each other by chance. */
 const MIN_TYPO_LENGTH = 4;
-const OF_INPUT = ["id", "uuid", "now"];
+const OF_INPUT = ["id", "uuid", "key", "now"];
 const OF_CLUSTER = ["brokers", "schema-registry"];
 
 type Options = ApplicationOptions & DeliveryOptions;

@@ -16,13 +16,13 @@ function writeRunFile(folder: string, session: string): void {
     topic: "orders:1",
     faults: "none",
     setup: [
-      { url: `${SHOP}/login`, body: "open-sesame", save: { key: "/session/key" } },
+      { url: `${SHOP}/login`, body: "open-sesame", save: { session: "/session/key" } },
       { url: `${SHOP}/tenants`, header: { "X-Session": session }, save: { answer: "" } },
       { command: "echo {answer}", save: { tenant: "" } },
     ],
     feed: `${SHOP}/{tenant}/orders`,
-    header: { "X-Session": "{key}" },
-    expect: ["topic:orders", `${SHOP}/orders/{key}`],
+    header: { "X-Session": "{session}" },
+    expect: ["topic:orders", `${SHOP}/orders/{session}`],
   };
   writeFileSync(join(folder, "holdfast.yaml"), JSON.stringify(file));
 }
@@ -33,7 +33,7 @@ function everythingOf(folder: string, result: object): string {
 
 describe.concurrent("setup", () => {
   test("supplies the feed and a sink with values that no file shows", async ({ folder }) => {
-    writeRunFile(folder, "{key}");
+    writeRunFile(folder, "{session}");
     const result = await holdfast("run", { folder });
     expect(reportIn(join(folder, "holdfast-report"))).toMatchObject({ verdict: "passed" });
     expect(everythingOf(folder, result)).toContain("Issued [hidden]");
@@ -64,7 +64,7 @@ describe.concurrent("setup", () => {
   });
 
   test("breaks the run with the status and the output of a failed step", async ({ folder }) => {
-    writeRunFile(folder, "old {key}");
+    writeRunFile(folder, "old {session}");
     const result = await holdfast("run", { folder });
     expect(reportIn(join(folder, "holdfast-report")).doubts.map(({ reason }) => reason)).toEqual([
       expect.stringMatching(/^Setup step 2 .* failed: HTTP 401: old \[hidden\] is no session\.$/),

@@ -14,7 +14,7 @@ export const truthSources = z.strictObject({
   inputs: store,
   /** An id must arrive in one of these. */
   outputs: z.array(store).min(1),
-  /** `avro`: each value is a record with one long. `count`: the last output counts the inputs. `latest`: only each key's last input is due. */
+  /** `avro`: each value is a record with one long. `count`: the last output counts the inputs. `latest`: each output is `KEY|ID`, and only a key's last input is due. */
   form: z.enum(["avro", "count", "latest"]).optional(),
   /** Matches what the application writes only when it cannot pass an invalid record. */
   blocked: z.string().optional(),
@@ -145,14 +145,23 @@ function truthOfCount({ inputs, outputs }: Observed): Truth {
   return { ...AGGREGATE, accepted, missing: Math.max(-excess, 0), duplicated: Math.max(excess, 0) };
 }
 
-/** The ids of a feed grow, so a key's last input has its highest id, also after a move to another partition. */
+/**
+ * A row is stale if its key has an input with a higher id, unless that has an older timestamp. The ids of a feed grow, also
+ * after a move to another partition. A row whose id is in no committed record has an aborted input, which may be its last.
+ */
 function truthOfLatest({ inputs, outputs }: Observed): Truth {
   const keyed = sightingsIn(inputs, validIds).filter(({ key }) => key !== null);
-  const inOrder = keyed.toSorted((a, b) => Number(a.id) - Number(b.id));
-  const latest = [...new Map(inOrder.map(({ key, id }) => [key, id])).values()];
-  const stored = firstOfEach(sightingsIn(outputs.flat(), fedIds));
-  const missing = latest.filter((id) => !stored.has(id)).length;
-  return { ...AGGREGATE, accepted: latest.length, missing };
+  const committed = firstOfEach(keyed);
+  const rows = new Map(
+    sightingsIn(outputs.flat(), fedIds).map(({ id, value }) => [value?.split("|")[0], id]),
+  );
+  const isMissing = ({ key, id, timeMs }: Sighting): boolean => {
+    const storedId = rows.get(key!);
+    if (storedId === undefined) return true;
+    return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? Infinity);
+  };
+  const countKeys = (sightings: Sighting[]) => new Set(sightings.map(({ key }) => key)).size;
+  return { ...AGGREGATE, accepted: countKeys(keyed), missing: countKeys(keyed.filter(isMissing)) };
 }
 
 /** Replaces each value by its long. A value is invalid unless it has its topic's first header and exactly one varint. */

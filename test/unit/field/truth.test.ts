@@ -83,10 +83,16 @@ describe("the truth about a feed", () => {
     expect(counted("3")).toMatchObject({ missing: 0, duplicated: 1 });
   });
 
-  test("expects only the latest input of a key", () => {
-    const missing = (id: string) =>
-      truth(at(0, FIRST, SECOND), at(0, id), { form: "latest" }).missing;
-    expect([missing(FIRST), missing(SECOND)]).toEqual([1, 0]);
+  test.for([
+    ["the latest input", `a|${SECOND}`, 1, 0],
+    ["an earlier input", `a|${FIRST}`, 1, 1],
+    ["an earlier input with a newer timestamp", `a|${FIRST}`, 3, 0],
+    ["an aborted input", `a|${THIRD}`, 1, 0],
+    ["no input", "", 1, 1],
+  ] as const)("checks a key whose row has %s", ([, row, firstMs, missing]) => {
+    const inputs = [...at(firstMs, FIRST), ...at(2, SECOND)];
+    const keyed = inputs.map((each) => Object.assign(each, { key: "a" }));
+    expect(truth(keyed, at(0, row), { form: "latest" })).toMatchObject({ accepted: 1, missing });
   });
 
   test("decodes Avro, but no record with another schema id", () => {

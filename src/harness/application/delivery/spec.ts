@@ -37,7 +37,7 @@ export interface DeliveryOptions {
    * that make up each input. If one saves `id`, that id must arrive. Implies `service`.
    */
   readonly feed?: string | readonly RequestStep[] | undefined;
-  /** The template of an input's key, which may have `{id}`. Default: the id, or with `ordered` one key per partition. */
+  /** The template of an input's key, which may have `{id}`, or `{key}` for three updates per key. Default: the id, or with `ordered` one key per partition. */
   readonly key?: string | undefined;
   /** The template of an input's value, with `{id}` or `{uuid}`. `{now}` is the time in ms. Default: `{"id":{id}}`. */
   readonly value?: string | undefined;

@@ -71,7 +71,7 @@ export const APPLICATION_OPTIONS = {
   key: {
     type: values.template,
     flag: "--key <template>",
-    help: "The key of an input, which may have {id}",
+    help: "The key of an input, which may have {id}, or {key} for three updates per key",
     defaultHelp: "the id, or one key per partition if ordered",
     save: save.asIs,
   },

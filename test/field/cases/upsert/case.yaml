@@ -3,7 +3,7 @@ include: [../../shared/go]
 needs: [postgres]
 truth:
   inputs: topic:orders
-  outputs: ['exec:psql -Atc "select id from latest"']
+  outputs: ['exec:psql -Atc "select encode(key, ''escape''), id from latest"']
   form: latest
 variants:
   correct:
@@ -14,4 +14,4 @@ variants:
     harm: [missing]
     cause: A failed write is repeated after a later one of its key, and overwrites it.
     causeCodes: []
-    note: The next input of the key repairs the row. Keys that retire after two updates expose it, under repeated single failures.
+    note: A later input of the key would repair the row, so the keys retire. Repeated single failures expose it.

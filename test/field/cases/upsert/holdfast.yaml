@@ -3,5 +3,5 @@ feed: topic:orders
 value: '{"id":{id},"amount":25}'
 dependency: [DATABASE_URL]
 reset: psql -qf schema.sql
-key: customer-1
+key: "{key}"
 check: python3 latest.py

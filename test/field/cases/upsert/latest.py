@@ -1,4 +1,4 @@
-"""The --check of upsert: each key's row has its last accepted input, or an uncertain one."""
+"""The --check of upsert: each key's row has its last accepted input, or one that may or may not take effect."""
 import json
 import os
 import subprocess
@@ -9,7 +9,8 @@ stored = dict(row.rsplit("|", 1) for row in rows.splitlines() if "|" in row)
 last, uncertain = {}, set()
 for line in sys.stdin:
     sent = json.loads(line)
-    if sent["status"] == "accepted":
+    # A transaction may write its input after later ones.
+    if sent["status"] == "accepted" and "variant" not in sent:
         last[sent["key"]] = str(sent["id"])
     else:
         uncertain.add(str(sent["id"]))

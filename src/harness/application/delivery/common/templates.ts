@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 
-/** The templates of an input, with the placeholders `{id}`, `{uuid}` and `{now}`. */
+/** The templates of an input, with the placeholders `{id}`, `{uuid}`, `{key}` and `{now}`. */
 export interface Templates {
   /** Null for one key per partition. */
   readonly key: string | null;
@@ -15,6 +15,9 @@ export const PLACEHOLDER = /(?<!\$)\{([A-Za-z_][\w-]*)\}/g;
 export const SHELL_QUOTED = /\\.|'[^']*'|"(?:[^"\\]|\\.)*"/gs;
 /** Matches the text before the braces of curl's `%{http_code}`, a `{{template}}` and the class `\p{L}`. */
 const OTHER_SYNTAX = /([%{]|\\[pP])$/;
+const UPDATES_PER_KEY = 3;
+/** A `{key}` has at most 12 digits, so that it is never taken for an id. */
+const KEY_COUNT = 1e12;
 
 /** Returns the names of the placeholders in a text. What looks like another syntax is one only if its name is saved. */
 export function namesIn(text: string, saved: readonly string[]): string[] {
@@ -30,10 +33,16 @@ export function hasId(template: string): boolean {
 
 /** Replaces the placeholders in a template. `timeMsOf` gives the time of an input. */
 export function render(template: string, id: string, timeMsOf: (id: string) => number): string {
-  return template.replaceAll(/\{(id|uuid|now)\}/g, (_, name) => {
+  return template.replaceAll(/\{(id|uuid|key|now)\}/g, (_, name) => {
     if (name === "id") return id;
+    if (name === "key") return keyOf(id);
     return name === "uuid" ? uuidOf(id) : String(timeMsOf(id));
   });
+}
+
+/** Returns a number that a few consecutive ids share. No later input has it, so none can repair a stale write. */
+function keyOf(id: string): string {
+  return String(Math.floor(Number(id) / UPDATES_PER_KEY) % KEY_COUNT);
 }
 
 /** Returns a UUID of version 4 that begins like a random one, and ends with the id, where `IdMatcher` finds it. */

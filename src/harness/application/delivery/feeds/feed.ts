@@ -40,7 +40,7 @@ export interface Feed {
   prepare?(): Promise<void>;
   /**
    * Sends one input. Resolves when it is accepted, and rejects otherwise. An id always gives the same bytes. A feed with partitions
-   * sends it to the partition of the id `beside`.
+   * sends it to the partition of the id `beside`, unless other inputs have its key.
    */
   send(id: string, variant?: InputVariant, beside?: string): Promise<Receipt>;
   /** Returns the id that must arrive for the input with a fed id, or null if no response had one. Default: the fed id. */

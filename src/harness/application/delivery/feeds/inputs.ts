@@ -4,7 +4,7 @@ import type { Schema } from "../../../timeline/run-events.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 import { type Fill, type SavedValues, withSaved } from "../common/request-step.ts";
 import type { SchemaFile } from "../common/schema-file.ts";
-import { PLACEHOLDER, render, type Templates } from "../common/templates.ts";
+import { hasId, PLACEHOLDER, render, type Templates } from "../common/templates.ts";
 import { SchemaEncoder } from "./schema-encoder.ts";
 
 const PARTS = ["key", "value"] as const;
@@ -61,6 +61,11 @@ export class Inputs {
     this.#schemas = schemas;
     this.#clock = clock;
     this.#saved = saved;
+  }
+
+  /** Whether the template of the key gives several inputs the same key. */
+  get hasRecurringKeys(): boolean {
+    return this.#templates.key !== null && !hasId(this.#templates.key);
   }
 
   get headerTemplates(): Templates["headers"] {

@@ -66,7 +66,9 @@ export class TopicFeed implements Feed {
   async send(id: string, variant?: InputVariant, beside = id): Promise<Receipt> {
     const input = this.#inputs.bytesOf(id);
     const key = input.key ?? this.#sharedKeyOf(id, beside);
-    const placingKey = beside === id ? key : (this.#inputs.bytesOf(beside).key ?? key);
+    // In another partition, a record would lose its order with the others of its key.
+    const isInPlace = beside === id || this.#inputs.hasRecurringKeys;
+    const placingKey = isInPlace ? key : (this.#inputs.bytesOf(beside).key ?? key);
     const partition = partitionForKey(placingKey, this.#producers.length);
     if (variant === "aborted" || variant === "committed") {
       const transaction = {

@@ -54,6 +54,21 @@ test("{uuid} is a UUID that stands for the id", () => {
     expect(IdMatcher.of(["31234567890119", ID]).find([form])).toEqual([1]);
 });
 
+test("{key} is shared by three consecutive inputs, and is not an id", () => {
+  const inputs = inputsOf({ key: "{key}", value: "{id} {key}" });
+  const ids = Array.from({ length: 7 }, (_, at) => String(30_000_000_000_003 + at));
+  expect(ids.map((id) => inputs.textOf(id).key).join()).toBe("1,1,1,2,2,2,3");
+  expect(inputs.textOf(ID).value).toBe(`${ID} 411522630040`);
+});
+
+test.for([
+  ["{key}", true],
+  ["customer-1", true],
+  ["{key}-{id}", false],
+] as const)("the key %s recurs: %s", ([key, recurs]) => {
+  expect(inputsOf({ key }).hasRecurringKeys).toBe(recurs);
+});
+
 test("{now} is the time at which an input was first made", async () => {
   const clock = new ManualClock();
   const [inputs, startMs] = [inputsOf({ value: "{id} {now}" }, clock), clock.wallMs()];

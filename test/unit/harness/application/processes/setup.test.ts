@@ -221,7 +221,7 @@ describe("placeholders", () => {
 
   test.for<[RunOptions, string]>([
     [{ value: '{"id":{id},"of":{tenant}}' }, "Unknown placeholder {tenant} in --value"],
-    [{ setup: undefined, headers: { a: "Bearer {key}" } }, "{key} in --header"],
+    [{ setup: undefined, headers: { a: "Bearer {token}" } }, "{token} in --header"],
     [{ value: "{id} query{ok}" }, "If it is text, write { ok }"],
     [{ feed: "http://localhost/{tenant}" }, "{tenant} in --feed"],
     [{ expect: ["http://localhost/{id}"] }, "{id} in a sink"],
