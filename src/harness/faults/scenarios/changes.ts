@@ -198,14 +198,26 @@ async function addPartition(
   topic: string,
 ): Promise<number | null> {
   const { replicas, isCompacted } = topicOf(overview, topic);
-  // Kafka Streams stops if its input no longer matches its internal topics.
-  if (isCompacted || overview.topics.some(({ name }) => /-(changelog|repartition)$/.test(name))) {
+  if (isCompacted || keepsStateByPartition(run, overview)) {
     run.skip(`Topic ${topic} got no partition, because state depends on its partition count.`);
     return null;
   }
   await run.inject({ kind: "add-partitions", topic });
   run.log(`Partition ${topic}-${replicas.length} was added.`);
   return replicas.length;
+}
+
+/**
+ * Whether the application restores state from a topic beside the input of its group. Such a changelog must have as many
+ * partitions as the input, and so must a repartition topic of Kafka Streams, which the group itself reads.
+ */
+function keepsStateByPartition(run: ScenarioRun, overview: ClusterOverview): boolean {
+  // A group that stores its offsets elsewhere never looks up those of its input.
+  const hasTable = overview.topicsReadWithoutGroup.some((topic) => topic !== run.feed?.topic);
+  return (
+    (overview.groups.length > 0 && hasTable) ||
+    overview.topics.some(({ name }) => name.endsWith("-repartition"))
+  );
 }
 
 /**

@@ -28,5 +28,17 @@ export async function overviewOf(
     brokerIds: nodes.filter(({ roles }) => roles.includes("broker")).map(({ id }) => id),
     topics,
     groups: groupsWithMembers(requests),
+    topicsReadWithoutGroup: topicsReadWithoutGroup(requests),
   };
+}
+
+/** An offset lookup counts as a read, because a client need not fetch a table that is empty. */
+export function topicsReadWithoutGroup(
+  requests: readonly Pick<RequestLogEntry, "api" | "groups" | "topics">[],
+): string[] {
+  const topicsOf = (some: typeof requests) =>
+    new Set(some.flatMap(({ topics }) => topics.map(({ topic }) => topic)));
+  const ofGroups = topicsOf(requests.filter(({ groups }) => groups.length > 0));
+  const read = topicsOf(requests.filter(({ api }) => api === "Fetch" || api === "ListOffsets"));
+  return [...read].filter((topic) => !ofGroups.has(topic));
 }

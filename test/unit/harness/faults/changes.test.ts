@@ -70,10 +70,20 @@ test("a new partition that no consumer finds is not tested, unless the consumers
 
 test.for<Partial<TopicOverview>[]>([
   [{ isCompacted: true }],
-  [{}, { name: "app-counts-changelog" }],
+  [{}, { name: "app-counts-repartition" }],
 ])("no partition is added if state depends on the partition count (%#)", async (topics) => {
   const target = withTopics(new FakeTarget(["Produce"]), ...topics);
   expect(await play("added-output-partition", target)).not.toContain("add-partitions");
+});
+
+test.for([
+  ["a table beside the input of a group", "clicks-table", ["billing"], false],
+  ["the input of a group that stores its offsets elsewhere", "orders", ["billing"], true],
+  ["any topic, if there is no group", "payments", [], true],
+] as const)("reads without a group of %s", async ([, topic, groups, isAdded]) => {
+  const target = new FakeTarget(["Produce"]);
+  target.overview = { ...target.overview, groups, topicsReadWithoutGroup: [topic] };
+  expect((await play("added-output-partition", target)).includes("add-partitions")).toBe(isAdded);
 });
 
 test("no input partition is added unless a group subscribes", async () => {

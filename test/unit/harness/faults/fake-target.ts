@@ -32,6 +32,7 @@ export class FakeTarget implements Target {
       },
     ],
     groups: ["billing"],
+    topicsReadWithoutGroup: [],
   };
   partitions: readonly PartitionReplicas[] = [
     { topic: "orders", partition: 0, leader: 3, isr: [1, 2, 3] },
