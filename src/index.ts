@@ -104,7 +104,12 @@ export type {
   Trigger,
   Until,
 } from "./harness/faults/plan.ts";
-export type { EarlyCommit, FeedControl, OutputView } from "./harness/faults/application.ts";
+export type {
+  EarlyCommit,
+  FeedControl,
+  OutputView,
+  Removal,
+} from "./harness/faults/application.ts";
 export type { InputVariant } from "./harness/timeline/run-events.ts";
 export type {
   ClusterOverview,

@@ -1,4 +1,5 @@
 // Admin requests for a topic. The functions reject with ClusterError.
+import { ZERO_UUID } from "../base/ids.ts";
 import { APIS } from "../protocol/apis.ts";
 import { errorName, isRetriable } from "../protocol/errors/kafka-error.ts";
 import { checked } from "./checked.ts";
@@ -6,11 +7,16 @@ import type { ClusterClient } from "./cluster-client.ts";
 import { type Deadline, Pending } from "./wait.ts";
 
 const TIMEOUT_MS = 5_000;
+const TOPIC_RESOURCE = 2;
+const DYNAMIC_TOPIC_CONFIG = 1;
+const HIGH_WATERMARK = -1;
 
 /** A topic to create. By default, it has the brokers' replication factor and configs. */
 interface NewTopic {
   readonly name: string;
   readonly numPartitions: number;
+  readonly replicationFactor?: number | undefined;
+  readonly configs?: readonly { readonly name: string; readonly value: string | null }[];
 }
 
 /** Creates a topic unless it exists, and resolves with its number of partitions. */
@@ -29,9 +35,61 @@ export function ensureTopic(
   });
 }
 
+/** Moves the log start offset of a partition to its high watermark. */
+export async function deleteRecords(
+  client: ClusterClient,
+  deadline: Deadline,
+  target: { readonly topic: string; readonly partition: number },
+): Promise<void> {
+  const partitions = [{ partitionIndex: target.partition, offset: HIGH_WATERMARK }];
+  const request = { topics: [{ name: target.topic, partitions }], timeoutMs: TIMEOUT_MS };
+  await client.withLeader(deadline, target, async ({ send }) =>
+    checked((await send(APIS.deleteRecords, 2, request)).topics[0]?.partitions[0]),
+  );
+}
+
+/** Deletes a topic, and creates it with the same partition count, replication factor and configs. */
+export async function recreateTopic(
+  client: ClusterClient,
+  deadline: Deadline,
+  name: string,
+): Promise<void> {
+  const { topicId, partitions } = checked((await client.metadata([name])).topics[0]);
+  const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: name, configurationKeys: null }];
+  const { results } = await client.withAnyBroker((send) =>
+    send(APIS.describeConfigs, 1, { resources }),
+  );
+  const { configs } = checked(results[0]);
+  // A deletion by id is safe to repeat, and cannot hit the new topic.
+  const deletion = { topics: [{ name: null, topicId }], topicNames: [], timeoutMs: TIMEOUT_MS };
+  const { responses } = await client.withAnyBroker((send) => send(APIS.deleteTopics, 6, deletion));
+  if (errorName(responses[0]?.errorCode ?? -1) !== "UNKNOWN_TOPIC_ID") checked(responses[0]);
+  // A broker that still has the old topic would take new records into it.
+  await deadline.until(`the deletion of topic ${name}`, async () => {
+    const request = {
+      topics: [{ name, topicId: ZERO_UUID }],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    };
+    const views = await Promise.all(
+      client.brokers.map(({ send }) => send(APIS.metadata, 10, request)),
+    );
+    const isKnown = views.some(({ topics }) => topics[0]?.topicId === topicId);
+    return isKnown ? new Pending("A broker still has it.") : null;
+  });
+  await ensureTopic(client, deadline, {
+    name,
+    numPartitions: partitions.length,
+    replicationFactor: partitions[0]?.replicaNodes.length,
+    configs: configs.filter(({ configSource }) => configSource === DYNAMIC_TOPIC_CONFIG),
+  });
+}
+
 async function create(client: ClusterClient, topic: NewTopic): Promise<void> {
+  const { replicationFactor = -1, configs = [] } = topic;
   const request = {
-    topics: [{ replicationFactor: -1, assignments: [], configs: [], ...topic }],
+    topics: [{ ...topic, replicationFactor, configs, assignments: [] }],
     timeoutMs: TIMEOUT_MS,
   };
   const { topics } = await client.withAnyBroker((send) => send(APIS.createTopics, 7, request));

@@ -62,6 +62,8 @@ export class Deliveries implements InputFacts {
   readonly unaccepted = new Map<number, InputFailure>();
   /** The inputs of the latest `InputsTooLargeEvent`, which replaces the earlier ones. */
   tooLarge: ReadonlySet<number> = new Set();
+  /** The inputs that a scenario has removed from the feed's topic before the groups had committed them. */
+  readonly removed = new Set<number>();
   /** The inputs that the feed has sent a second time. */
   readonly repeated = new Set<number>();
   /** The number of inputs by partition. */
@@ -142,6 +144,8 @@ export class Deliveries implements InputFacts {
       this.tooLarge = new Set(event.inputs);
       // An input that was written again is required again.
       this.#firstPending = 0;
+    } else if (event.kind === "inputs-removed") {
+      this.#readRemoval();
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
       this.isLockedOut = [401, 403].some((status) => status === event.httpStatus);
@@ -244,6 +248,12 @@ export class Deliveries implements InputFacts {
     this.inputCounts.set(partition, (this.inputCounts.get(partition) ?? 0) + 1);
     if (offset !== undefined) this.offsets[this.ids.length - 1] = offset;
     if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
+  }
+
+  /** A committed input is the application's responsibility, so a removal does not excuse an earlier loss. */
+  #readRemoval(): void {
+    for (const input of this.ids.keys())
+      if (this.irregular.isCommitted(input) !== true) this.removed.add(input);
   }
 
   #readPhase(isBaseline: boolean): void {

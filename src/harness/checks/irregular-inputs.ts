@@ -44,6 +44,8 @@ export class IrregularInputs {
   #dropped: ReadonlySet<number> = new Set();
   #step = { first: 0, end: Infinity };
   #inputCountAtWait = 0;
+  /** The inputs before this one are no longer in the topic, whose offsets may have started again at zero. */
+  #firstRetained = 0;
   #hasCheck = false;
 
   constructor(deliveries: Deliveries) {
@@ -96,6 +98,7 @@ export class IrregularInputs {
     } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
     else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
+    else if (event.kind === "inputs-removed") this.#firstRetained = inputCount;
     else if (event.kind === "group-moved") this.#skipped.add(event.input);
     else if (event.kind === "given-up") this.#giveUp(this.find(event.input));
     this.#noteOvertaken();
@@ -147,7 +150,7 @@ export class IrregularInputs {
     return near.find((each) => partitionOf(each.input) === partitionOf(input)) ?? near[0];
   }
 
-  /** Whether each group that commits the feed's topic has committed past an input. Null if none does. */
+  /** Whether each group that commits the feed's topic has committed past an input, or can no longer read it. Null if none does. */
   isCommitted(input: number): boolean | null {
     const { source, partitions, offsets } = this.#deliveries;
     const groups = [...this.#offsets.values()]
@@ -157,7 +160,8 @@ export class IrregularInputs {
     const lastOffset = (offsets[input] ?? Infinity) + Number(this.#skipped.has(input));
     const isPast = ({ partition, offset }: CommittedOffset): boolean =>
       partition === partitions[input] && offset > lastOffset;
-    return groups.length === 0 ? null : groups.every((committed) => committed.some(isPast));
+    if (groups.length === 0) return null;
+    return input < this.#firstRetained || groups.every((committed) => committed.some(isPast));
   }
 
   /** Whether a group can be moved past an input without skipping an earlier one that is still to be processed. */

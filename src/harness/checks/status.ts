@@ -17,6 +17,7 @@ type OptionalReason =
   | "behind-invalid"
   | "not-accepted"
   | "too-large"
+  | "removed"
   | "in-memory";
 
 /** A sink, or the output without ids that the option `check` reads. */
@@ -28,6 +29,7 @@ export interface InputFacts {
   readonly variants: ReadonlyMap<number, InputVariant>;
   readonly unaccepted: ReadonlyMap<number, unknown>;
   readonly tooLarge: ReadonlySet<number>;
+  readonly removed: ReadonlySet<number>;
   readonly irregular: { isHeldUp(input: number): boolean };
   readonly fatalExits: { wasInMemory(input: number, destination: Destination): boolean };
   isProbe(input: number): boolean;
@@ -52,6 +54,7 @@ export function statusOf(
   if (facts.unaccepted.has(input))
     return isInAnySink(facts, input) ? DUAL_WRITE : optional("not-accepted");
   if (isOnItsWay && facts.tooLarge.has(input)) return optional("too-large");
+  if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isOnItsWay && facts.fatalExits.wasInMemory(input, sink)) return optional("in-memory");
   return ACCEPTED;
 }

@@ -83,9 +83,14 @@ export interface FeedControl {
   waitForInputs(partition: number, count: number, timeoutMs: number): Promise<boolean>;
   /** Spreads later inputs over this many partitions, as a producer does after a metadata refresh. */
   usePartitions(count: number): void;
+  /** Removes all input so far from the feed's topic. What no group has committed becomes optional. Call it in `whileDrained`. */
+  remove(removal: Removal): Promise<void>;
   /** Pauses the feed, gives its inputs some time to reach the sinks, runs `action`, and resumes the feed. */
   whileDrained(action: () => Promise<void>): Promise<void>;
 }
+
+/** What an operator deletes: the records of a topic, or the topic, which is then created again. */
+export type Removal = "records" | "topic";
 
 /** The application's output so far, and the commits of its input, according to the timeline. */
 export interface OutputView {

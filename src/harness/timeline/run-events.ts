@@ -41,6 +41,7 @@ export type RunFact =
   | InputRepeatEvent
   | InputErrorEvent
   | InputsTooLargeEvent
+  | InputsRemovedEvent
   | CheckResultEvent
   | SchemaEvent
   | GroupMovedEvent
@@ -440,6 +441,11 @@ export interface InputFailure {
 export interface InputsTooLargeEvent {
   readonly kind: "inputs-too-large";
   readonly inputs: readonly number[];
+}
+
+/** A scenario removes all input so far from the feed's topic. */
+export interface InputsRemovedEvent {
+  readonly kind: "inputs-removed";
 }
 
 /** A way in which an input differs from the description. Such an input need not arrive, unless it is `committed`. */

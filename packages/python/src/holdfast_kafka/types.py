@@ -92,6 +92,8 @@ ScenarioName = Literal[
     "added-output-partition",
     "new-broker-address",
     "truncation",
+    "retention",
+    "recreated-topic",
     "expired-producer-id",
     "expired-transactional-id",
     "transaction-timeout",

@@ -1,6 +1,7 @@
 // Scenarios in which an operator changes a topic or a broker that is in use.
 import { must } from "../../../base/assert.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../../protocol/topic-names.ts";
+import type { Removal } from "../application.ts";
 import { FETCHES, forServices, partitionOf, rebalance, WRITES } from "../steps.ts";
 import type { ClusterOverview, HeldRequest, TopicOverview } from "../target.ts";
 import type { Scenario, ScenarioRun } from "../types.ts";
@@ -14,6 +15,8 @@ const INPUT_WAIT_MS = 10_000;
 /** Enough for two instances with a fetch at each of three brokers. */
 const MAX_DISCONNECTS = 6;
 const TRUNCATED_COUNT = 2;
+/** A few inputs for each partition, and fewer than it has had since the start. */
+const FEW_INPUTS = Array.from({ length: 9 }, () => null);
 
 export const REASSIGNMENT: Scenario = {
   description: "The partition is reassigned to replicas that do not include its leader, and back.",
@@ -183,6 +186,57 @@ export const TRUNCATION: Scenario = {
     run.log("New inputs took their offsets.");
   },
 };
+
+export const RETENTION = removing(
+  "records",
+  "Retention passes the position of a consumer that is behind.",
+  (topic) =>
+    `The records of topic ${topic} were deleted, including some that no consumer had fetched.`,
+);
+
+export const RECREATED_TOPIC = removing(
+  "topic",
+  "The input topic is deleted and created again, so its offsets start at zero.",
+  (topic) => `Topic ${topic} was deleted and created again.`,
+);
+
+/** Defines a scenario that removes input under a consumer. The input that follows is there before the consumer notices. */
+function removing(
+  removal: Removal,
+  description: string,
+  sentence: (topic: string) => string,
+): Scenario {
+  return {
+    description,
+    apis: FETCHES,
+    needs: ["requests", "admin"],
+    isOnInput: true,
+    appliesTo: ({ hasTopicFeed }) => hasTopicFeed,
+    stage: "irreversible",
+    async play(run, first) {
+      const { feed } = run;
+      const fetch = await fetchOfInput(run, first);
+      if (feed === null || fetch === null) {
+        run.skip("The application does not read a topic that the feed writes.");
+        return;
+      }
+      const { topic } = fetch;
+      await run.allowTraffic();
+      await feed.whileDrained(async () => {
+        await run.next(FETCHES, undefined, { topic });
+        // The first inputs complete the fetches that already wait at the brokers.
+        await feed.send(FEW_INPUTS);
+        await feed.send(FEW_INPUTS);
+        await feed.remove(removal);
+        run.log(sentence(topic));
+        await feed.send(FEW_INPUTS);
+        // No client could notice a new topic that has grown past its position, so the feed waits for the reset.
+        await run.next(["ListOffsets"], DISCOVERY_MS, { topic });
+        await run.allowTraffic(WORK_MS);
+      });
+    },
+  };
+}
 
 /** Returns a held fetch from the feed's topic, or null if there is none. */
 async function fetchOfInput(run: ScenarioRun, first: HeldRequest): Promise<HeldRequest | null> {

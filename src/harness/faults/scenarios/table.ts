@@ -50,6 +50,8 @@ export const SCENARIOS = {
   "added-output-partition": changes.ADDED_OUTPUT_PARTITION,
   "new-broker-address": changes.NEW_BROKER_ADDRESS,
   truncation: changes.TRUNCATION,
+  retention: changes.RETENTION,
+  "recreated-topic": changes.RECREATED_TOPIC,
   "expired-producer-id": expiry.EXPIRED_PRODUCER_ID,
   "expired-transactional-id": expiry.EXPIRED_TRANSACTIONAL_ID,
   "transaction-timeout": expiry.TRANSACTION_TIMEOUT,

@@ -51,6 +51,29 @@ describe("statusOf", () => {
     expect(run.deliveries.firstPending).toBe(3);
   });
 
+  test("removed input is optional, unless the group had committed it or a sink has had it", () => {
+    const run = started();
+    for (const offset of [2, 3])
+      run.append({ kind: "input", id: `10${offset}`, partition: 0, offset });
+    run.write([3], { sink: "file:rows" });
+    const offsets = [{ topic: "orders", partition: 0, offset: 3 }];
+    run.append({
+      kind: "group-lag",
+      group: "billing",
+      startMs: 0,
+      pending: 1,
+      committed: 3,
+      offsets,
+    });
+    run.append({ kind: "inputs-removed" });
+    run.append({ kind: "input", id: "104", partition: 0, offset: 0 });
+    expect([2, 3, 4].map((input) => statusesOf(run, input))).toEqual([
+      ["required accepted", "required accepted"],
+      ["required accepted", "optional removed"],
+      ["required accepted", "required accepted"],
+    ]);
+  });
+
   test.for([true, false])(
     "after a fatal exit, input is pending if its source can deliver it again: %s",
     (survivesKill) => {

@@ -17,11 +17,12 @@ async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
     waitForOutput: () => Promise.resolve(true),
     arrivedCount: () => 0,
     arrivalsPerMs: () => 0,
-    send: () => Promise.resolve([]),
+    send: () => Promise.resolve(target.calls.push("send")).then(() => []),
     topic: "orders",
     inputCount: () => 0,
     waitForInputs: () => Promise.resolve(true),
     usePartitions: (count) => void target.calls.push(`feed ${count} partitions`),
+    remove: (removal) => Promise.resolve(void target.calls.push(`remove ${removal}`)),
     whileDrained: (action) => action(),
   };
   const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
@@ -91,3 +92,15 @@ test("no input partition is added unless a group subscribes", async () => {
   target.overview = { ...target.overview, groups: [] };
   expect(await play("added-input-partition", target)).not.toContain("add-partitions");
 });
+
+test.for([
+  ["retention", "records"],
+  ["recreated-topic", "topic"],
+] as const)(
+  "%s feeds input before and after the removal, and lets no fetch pass between",
+  async ([name, removal]) => {
+    expect(await play(name, new FakeTarget(["Fetch"]))).toContain(
+      `send | remove ${removal} | send`,
+    );
+  },
+);

@@ -65,6 +65,14 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
     arrivalsPerMs: () => feeder.arrivalsPerMs,
     inputCount,
     usePartitions: (count) => topicFeed?.usePartitions(count),
+    async remove(removal) {
+      await feeder.whenIdle();
+      timeline.append({ kind: "inputs-removed" });
+      // The feed closes its connections when the run is ending.
+      await topicFeed?.remove(removal).catch((error: unknown) => {
+        if (feeder.isRunning) throw error;
+      });
+    },
     waitForInputs: (partition, count, timeoutMs) =>
       until(() => inputCount(partition) >= count, timeoutMs),
     async whileDrained(action) {

@@ -2,9 +2,10 @@ import { must } from "../../../../base/assert.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
 import { PartitionProducer } from "../../../../client/producer.ts";
-import { ensureTopic } from "../../../../client/topic-admin.ts";
+import { deleteRecords, ensureTopic, recreateTopic } from "../../../../client/topic-admin.ts";
 import { writeTransaction } from "../../../../client/transaction.ts";
 import { Deadline } from "../../../../client/wait.ts";
+import type { Removal } from "../../../faults/application.ts";
 import { FEED_CLIENT_ID, type InputVariant } from "../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
@@ -85,6 +86,19 @@ export class TopicFeed implements Feed {
     const producer = must(this.#producers[partition], "the feed has been prepared");
     const record = recordOf(this.#inputs, id, { ...input, key }, variant);
     return { partition, offset: await producer.send(record) };
+  }
+
+  /** Removes all records from the topic. No input may be in flight. */
+  async remove(removal: Removal): Promise<void> {
+    const [topic, deadline] = [this.topic, new Deadline(this.#closed.signal)];
+    if (removal === "records") {
+      for (const partition of this.#producers.keys())
+        await deleteRecords(this.#client, deadline, { topic, partition });
+      return;
+    }
+    await recreateTopic(this.#client, deadline, topic);
+    // The sequence numbers of the new topic start at zero.
+    this.usePartitions(this.#producers.splice(0).length);
   }
 
   close(): void {
