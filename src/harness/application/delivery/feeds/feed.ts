@@ -34,11 +34,13 @@ export interface Feed {
   readonly variants?: readonly InputVariant[];
   /** The keys that the feed has chosen itself, by id. */
   readonly chosenKeys?: ReadonlyMap<string, string>;
+  /** The number of partitions that it writes to, if it is a topic. */
+  readonly partitionCount?: number;
   /** Runs before the application starts. */
   prepare?(): Promise<void>;
   /**
    * Sends one input. Resolves when it is accepted, and rejects otherwise. An id always gives the same bytes. A feed with partitions
-   * sends it to the partition of the id `beside`.
+   * sends it to the partition of the id `beside`, unless other inputs have its key.
    */
   send(id: string, variant?: InputVariant, beside?: string): Promise<Receipt>;
   /** Returns the id that must arrive for the input with a fed id, or null if no response had one. Default: the fed id. */
