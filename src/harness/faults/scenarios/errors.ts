@@ -11,6 +11,7 @@ export const ABORTED_TRANSACTION: Scenario = {
   estimatedMs: 6_000,
   apis: ["TxnOffsetCommit"],
   needs: ["admin"],
+  stage: "restarting",
   isDefault: isKillable,
   // An exploration has this as an outcome of the request.
   isExplored: false,
