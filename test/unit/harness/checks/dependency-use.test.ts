@@ -88,7 +88,7 @@ test("the scope tells the broken servers from the others", () => {
   const other = { kind: "other-server", address: "127.0.0.1:5432" } as const;
   const use = useOf(
     { a: "compose", b: "compose", c: "compose" },
-    { kind: "step-begin", names: ["dependency-hang-restart"] },
+    { kind: "step-begin", names: ["waiting/none"] },
     call("a", "stall"),
     call("a"),
     { kind: "step-begin", names: ["application-crash"] },

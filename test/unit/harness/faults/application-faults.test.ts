@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
-import { playScenario } from "../../../../src/harness/faults/play.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import type { TriggerApi } from "../../../../src/harness/faults/target.ts";
 import type { Situation } from "../../../../src/harness/faults/types.ts";
 import { FakeTarget } from "./fake-target.ts";
+import { playStep } from "./play.ts";
 import { COMMAND } from "./situation.ts";
 
 const KILL = "application-crash of worker#2 | SIGKILL | release all | expire 40000 and abort";
@@ -11,15 +11,13 @@ const KILL = "application-crash of worker#2 | SIGKILL | release all | expire 400
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-async function play(name: ScenarioName, target: FakeTarget): Promise<boolean> {
-  const session = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
+async function play(name: string, target: FakeTarget): Promise<boolean> {
+  const session = await target.open({ scenario: name, apis: [] });
   const context = { session, application: target.application, log: () => undefined };
-  const playing = playScenario(SCENARIOS[name], {}, context);
-  await vi.runAllTimersAsync();
-  return playing;
+  return playStep({ scenario: name }, context);
 }
 
-test.for<[ScenarioName, TriggerApi[], string]>([
+test.for<[string, TriggerApi[], string]>([
   ["application-crash", ["Produce", "OffsetCommit"], `SIGSTOP | delay-response 1 | ${KILL}`],
   ["application-crash", ["Produce", "Produce"], `SIGSTOP | blackhole 1 | ${KILL}`],
   ["application-crash", ["Fetch", "OffsetCommit"], `SIGSTOP | delay-response 1 | ${KILL}`],
@@ -70,11 +68,9 @@ test("application-scale announces its phases, and waits for a member that it did
   };
   const beforePhase = (phase: string) => Promise.resolve(void target.calls.push(phase));
   const context = { session, application: target.application, log: () => undefined, beforePhase };
-  const playing = playScenario(SCENARIOS["application-scale"], {}, context);
-  await vi.runAllTimersAsync();
-  await playing;
-  expect(target.calls.slice(3).join(" | ")).toBe(
-    "recovery | shutdown | SIGTERM | wait for billing | startup | resume | end of the fault | " +
+  await playStep({ scenario: "application-scale" }, context);
+  expect(target.calls.slice(2).join(" | ")).toBe(
+    "recovery | shutdown | SIGTERM | release all | wait for billing | startup | resume | end of the fault | " +
       "release 1 | release all | wait for billing",
   );
 });
@@ -94,11 +90,11 @@ test.for<[Partial<Situation>, string]>([
     "power-loss-all application-restart application-crash application-crash-before-commit application-freeze application-scale",
   ],
 ])("the situation %j adds the default scenarios %s", ([given, names]) => {
-  const added = Object.entries(SCENARIOS).filter(
+  const added = [...BUILT_IN_SCENARIOS].filter(
     ([name, { isDefault }]) =>
       /^(application|power)-/.test(name) &&
       typeof isDefault === "function" &&
       isDefault({ ...COMMAND, ...given }),
   );
-  expect(added.map(([name]) => name).join(" ")).toBe(names);
+  expect(added.map(([name]) => name).sort()).toEqual(names.split(" ").sort());
 });

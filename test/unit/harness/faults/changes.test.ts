@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { FeedControl } from "../../../../src/harness/faults/application.ts";
-import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import type { TopicOverview } from "../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "./fake-target.ts";
@@ -9,15 +9,17 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Plays a scenario with a feed into `orders`, and returns the calls. */
-async function play(name: ScenarioName, target: FakeTarget): Promise<string> {
+async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<string> {
   const feed: FeedControl = {
     variants: [],
     isStored: true,
     repeat: () => Promise.resolve([]),
     waitForOutput: () => Promise.resolve(true),
-    arrivedCount: () => 0,
-    arrivalsPerMs: () => 0,
     send: () => Promise.resolve(target.calls.push("send")).then(() => []),
+    haveArrived: () => true,
+    pileUp: () => Promise.resolve([]),
+    endWithMarkers: () => Promise.resolve([]),
+    whileSilent: (action) => action(),
     topic: "orders",
     inputCount: () => 0,
     waitForInputs: () => Promise.resolve(true),

@@ -1,4 +1,6 @@
-import { describe, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { STATES } from "../../../../src/harness/faults/combinations/states.ts";
+import { COMBINATIONS } from "../../../../src/harness/faults/combinations/table.ts";
 import type {
   CallRule,
   DependencyCall,
@@ -8,9 +10,11 @@ import type {
 import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
 import type { PlanStep } from "../../../../src/harness/faults/plan.ts";
 import { PlanPlayer } from "../../../../src/harness/faults/player.ts";
-import { DEPENDENCY_SCENARIOS } from "../../../../src/harness/faults/scenarios/dependencies.ts";
 import type { ScenarioResult } from "../../../../src/harness/faults/types.ts";
 import { FakeTarget } from "./fake-target.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
 
 interface Setup {
   readonly protocol?: DependencyProtocol;
@@ -18,7 +22,6 @@ interface Setup {
   readonly operations?: readonly string[];
   readonly isHit?: (rule: CallRule) => boolean;
   readonly hasPendingInput?: boolean;
-  readonly survivesKill?: boolean;
   readonly isSilent?: boolean;
 }
 
@@ -28,7 +31,6 @@ function setUp({
   operations = ["INSERT+"],
   isHit = () => true,
   hasPendingInput = true,
-  survivesKill = true,
   isSilent = false,
 }: Setup = {}) {
   const target = new FakeTarget([]);
@@ -42,7 +44,7 @@ function setUp({
       const hits: DependencyCall[] = isHit(rule) ? [call] : [];
       return {
         hits,
-        waitForHit: () => Promise.resolve(hits[0] ?? null),
+        waitForHit: async (ms) => hits[0] ?? new Promise((end) => setTimeout(end, ms, null)),
         end: (stalled = "release") => void (ends[index] ??= stalled),
       };
     },
@@ -61,18 +63,18 @@ function setUp({
   };
   const player = new PlanPlayer({
     target,
-    scenarios: DEPENDENCY_SCENARIOS,
+    scenarios: COMBINATIONS,
     application: {
       ...target.application,
       dependencies,
-      survivesKill,
       calls: new Map([["db", summary]]),
       hasPendingInput: () => hasPendingInput,
     },
     onNext: () => undefined,
     onResult: (result) => results.push(result),
   });
-  const play = (...steps: PlanStep[]) => player.play(steps, () => undefined);
+  const play = (...steps: PlanStep[]) =>
+    Promise.all([player.play(steps, () => undefined), vi.runAllTimersAsync()]);
   return { target, rules, ends, results, play };
 }
 
@@ -96,8 +98,9 @@ describe("the call that gets a fault", () => {
     "is the write that the step names, among %j",
     async ([operations]) => {
       const { rules, play } = setUp({ operations });
-      await play({ scenario: "dependency-error-once", endpoint: "db", operation: "WITH" });
-      expect(rules).toMatchObject([{ operation: "WITH", fault: { error: "40P01" } }]);
+      await play({ scenario: "dependency-error", endpoint: "db", operation: "WITH" });
+      const rule = { operation: "WITH", fault: { error: "40P01" } };
+      expect(rules).toMatchObject([rule, rule]);
     },
   );
 
@@ -120,8 +123,8 @@ describe("the call that gets a fault", () => {
     async (comes) => {
       const isHit = ({ followsInput }: CallRule) => comes || followsInput === undefined;
       const { rules, ends, play } = setUp({ operations: ["INSERT+", "COMMIT+"], isHit });
-      await play({ scenario: "dependency-error-once" });
-      expect(rules).toMatchObject([
+      await play({ scenario: "dependency-flaky", durationMs: 0 });
+      expect(rules.slice(0, comes ? 2 : 3)).toMatchObject([
         { operation: "COMMIT", fault: { action: "stall" } },
         { followsInput: true, fault: { error: "40P01" } },
         ...(comes ? [] : [{ operation: "INSERT", fault: { error: "40P01" } }]),
@@ -140,7 +143,8 @@ describe("the call that gets a fault", () => {
 describe("a fault on a dependency", () => {
   test("for one id is repeated only for that, and is recorded until it ends", async () => {
     const { target, rules, play } = setUp();
-    await play({ scenario: "dependency-error-one-id" });
+    const fault = { kind: "dependency-error", error: "40P01" } as const;
+    await play({ trigger, fault, repeatMs: 5_000, sameInput: true });
     expect(rules[1]).toMatchObject({ input: 7, fault: { action: "error", error: "40P01" } });
     expect(target.calls.slice(1, 4)).toEqual([
       "Each INSERT call to db with one id failed with 40P01",
@@ -149,14 +153,14 @@ describe("a fault on a dependency", () => {
     ]);
   });
 
-  test.for<[string, string[], string[]]>([
-    ["only reads", ["SELECT+"], []],
-    ["wrote only at its start", ["SELECT+", "INSERT"], ["error", "error"]],
-  ])("is a reset instead of a deadlock if the application %s", async ([, operations, misses]) => {
+  test.for<[string, string[]]>([
+    ["only reads", ["SELECT+"]],
+    ["wrote only at its start", ["SELECT+", "INSERT"]],
+  ])("is a reset instead of a deadlock if the application %s", async ([, operations]) => {
     const isHit = ({ fault }: CallRule) => fault.action !== "error";
     const { rules, results, play } = setUp({ operations, isHit });
-    await play({ scenario: "dependency-error-once", timeoutMs: 1 });
-    expect(rules.map(({ fault }) => fault.action)).toEqual([...misses, "drop-request"]);
+    await play({ scenario: "dependency-error", timeoutMs: 1 });
+    expect(rules.at(-1)?.fault.action).toBe("drop-request");
     expect(results).toMatchObject([{ metTraffic: true }]);
   });
 
@@ -177,37 +181,16 @@ describe("a fault on a dependency", () => {
     );
     expect([rules, results.map(({ isSkipped }) => isSkipped)]).toEqual([[], [true, true]]);
   });
-
-  test.for([
-    ["dependency-hang-eviction", "evict 5"],
-    ["dependency-hang-rebalance", '{"kind":"rebalance","group":"billing"}'],
-    ["dependency-hang-restart", "application-restart of worker#2"],
-  ] as const)("%s hits the sender of the call", async ([scenario, expected]) => {
-    const { target, play } = setUp();
-    await play({ scenario });
-    expect(target.calls).toContain(expected);
-  });
-
-  test.for([
-    ["dependency-hang-restart", true, 12_000],
-    ["dependency-hang-restart", false, 500],
-    ["dependency-hang", false, 12_000],
-  ] as const)("%s with survivesKill %s lasts %i ms", async ([scenario, survivesKill, ms]) => {
-    const { target, play } = setUp({ survivesKill });
-    await play({ scenario });
-    expect(target.calls).toContain(`[] for ${ms} ms`);
-  });
-
-  test("ends if the fault that is paired with it fails", async () => {
-    const { target, ends, play } = setUp();
-    target.injectError = new Error("no cluster");
-    await expect(play({ scenario: "dependency-hang-rebalance" })).rejects.toThrow("no cluster");
-    expect(ends).toEqual(["release"]);
-  });
 });
 
-const OUTCOMES = [...DEPENDENCY_SCENARIOS].flatMap(([name, { outcomes }]) =>
-  Object.entries(outcomes).map(([protocol, step]) => ({ name, protocol, step })),
+const OUTCOMES = [...COMBINATIONS].flatMap(([name, { state, fault }]) =>
+  state === STATES.steady
+    ? Object.entries(fault.outcomes ?? {}).map(([protocol, each]) => ({
+        name,
+        protocol,
+        step: { fault: each },
+      }))
+    : [],
 );
 
 test.for(OUTCOMES)("$name for $protocol is a valid step that ends", async (outcome) => {

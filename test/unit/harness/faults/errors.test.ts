@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { FeedControl } from "../../../../src/harness/faults/application.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import { RECORD_TOO_LARGE } from "../../../../src/harness/faults/scenarios/errors.ts";
-import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import type { TargetSession } from "../../../../src/harness/faults/target.ts";
 import type { WriteSummary } from "../../../../src/harness/faults/traffic-summary.ts";
 import { FakeTarget } from "./fake-target.ts";
@@ -18,7 +18,7 @@ const REJECTED: WriteSummary = {
 
 /** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
 async function play(
-  name: ScenarioName,
+  name: keyof typeof SCENARIOS,
   target: FakeTarget,
   feedTopic = "inputs",
   writes: WriteSummary = REJECTED,

@@ -97,6 +97,7 @@ export class FakeTarget implements Target {
 
   #session(onClosed: () => void): TargetSession {
     const log = (call: string): Promise<void> => Promise.resolve(void this.calls.push(call));
+    let hasDependencyFault = false;
     return {
       next: ({ apis, timeoutMs }) => {
         const index =
@@ -116,6 +117,19 @@ export class FakeTarget implements Target {
       revertConfigs: () => log("revert"),
       failRequestsFor: (durationMs, faults) =>
         log(`${JSON.stringify(faults)} for ${durationMs} ms`),
+      beginRequestFaults: (faults) =>
+        Promise.resolve(
+          faults.map(
+            (fault) =>
+              this.calls.push(
+                Object.values(fault)
+                  .filter((each) => each !== undefined)
+                  .join(" "),
+              ) - 1,
+          ),
+        ),
+      endRequestFaults: (ids) =>
+        Promise.resolve(void this.calls.push(...ids.map((id) => `end of ${this.calls[id]}`))),
       partitions: () => Promise.resolve(this.partitions),
       moveLeaders: (leaders) => log(`move to ${leaders.map(({ leader }) => leader).join()}`),
       lagMetadata: (nodeIds) => log(`lag ${nodeIds.join()}`),
@@ -132,8 +146,14 @@ export class FakeTarget implements Target {
       absenceMs: () => Promise.resolve(this.absenceMs),
       beginApplicationFault: (kind, instance) => log(`${kind} of ${instance}`),
       endApplicationFault: () => log("end of the fault"),
-      beginDependencyFault: (_, description) => log(description),
-      endDependencyFault: () => log("end of the fault on the dependency"),
+      beginDependencyFault(_, description) {
+        hasDependencyFault = true;
+        return log(description);
+      },
+      async endDependencyFault() {
+        if (hasDependencyFault) await log("end of the fault on the dependency");
+        hasDependencyFault = false;
+      },
       expireClients: ({ clientPorts, abortsTransactions }) =>
         log(`expire ${clientPorts.join()}${abortsTransactions ? " and abort" : ""}`).then(() => [
           "billing",

@@ -1,10 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { ApplicationControl, OutputView } from "../../../../src/harness/faults/application.ts";
 import type { DependencyControl } from "../../../../src/harness/faults/dependency.ts";
-import { playScenario } from "../../../../src/harness/faults/play.ts";
-import { type ScenarioName, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import type { TargetSession } from "../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "./fake-target.ts";
+import { playStep } from "./play.ts";
 
 const KILL = "application-crash of worker#2 | SIGKILL";
 const EARLY = { earlyCommit: { topic: "orders", partition: 0, offset: 7, clientPort: 40_000 } };
@@ -30,7 +29,7 @@ afterEach(() => void vi.useRealTimers());
 
 /** Plays a scenario, and returns the target's calls and the time that it has taken on the fake clock. */
 async function play(
-  name: ScenarioName,
+  name: string,
   target: FakeTarget,
   view: Partial<OutputView> = {},
   control: Partial<ApplicationControl> = {},
@@ -48,9 +47,7 @@ async function play(
     if (isSkipped === true) target.calls.push("skip");
   };
   const startMs = Date.now();
-  const playing = playScenario(SCENARIOS[name], {}, { session, application, log });
-  await vi.runAllTimersAsync();
-  await playing;
+  await playStep({ scenario: name }, { session, application, log });
   const calls = target.calls.filter((call) => call !== "release all").join(" | ");
   return { calls, sentences, seconds: Math.round((Date.now() - startMs) / 1_000) };
 }
@@ -82,9 +79,8 @@ test("application-crash waits for a rare write as long as its step allows", asyn
     query.timeoutMs < 20_000 ? Promise.resolve(null) : instant.next(query);
   const application = { ...target.application, output: VIEW };
   const context = { session: { ...instant, next }, application, log: () => undefined };
-  const playing = playScenario(SCENARIOS["application-crash"], { timeoutMs: 40_000 }, context);
-  await vi.runAllTimersAsync();
-  expect([await playing, target.calls.includes("SIGKILL")]).toEqual([true, true]);
+  const hasPlayed = await playStep({ scenario: "application-crash", timeoutMs: 40_000 }, context);
+  expect([hasPlayed, target.calls.includes("SIGKILL")]).toEqual([true, true]);
 });
 
 test("application-crash spares a write that would hold up the commits", async () => {
@@ -165,7 +161,9 @@ test.for<[string, number, boolean, string]>([
       { watchedMs: 1 },
       { instanceAt, survivesKill },
     );
-    expect(calls).toContain(`hold 2 | application-restart of worker#2 | ${fate} held 2`);
+    expect(calls).toContain(
+      `hold 2 | release held 1 | application-restart of worker#2 | ${fate} held 2`,
+    );
     expect(sentences[0]).toMatch(new RegExp(`output was held and then ${fate}e?d: the writes to`));
   },
 );

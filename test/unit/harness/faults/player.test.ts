@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
 import type { PlanStep } from "../../../../src/harness/faults/plan.ts";
@@ -14,7 +15,7 @@ function setUp(requests: readonly TriggerApi[], own: Readonly<Record<string, Sce
   const results: ScenarioResult[] = [];
   const player = new PlanPlayer({
     target,
-    scenarios: new Map(Object.entries({ ...SCENARIOS, ...own })),
+    scenarios: new Map([...BUILT_IN_SCENARIOS, ...Object.entries(own)]),
     application: target.application,
     onNext: () => undefined,
     onResult: (result) => results.push(result),
@@ -294,7 +295,6 @@ test.for(Object.entries(SCENARIOS))(
             crashApplication: hit,
             restartApplication: hit,
             freezeApplication: () => use("admin").then(hit),
-            scaleApplication: hit,
           },
           request,
         ),

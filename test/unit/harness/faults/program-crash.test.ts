@@ -5,7 +5,7 @@ import type {
 } from "../../../../src/harness/faults/application.ts";
 import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
 import { PlanPlayer } from "../../../../src/harness/faults/player.ts";
-import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import type { ScenarioResult } from "../../../../src/harness/faults/types.ts";
 import { FakeTarget } from "./fake-target.ts";
 
@@ -23,7 +23,7 @@ async function crash(process: string, target: FakeTarget, more: Partial<Applicat
   };
   await new PlanPlayer({
     target,
-    scenarios: new Map(Object.entries(SCENARIOS)),
+    scenarios: BUILT_IN_SCENARIOS,
     application: { instanceAt, ...more },
     onNext: () => undefined,
     onResult: (result) => results.push(result),

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import { selectScenarios } from "../../../../src/harness/faults/selection.ts";
 import type { Situation } from "../../../../src/harness/faults/types.ts";
 import { COMMAND } from "./situation.ts";
 
-const scenarios = new Map(Object.entries(SCENARIOS));
-
 describe("selectScenarios", () => {
   const namesOf = (situation: Partial<Situation>, ...faults: string[]) =>
-    selectScenarios(faults, scenarios, { ...COMMAND, ...situation }).map(({ name }) => name);
+    selectScenarios(faults, BUILT_IN_SCENARIOS, { ...COMMAND, ...situation }).map(
+      ({ name }) => name,
+    );
 
   test.for<[Partial<Situation>, string[]]>([
     [{}, []],
@@ -27,7 +27,8 @@ describe("selectScenarios", () => {
     const pipeline = { isService: true, survivesKill: true, hasFeed: true, sink: "topic" } as const;
     const names = namesOf(pipeline, "default");
     expect(names[0]).toBe("application-crash");
-    expect(names.indexOf("backlog")).toBeLessThan(names.indexOf("aborted-transaction"));
+    expect(names.indexOf("idle/sigterm")).toBeLessThan(names.indexOf("backlog"));
+    expect(names.indexOf("backlog")).toBeLessThan(names.indexOf("lost-ack"));
     expect(namesOf(pipeline, "lost-ack", "backlog")).toEqual(["lost-ack", "backlog"]);
   });
 

@@ -12,6 +12,7 @@ export const COMMAND: Situation = {
   isIdempotent: false,
   hasTopicFeed: false,
   sink: null,
+  sinkTopics: [],
   hasCheck: false,
   allowsUncleanElection: false,
   hasFixedAddresses: false,

@@ -1,12 +1,10 @@
 import { expect, test } from "vitest";
-import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS as scenarios } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
 import {
   splitBySupport,
   unsupportedScenariosOf,
 } from "../../../../src/harness/faults/target-limits.ts";
-
-const scenarios = new Map(Object.entries(SCENARIOS));
 
 test("Holdfast can do every scenario, and Apache Kafka those that need no power, disk or internal hook", () => {
   expect(unsupportedScenariosOf("holdfast", scenarios)).toEqual([]);

@@ -12,7 +12,7 @@ const PIPELINE = {
 };
 
 test.for<[object, string]>([
-  [{ faults: ["Comit"] }, 'Unknown fault "Comit"'],
+  [{ faults: ["Comit"] }, 'Unknown scenario "Comit" in --faults'],
   [{ shard: { index: 3, count: 2 } }, "must not exceed the count"],
   [{ budgetMs: 0 }, "budgetMs: must be a positive number"],
   [{ plan: "plan.json" }, "plan: is not an option of an exploration"],

@@ -305,7 +305,7 @@ describe("a dependency", () => {
       each.subject === "Scenario for db" ? each.outcome : [],
     );
     expect(outcomes).toEqual(
-      expect.arrayContaining(["dependency-down", "dependency-hang-restart"]),
+      expect.arrayContaining(["dependency-down", "application-restart", "retrying/rebalance"]),
     );
     expect(outcomes).not.toContain("http-429");
   });

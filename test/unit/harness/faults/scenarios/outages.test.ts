@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
-import { type ScenarioName, SCENARIOS } from "../../../../../src/harness/faults/scenarios/table.ts";
+import { SCENARIOS } from "../../../../../src/harness/faults/scenarios/table.ts";
 import { playScenario } from "../../../../../src/harness/faults/play.ts";
 import type { ScenarioAim } from "../../../../../src/harness/faults/types.ts";
 import { FakeTarget } from "../fake-target.ts";
 
 /** Plays a scenario at a write, and returns the target's calls. */
 async function callsOf(
-  name: ScenarioName,
+  name: keyof typeof SCENARIOS,
   aim: ScenarioAim = {},
   partitions?: FakeTarget["partitions"],
 ): Promise<string[]> {
@@ -77,7 +77,7 @@ test.for(["leader-stays-down", "leaders-move-together"] as const)(
 );
 
 test.for([
-  [undefined, 130_000],
+  [undefined, 35_000],
   [700, 700],
 ])("long-outage with outageMs %s lasts %i ms", async ([outageMs, expected]) => {
   expect(await callsOf("long-outage", { outageMs })).toEqual([

@@ -1,0 +1,120 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
+import type { TriggerApi } from "../../../../../src/harness/faults/target.ts";
+import { type Changes, play } from "./support.ts";
+
+const SIGTERM = "application-restart of worker#2 | SIGTERM";
+const RESUME = "expire 40000 and abort | resume";
+const REBALANCE = '{"kind":"rebalance","group":"billing"}';
+const WRITE_ERROR = "Produce orders error NOT_ENOUGH_REPLICAS";
+const PARTITION_ERROR = "Produce orders 0 error NOT_ENOUGH_REPLICAS";
+const HANG = "stall INSERT any | stall 7";
+const END_OF_HANG = "end of stall INSERT any | end of stall 7";
+
+const atDb = (scenario: string): ScenarioStep => ({ scenario, endpoint: "db" });
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+describe("the order of operations", () => {
+  test.for<[string | ScenarioStep, TriggerApi[], Changes, string]>([
+    ["write-outage", ["Produce"], {}, `${WRITE_ERROR} | +35 s | end of ${WRITE_ERROR}`],
+    [
+      { scenario: "write-outage", outageMs: 700 },
+      ["Produce"],
+      {},
+      `${WRITE_ERROR} | +0.7 s | end of`,
+    ],
+    [
+      { scenario: "write-outage", outageMs: 700, durationMs: 900 },
+      ["Produce"],
+      {},
+      `${WRITE_ERROR} | +0.9 s | end of`,
+    ],
+    [
+      "dependency-down",
+      [],
+      {},
+      "down INSERT any | The dependency db shut down with 57P01 | +35 s | end of down",
+    ],
+    ["waiting/none", ["Fetch", "Produce"], {}, "hold 1 | +12 s | release held 1"],
+    [atDb("waiting/none"), [], {}, `${HANG} | One call to db hung | +12 s | ${END_OF_HANG}`],
+    [
+      "waiting/rebalance",
+      ["Heartbeat", "Produce"],
+      {},
+      `hold 1 | ${REBALANCE} | +5 s | release held 1`,
+    ],
+    [
+      atDb("waiting/eviction"),
+      [],
+      {},
+      `${HANG} | One call to db hung | evict 5 | +5 s | ${END_OF_HANG}`,
+    ],
+    [
+      atDb("application-restart"),
+      [],
+      { exitMs: 20_000 },
+      `${HANG} | ${SIGTERM} | +8 s | ${END_OF_HANG} | +12 s | expire 5`,
+    ],
+    [
+      atDb("application-restart"),
+      [],
+      { exitMs: 20_000, application: { survivesKill: false } },
+      `${HANG} | ${SIGTERM} | +0.5 s | ${END_OF_HANG}`,
+    ],
+    [
+      "retrying/sigterm",
+      ["Fetch", "Produce"],
+      { exitMs: 9_000 },
+      `${PARTITION_ERROR} | +1 s | ${SIGTERM} | +3 s | end of ${PARTITION_ERROR} | +6 s | ${RESUME}`,
+    ],
+    [
+      atDb("retrying/rebalance"),
+      [],
+      {},
+      `error INSERT any | error 7 | The calls to db for one input failed with 40P01 | ${REBALANCE} | +5 s | end of error INSERT any | end of error 7`,
+    ],
+    [
+      atDb("retrying/kill"),
+      [],
+      {},
+      "failed with 40P01 | +3 s | SIGSTOP | discard error INSERT any | discard error 7 | application-crash of worker#2 | SIGKILL",
+    ],
+    [
+      "starting/slow-metadata",
+      ["Fetch", "Metadata", "Metadata"],
+      {},
+      `${SIGTERM} | expire 40000 and abort | Metadata delay-response 3000 | resume | +3 s | end of Metadata`,
+    ],
+    [
+      "starting/dependency-down",
+      [],
+      {},
+      `${SIGTERM} | expire 5 and abort | down | resume | The dependency db shut down with 57P01 | +5 s | end of down`,
+    ],
+    [
+      "starting/leaders-move",
+      ["Fetch", "Fetch", "Fetch"],
+      {},
+      `${SIGTERM} | ${RESUME} | move to 1`,
+    ],
+    ["backlog", ["Fetch", "Fetch"], {}, "pile up 1000 within 30000"],
+    [
+      "backlogged/sigterm",
+      ["Fetch", "Fetch"],
+      { feed: { haveArrived: () => false } },
+      `pile up 1000 within 30000 | +1 s | ${SIGTERM} | ${RESUME}`,
+    ],
+    [
+      "idle/sigterm",
+      ["Fetch"],
+      {},
+      `silence | input | markers | +12 s | ${SIGTERM} | ${RESUME} | input | end of silence`,
+    ],
+  ])("in %j at %j with %j", async ([step, requests, changes, expected]) => {
+    const { hasPlayed, calls } = await play(step, requests, changes);
+    expect(calls).toContain(expected);
+    expect([hasPlayed, calls.includes("skip")]).toEqual([true, false]);
+  });
+});

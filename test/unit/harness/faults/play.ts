@@ -1,0 +1,17 @@
+import { vi } from "vitest";
+import { playCombination } from "../../../../src/harness/faults/combinations/play.ts";
+import type { ScenarioStep } from "../../../../src/harness/faults/plan.ts";
+import { playScenario } from "../../../../src/harness/faults/play.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
+import type { StepContext } from "../../../../src/harness/faults/step-context.ts";
+
+/** Plays a built-in scenario or a combination to its end on fake timers. Resolves with whether it counts as played. */
+export async function playStep(step: ScenarioStep, context: StepContext): Promise<boolean> {
+  const scenario = BUILT_IN_SCENARIOS.get(step.scenario)!;
+  const playing =
+    "state" in scenario
+      ? playCombination(scenario, step, context)
+      : playScenario(scenario, step, context);
+  const [hasPlayed] = await Promise.all([playing, vi.runAllTimersAsync()]);
+  return hasPlayed;
+}
