@@ -10,7 +10,7 @@ import { scenarioRunOf } from "../play.ts";
 import type { StepContext } from "../step-context.ts";
 import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "../steps.ts";
 import { definitionOf } from "../table.ts";
-import type { HoldFate } from "../target.ts";
+import type { HoldFate, TargetSession } from "../target.ts";
 import type { CallSummary } from "../traffic-summary.ts";
 import type { Hold } from "../types.ts";
 import { CALL_ERRORS } from "./faults.ts";
@@ -302,5 +302,8 @@ function withAnyInstance(application: ApplicationControl): ApplicationControl {
 function endingWhen(isOver: () => boolean, context: StepContext): StepContext {
   const { session } = context;
   const isCancelled = async (): Promise<boolean> => isOver() || (await session.isCancelled());
-  return { ...context, session: { ...session, isCancelled } };
+  // A session is an instance of a class with private fields, so it cannot be copied.
+  const get = (_: TargetSession, name: keyof TargetSession) =>
+    name === "isCancelled" ? isCancelled : session[name].bind(session);
+  return { ...context, session: new Proxy(session, { get }) };
 }

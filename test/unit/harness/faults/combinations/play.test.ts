@@ -118,3 +118,31 @@ describe("the order of operations", () => {
     expect([hasPlayed, calls.includes("skip")]).toEqual([true, false]);
   });
 });
+
+test.for<[string, TriggerApi[], number, string]>([
+  [
+    "write-error",
+    ["Produce"],
+    2_000,
+    `${WRITE_ERROR} | +1.5 s | end of ${WRITE_ERROR} | ${RESUME}`,
+  ],
+  [
+    "commit-error",
+    ["OffsetCommit"],
+    9_000,
+    "OffsetCommit error COORDINATOR_NOT_AVAILABLE | +3 s | end of",
+  ],
+  [
+    "dependency-error",
+    [],
+    2_000,
+    "Each INSERT call to db failed with 40P01 | +1.5 s | end of error",
+  ],
+])(
+  "stopping/%s comes after the signal, and ends with the process at the latest",
+  async ([fault, requests, exitMs, expected]) => {
+    const { calls } = await play(`stopping/${fault}`, requests, { exitMs });
+    expect(calls).toContain(`${SIGTERM} | +0.5 s`);
+    expect(calls.split("SIGTERM")[1]).toContain(expected);
+  },
+);
