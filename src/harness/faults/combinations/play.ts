@@ -55,7 +55,6 @@ async function play(
   let hasResult = false;
   const context: StepContext = {
     ...outer,
-    application: outer.application && withAnyInstance(outer.application),
     log(sentence, isSkipped) {
       hasResult ||= isSkipped === true;
       outer.log(sentence, isSkipped);
@@ -136,10 +135,14 @@ function stepRunOf(
 ): StepRun {
   const { session, application } = context;
   const base = scenarioRunOf(context, step);
+  const anyInstance = { ...context, application: application && withAnyInstance(application) };
+  const lenient = scenarioRunOf(anyInstance, step);
   const durationMs = step.durationMs ?? (defaultMs === "outage" ? base.outageMs : defaultMs);
   const filters = callFiltersOf(step, application);
   const run: StepRun = {
     ...base,
+    crashApplicationAt: (port, whileFrozen) => lenient.crashApplicationAt(port, whileFrozen),
+    freezeApplication: (request) => lenient.freezeApplication(request),
     durationMs,
     canHoldOutput: step.endpoint === undefined ? base.canHoldOutput : filters.length > 0,
     pause: (ms, isOver) => pause(context, ms, isOver),
@@ -167,10 +170,13 @@ function stepRunOf(
     failCalls: (outcomes, options) => failCalls(run, step, { outcomes, ...options }, context),
     workOperations: () => workOperationsOf(application?.calls?.get(step.endpoint ?? "")),
     restart: ({ clientPort, request, hold }, hooks) =>
-      restartApplication(context, hold ?? request ?? clientPort, { holdMs: durationMs, ...hooks }),
-    handOver: ({ clientPort, hold }) => handOver(context, hold ?? clientPort, durationMs),
+      restartApplication(anyInstance, hold ?? request ?? clientPort, {
+        holdMs: durationMs,
+        ...hooks,
+      }),
+    handOver: ({ clientPort, hold }) => handOver(anyInstance, hold ?? clientPort, durationMs),
     async evict(clientPort) {
-      const instance = await application?.instanceAt(clientPort);
+      const instance = await anyInstance.application?.instanceAt(clientPort);
       return session.evictClients((await instance?.clientPorts()) ?? []);
     },
     senderOf: async ({ clientPort }) => (await application?.instanceAt(clientPort))?.name ?? null,

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
 import type { TriggerApi } from "../../../../../src/harness/faults/target.ts";
+import { FakeTarget } from "../fake-target.ts";
 import { type Changes, play } from "./support.ts";
 
 const SIGTERM = "application-restart of worker#2 | SIGTERM";
@@ -146,3 +147,24 @@ test.for<[string, TriggerApi[], number, string]>([
     expect(calls.split("SIGTERM")[1]).toContain(expected);
   },
 );
+
+describe("a request whose sender is a driver, or has exited,", () => {
+  function playWithoutSender(scenario: string, requests: TriggerApi[]) {
+    const target = new FakeTarget(requests);
+    const instanceAt = (port: number | null) =>
+      port === null ? target.application.instanceAt(port) : Promise.resolve(null);
+    return play(scenario, target, { application: { instanceAt } });
+  }
+
+  test("is not discarded for the kill of another process", async () => {
+    const result = await playWithoutSender("steady/kill", ["Produce", "Produce"]);
+    expect(result).toMatchObject({ hasPlayed: false, calls: "" });
+  });
+
+  test("does not count as the first work of an instance that has started", async () => {
+    const { calls } = await playWithoutSender("starting/leaders-move", ["Fetch", "Fetch", "Fetch"]);
+    expect(calls).toContain("application-restart of worker#1");
+    expect(calls).toContain("release 2");
+    expect(calls).not.toContain("move to");
+  });
+});
