@@ -13,11 +13,11 @@ const POLL_MS = 250;
 
 const clock = new SystemClock();
 
-/** `ScenarioRun.restartIfStopped` documents it. */
+/** `ScenarioRun.restartIfStopped` documents it. `error` is null if it is injected, so that no response has to show it. */
 export async function restartIfStopped(
   context: StepContext,
   request: HeldRequest,
-  error: string,
+  error: string | null,
   inject: () => Promise<void>,
   timeoutMs: number,
 ): Promise<void> {
@@ -25,13 +25,11 @@ export async function restartIfStopped(
   // A client that has stopped has no connection by which its process could be found.
   const instance = (await application?.instanceAt(request.clientPort)) ?? null;
   const startMs = clock.wallMs();
-  await inject();
-  const errors = await errorsOfWrite(context, startMs);
   const isSender = senderTest(context, instance, request);
+  await inject();
+  const mayHaveStopped = error === null || (await mayHaveFailed(context, startMs, error));
   await session.releaseAll(null);
-  // Rule `stated-scope`. A process may have got the error unseen, and then still needs its restart.
-  if (errors?.includes(error) !== true) log(`The write got no response with ${error}.`, true);
-  if (errors?.length === 0) return;
+  if (!mayHaveStopped) return;
   if (instance === null || !(await hasStopped(context, instance, request, isSender, timeoutMs)))
     return;
   log(`The process "${instance.name}" neither went on nor exited, so it needed a restart.`);
@@ -40,6 +38,19 @@ export async function restartIfStopped(
   );
   const only = { instanceAt: () => Promise.resolve(instance) };
   await restartApplication({ ...context, application: only }, null);
+}
+
+/** Whether the write may have failed. The step has nothing to test unless a response shows `error`. */
+async function mayHaveFailed(
+  context: StepContext,
+  startMs: number,
+  error: string,
+): Promise<boolean> {
+  const errors = await errorsOfWrite(context, startMs);
+  // Rule `stated-scope`. A process may have got the error unseen, and then still needs its restart.
+  if (errors?.includes(error) !== true)
+    context.log(`The write got no response with ${error}.`, true);
+  return errors?.length !== 0;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
-import type { TriggerApi } from "../../../../../src/harness/faults/target.ts";
+import type { TargetSession, TriggerApi } from "../../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { type Changes, play } from "./support.ts";
 
@@ -167,4 +167,29 @@ describe("a request whose sender is a driver, or has exited,", () => {
     expect(calls).toContain("release 2");
     expect(calls).not.toContain("move to");
   });
+});
+
+test.for([
+  [
+    "restarts a process whose producer has stopped, although it writes to another topic",
+    ["Produce"],
+    true,
+  ],
+  [
+    "leaves a process alone that has replaced its producer during the fault",
+    ["Produce", "Produce"],
+    false,
+  ],
+] as const)("write-rejection %s", async ([, requests, isRestarted]) => {
+  const [writerIds, lastWrite] = [new Set(["app"]), { timestampMs: Infinity, errors: [] }];
+  setTimeout(() => writerIds.add("replacement"), 1_000);
+  const application = { writes: new Map([["worker#2", { writerIds, lastWrite }]]) };
+  const instant = await new FakeTarget(requests, ["app", "replacement"]).open({
+    scenario: null,
+    apis: [],
+  });
+  const next: TargetSession["next"] = async (query) =>
+    (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
+  const { calls } = await play("write-rejection", [], { application, session: { next } });
+  expect([calls.includes("SIGTERM"), calls.includes("skip")]).toEqual([isRestarted, false]);
 });
