@@ -99,13 +99,19 @@ export type StateName = keyof typeof STATES;
 
 /** Output that cannot be held, as on its way to a file, leaves the application in the steady state. */
 async function playWaiting(run: StepRun, fault: BoundFault, first: Moment): Promise<unknown> {
-  if (!run.canHoldOutput) return fault.inject(first);
+  const isOnlyHold = fault.subject === "nothing";
+  if (!run.canHoldOutput) {
+    if (!isOnlyHold) return fault.inject(first);
+    run.skip("The application's output cannot be held.");
+    return false;
+  }
   await spreadLeaders(run);
   await learnCommitInterval(run);
   const hold = (await holdLateOutput(run)) ?? (await run.holdOutput());
   // A hold that only aims a signal is no fault of its own.
   if (hold !== null)
     return injectBehind(run, fault, fault.subject === "process" ? hold : await run.record(hold));
+  if (isOnlyHold) return false;
   // The search has released the first request.
   const request = await run.next(fault.apis);
   return request !== null && fault.inject({ clientPort: request.clientPort, request });

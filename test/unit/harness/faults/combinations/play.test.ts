@@ -193,3 +193,10 @@ test.for([
   const { calls } = await play("write-rejection", [], { application, session: { next } });
   expect([calls.includes("SIGTERM"), calls.includes("skip")]).toEqual([isRestarted, false]);
 });
+
+test.for<[string, Changes["application"], object]>([
+  ["has nothing to test if no output can be held", { output: undefined }, { calls: "skip" }],
+  ["misses if no output comes", { dependencies: undefined }, { hasPlayed: false }],
+])("waiting/none %s", async ([, application = {}, expected]) => {
+  expect(await play("waiting/none", ["Fetch", "Fetch"], { application })).toMatchObject(expected);
+});
