@@ -242,7 +242,8 @@ async function playIdle(
   await run.allowTraffic();
   await feed.whileSilent(async () => {
     const isPrompt = await deliversOne();
-    const last = await feed.endWithMarkers();
+    // The cluster may deny the transactions, and an input that was not accepted owes no output.
+    const last = (await feed.endWithMarkers()).filter((input) => input !== null);
     await run.pause(run.durationMs);
     await run.pause(isPrompt ? OUTPUT_DELAY_MS : 0, () => feed.haveArrived(last));
     const hasDelivered = isPrompt && feed.haveArrived(last);

@@ -200,3 +200,32 @@ test.for<[string, Changes["application"], object]>([
 ])("waiting/none %s", async ([, application = {}, expected]) => {
   expect(await play("waiting/none", ["Fetch", "Fetch"], { application })).toMatchObject(expected);
 });
+
+describe("the state idle", () => {
+  /** The inputs are 1 before the markers, 4 with them, and 5 after the fault. */
+  function playIdle(missing: readonly number[], markers: readonly (number | null)[] = [4]) {
+    const inputs = [1, 5];
+    const feed: Changes["feed"] = {
+      send: () => Promise.resolve(inputs.splice(0, 1)),
+      endWithMarkers: () => Promise.resolve(markers),
+      haveArrived: (some) => some.every((input) => input !== null && !missing.includes(input)),
+    };
+    return play("idle/leaders-move", ["Fetch"], { feed });
+  }
+
+  test.for<[string, number[], string]>([
+    [
+      "waits for output that a silence without the fault has delivered",
+      [5],
+      "move to 1 | +7 s | wait while idle",
+    ],
+    ["only warns if all output needs later input", [1, 4, 5], "+7 s | warning | move to 1"],
+    ["only warns if the output before a marker does", [4, 5], "+7 s | warning | move to 1"],
+  ])("%s", async ([, missing, expected]) => {
+    expect((await playIdle(missing)).calls).toBe(`silence | ${expected} | end of silence`);
+  });
+
+  test("does not warn of inputs whose transactions were denied", async () => {
+    expect((await playIdle([], [null])).calls).toBe("silence | move to 1 | end of silence");
+  });
+});
