@@ -75,10 +75,9 @@ export async function learnCommitInterval(run: ScenarioRun): Promise<void> {
  * Gives a sink topic a second leader, if earlier faults have left it only one. A broker serves the requests of a
  * connection in order, so a held write would otherwise hold those to all partitions.
  */
-export async function spreadLeaders(run: ScenarioRun): Promise<void> {
-  const topics = run.output?.topics ?? [];
-  if (topics.length === 0) return;
-  const [first, ...others] = (await run.partitions()).filter(({ topic }) => topic === topics[0]);
+export async function spreadLeaders(run: ScenarioRun, sink = run.output?.topics[0]): Promise<void> {
+  if (sink === undefined) return;
+  const [first, ...others] = (await run.partitions()).filter(({ topic }) => topic === sink);
   const leader = first?.isr.find((id) => id !== first.leader);
   if (first === undefined || leader === undefined || others.length === 0) return;
   if (others.every((each) => each.leader === first.leader))

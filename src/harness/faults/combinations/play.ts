@@ -146,6 +146,7 @@ function stepRunOf(
     crashApplicationAt: (port, whileFrozen) => lenient.crashApplicationAt(port, whileFrozen),
     freezeApplication: (request) => lenient.freezeApplication(request),
     durationMs,
+    topic: step.topic,
     canHoldOutput: step.endpoint === undefined ? base.canHoldOutput : filters.length > 0,
     pause: (ms, isOver) => pause(context, ms, isOver),
     warn: (sentence) => application?.warn?.(sentence),

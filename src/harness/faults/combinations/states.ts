@@ -105,7 +105,7 @@ async function playWaiting(run: StepRun, fault: BoundFault, first: Moment): Prom
     run.skip("The application's output cannot be held.");
     return false;
   }
-  await spreadLeaders(run);
+  await spreadLeaders(run, run.topic);
   await learnCommitInterval(run);
   const hold = (await holdLateOutput(run)) ?? (await run.holdOutput());
   // A hold that only aims a signal is no fault of its own.

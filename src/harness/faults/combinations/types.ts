@@ -94,6 +94,8 @@ export interface RestartHooks {
 export interface StepRun extends ScenarioRun {
   /** How long the fault lasts, or the state in which it comes, in milliseconds. */
   readonly durationMs: number;
+  /** The topic that is the step's output, if it names one. */
+  readonly topic: string | undefined;
   /** Resolves after `durationMs`, or as soon as `isOver` returns true or the run is ending. Requests that are held stay so. */
   pause(durationMs: number, isOver?: () => boolean): Promise<void>;
   /** Adds a sentence to the warnings of the report. */

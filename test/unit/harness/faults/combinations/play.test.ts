@@ -229,3 +229,15 @@ describe("the state idle", () => {
     expect((await playIdle([], [null])).calls).toBe("silence | move to 1 | end of silence");
   });
 });
+
+test("the state waiting gives a second leader to the sink at which it aims", async () => {
+  const target = new FakeTarget(["Produce", "Produce"]);
+  target.partitions = [0, 1].map((partition) => ({
+    topic: "audit",
+    partition,
+    leader: 1,
+    isr: [1, 2],
+  }));
+  const { calls } = await play({ scenario: "waiting/none", topic: "audit" }, target);
+  expect(calls).toContain("move to 2 | hold 1");
+});
