@@ -96,8 +96,11 @@ function possibleOutcomeOf(
   return fault !== undefined && isDeadlock(fault) && !mayLock ? outcomes.tcp : fault;
 }
 
+/** Leaves out the operations that a fault would wait for in vain, such as a migration's at the start. */
 function namesOf(calls: CallSummary | undefined): string[] {
-  return calls?.operations.map(({ name }) => name) ?? [];
+  return (calls?.operations ?? []).flatMap(({ name, carriesInput, interval }) =>
+    carriesInput || interval.isSteady ? name : [],
+  );
 }
 
 /**

@@ -18,7 +18,7 @@ afterEach(() => void vi.useRealTimers());
 
 interface Setup {
   readonly protocol?: DependencyProtocol;
-  /** The operations so far, the most frequent first. A `+` marks those that carry ids. */
+  /** The operations so far, the most frequent first. A `+` marks those that carry ids, and a `-` those that do not recur. */
   readonly operations?: readonly string[];
   readonly isHit?: (rule: CallRule) => boolean;
   readonly hasPendingInput?: boolean;
@@ -56,9 +56,9 @@ function setUp({
     isSilent,
     interval,
     operations: operations.map((each) => ({
-      name: each.replace("+", ""),
+      name: each.replace(/[+-]/, ""),
       carriesInput: each.endsWith("+"),
-      interval,
+      interval: { ...interval, isSteady: !each.endsWith("-") },
     })),
   };
   const player = new PlanPlayer({
@@ -155,7 +155,7 @@ describe("a fault on a dependency", () => {
 
   test.for<[string, string[]]>([
     ["only reads", ["SELECT+"]],
-    ["wrote only at its start", ["SELECT+", "INSERT"]],
+    ["wrote only at its start", ["SELECT+", "INSERT-"]],
   ])("is a reset instead of a deadlock if the application %s", async ([, operations]) => {
     const isHit = ({ fault }: CallRule) => fault.action !== "error";
     const { rules, results, play } = setUp({ operations, isHit });
