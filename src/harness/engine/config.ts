@@ -223,6 +223,10 @@ function withBuiltInScenarios(
 ): Scenarios {
   const scenarios = new Map(BUILT_IN_SCENARIOS);
   for (const [name, scenario] of own) {
+    if (name.includes("/"))
+      throw invalid(
+        `run: the scenario name "${name}" has a "/", which is reserved for STATE/FAULT. Choose another name.`,
+      );
     if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
       throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
     }

@@ -62,6 +62,7 @@ describe("the options of run()", () => {
     [{ scenarios: { "lost-ack": mine } }, '"lost-ack" is already in use'],
     [{ skip: ["lost-akc"] }, 'Unknown scenario "lost-akc" in --skip'],
     [{ skip: ["lost-ack"], faults: ["lost-ack"] }, "--skip leaves out lost-ack, but --faults"],
+    [{ scenarios: { "team/mine": mine } }, "reserved for STATE/FAULT"],
     [{ scenarios: { all: mine } }, '"all" is already in use'],
   ])("reject %j", ([options, message]) => {
     expect(() => configOf({ command, ...options })).toThrow(message);
