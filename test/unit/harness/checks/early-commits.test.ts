@@ -132,3 +132,13 @@ test.for([
   run.commit(10);
   expect(run.view).toMatchObject({ commitIntervalMs: 1_000, isLearningInterval: false });
 });
+
+test("a group that never commits is awaited only for as long as a first commit may take", () => {
+  const run = new Pipeline();
+  run.send("Heartbeat", { group: "billing" });
+  run.send("Fetch", { topic: "orders" });
+  run.readSink(30, []);
+  expect(run.view).toMatchObject({ isLearningInterval: true });
+  run.readSink(10, []);
+  expect(run.view).toMatchObject({ isLearningInterval: false });
+});

@@ -623,6 +623,18 @@ describe("at the end, an input that has not arrived", () => {
   });
 });
 
+test.for([true, false])(
+  "input that waits in a silence is a stall, unless it arrives there: %s",
+  (arrives) => {
+    const run = pipeline();
+    run.accept(0);
+    run.wait({ goal: "idle" }, (second) => run.deliver(() => arrives && second > 10));
+    run.wait("recovery", () => work(run));
+    run.wait("end", () => run.deliver());
+    expect(run.finish()).toMatchObject({ stalls: arrives ? [] : [{ count: 1 }], doubts: [] });
+  },
+);
+
 describe("a run", () => {
   const EXIT = { kind: "application-exit", status: "exited", code: 0, hasStarted: true } as const;
   const INTERRUPTION = { kind: "interruption", signal: "SIGINT", isRegularEnd: false } as const;

@@ -1,6 +1,8 @@
 import { expect, test } from "vitest";
+import { feedControlOf } from "../../../../../src/harness/application/delivery/feeds/control.ts";
 import type { Feed } from "../../../../../src/harness/application/delivery/feeds/feed.ts";
 import { Feeder } from "../../../../../src/harness/application/delivery/feeds/feeder.ts";
+import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 
 function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ partition: 0 })) {
@@ -125,5 +127,60 @@ test.for(["timeout", "stop"])(
     if (end === "stop") void feeder.stop();
     else await clock.advance(30_000);
     expect(await sending).toEqual(["2"]);
+  },
+);
+
+/** Returns a feeder whose application has delivered four inputs per second for ten seconds. */
+async function withSlowApplication(send?: Feed["send"]) {
+  const run = start(null, send);
+  for (let arrived = 1; arrived <= 40; arrived += 1) {
+    await run.clock.advance(250);
+    run.feeder.onProgress(arrived, arrived - 1);
+  }
+  const control = feedControlOf({
+    ...{ feed: { maxInFlight: 2, send: () => expect.unreachable() }, isStored: true },
+    ...{ timeline: { append: () => undefined }, deliveries: new Deliveries(), inputOf: Number },
+    ...{ feeder: run.feeder, clock: run.clock },
+  });
+  const countIn = async (durationMs: number): Promise<number> => {
+    const { length } = run.ids;
+    await run.clock.advance(durationMs);
+    return run.ids.length - length;
+  };
+  return { ...run, control, countIn };
+}
+
+test("keeps a rate just above the application's during a step, although nothing arrives", async () => {
+  const { feeder, countIn } = await withSlowApplication();
+  feeder.holdRate(true);
+  expect(await countIn(20_000)).toBeOneOf([100, 101]);
+  feeder.holdRate(false);
+  expect(await countIn(20_000)).toBeLessThanOrEqual(41);
+});
+
+test("a silence outlasts the end of a pause, and ends although its action fails", async () => {
+  const { feeder, control, countIn } = await withSlowApplication();
+  const silence = control.whileSilent(async () => {
+    feeder.isPaused = false;
+    throw new Error(`${await countIn(5_000)} inputs`);
+  });
+  await expect(silence).rejects.toThrow(/^0 inputs/);
+  expect(await countIn(5_000)).toBeGreaterThan(0);
+});
+
+test.for([
+  [50, 50],
+  [1_000, 120],
+] as const)(
+  "a pile of %i inputs for one partition has %i, within 30 seconds of work",
+  async ([count, length]) => {
+    const besides: (string | undefined)[] = [];
+    const { control } = await withSlowApplication((_id, _variant, beside) => {
+      besides.push(beside);
+      return Promise.resolve({ partition: 0 });
+    });
+    const inputs = await control.pileUp(count, 30_000);
+    expect(inputs).toHaveLength(length);
+    expect(new Set(besides.slice(-length))).toEqual(new Set([String(inputs[0])]));
   },
 );

@@ -354,3 +354,17 @@ describe("a dependency", () => {
     expect(await stateAfter({ calls: withoutIds(0, 1, 2, 3, 4) })).toEqual(["passed", undefined]);
   });
 });
+
+test.for([
+  [undefined, ["", " for 122 s"]],
+  [10_000, ["", " for 32 s", " for 122 s"]],
+  [130_000, [""]],
+] as const)(
+  "an outage of %s ms is repeated just past each longer timeout",
+  async ([outageMs, lengths]) => {
+    const { report } = await exploreModel({}, { faults: ["write-outage"], outageMs });
+    expect(report.exploration.points.map(({ id }) => id).sort()).toEqual(
+      lengths.map((length) => `Scenario: write-outage${length}`).sort(),
+    );
+  },
+);

@@ -4,6 +4,7 @@ import { configOf } from "../../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../../src/harness/faults/scenarios/built-in.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
 
 function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
@@ -89,7 +90,7 @@ describe("a round", () => {
       append({ kind: "process-start", process: "load", isDriver: true });
       append({ kind: "process-exit", process: "seed", ownCode: 0 });
       send("Fetch", { count: 5 });
-      const played = Array.from({ length: 4 }, next).flat();
+      const played = Array.from({ length: 40 }, next).flat();
       const crashes = played.filter(({ scenario }) => scenario === "application-crash");
       expect(crashes.map(({ process }) => process)).toEqual(expected);
       expect(rounds.planned().filter(({ id }) => id.startsWith("application-crash"))).toHaveLength(
@@ -267,9 +268,10 @@ describe("a dependency", () => {
   test("gets the default scenarios without any Kafka request, and must meet them", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     for (const input of [0, 1]) append(callTo("db", [input]));
-    const names = ["error", "error-once", "down", "lost-response"].map(
-      (name) => `dependency-${name}`,
-    );
+    const names = [
+      ...["starting/dependency-down", "stopping/dependency-error"],
+      ...["error", "flaky", "lost-response", "down"].map((name) => `dependency-${name}`),
+    ];
     expect(rounds.planned().map(({ id }) => id)).toEqual(names.map((name) => `${name} at db`));
     expect(finishRound()).toEqual(names);
   });
@@ -290,15 +292,13 @@ describe("a dependency", () => {
     for (const [operation, count] of Object.entries(counts))
       statements(operation, count).forEach(append);
     const expected = [undefined, ...operations];
-    expect(expected.map(() => next()[0])).toMatchObject(
-      expected.map((operation) => ({ operation })),
-    );
+    expect(expected.map(() => next()[0]!.operation)).toEqual(expected);
     expect(next()).toEqual([]);
     expect(rounds.planned().map(({ id }) => id)).toEqual([`${name} at db`]);
   });
 
   test("is waited for only once at a write that only follows faults", () => {
-    const { append, next } = setUp("dependency-error,dependency-down", options);
+    const { append, next } = setUp("dependency-error,dependency-lost-response", options);
     [...statements("INSERT", 20), ...statements("UPDATE", 5)].forEach(append);
     const aims: (string | undefined)[] = [];
     for (let step; (step = next()[0]) !== undefined;) {
@@ -307,7 +307,7 @@ describe("a dependency", () => {
       const outcome = step.operation === "UPDATE" ? "missed" : "hit";
       append({ kind: "step-end", name: step.scenario, steps: [], outcome });
     }
-    expect(aims).toEqual([undefined, "INSERT", "UPDATE", undefined, "INSERT"]);
+    expect(aims).toEqual([undefined, undefined, "INSERT", "INSERT", "UPDATE"]);
   });
 
   test("that is the schema registry has its own scenario, which is not mentioned before a call", () => {
@@ -320,7 +320,7 @@ describe("a dependency", () => {
   test("that is only called at a start is tried once, and not planned", () => {
     const { append, rounds, finishRound } = setUp("default", options);
     for (let count = 0; count < 20; count += 1) append(callTo("db", []));
-    expect([rounds.planned(), finishRound("missed")]).toEqual([[], ["dependency-error"]]);
+    expect([rounds.planned(), finishRound("missed")]).toEqual([[], ["starting/dependency-down"]]);
   });
 
   test.for([false, true])(
@@ -356,6 +356,81 @@ describe("a dependency", () => {
     for (const phase of ["faults", "stopping"] as const) append({ kind: "phase", phase });
     for (let count = 0; count < 2; count += 1) append(callTo("db", []));
     expect(rounds.planned()).toEqual([]);
+  });
+
+  /** Returns a run whose application writes to two sinks, another topic, a database and a cache without ids. */
+  function withOutputs(faults: string) {
+    const run = setUp(faults, { ...options, expect: ["topic:out", "topic:audit"] });
+    for (const topic of ["out", "audit", "logs"]) run.send("Produce", { topic, count: 5 });
+    for (const input of [0, 1]) [callTo("db", [input]), callTo("cache", [])].forEach(run.append);
+    return run;
+  }
+
+  test.for([
+    ["retrying/sigterm", [" to out", " to audit", " at db"]],
+    ["write-outage", [" to out", " to audit"]],
+    ["dependency-down", [" at db", " at cache"]],
+    ["idle/sigterm", [""]],
+  ] as const)("among other outputs gives %s the aims %j", ([name, labels]) => {
+    const ids = withOutputs(name)
+      .rounds.planned()
+      .map(({ id }) => id);
+    expect(ids).toEqual(labels.map((label) => name + label));
+  });
+
+  test("among other outputs gets each kind of step before any repetition, and no restart after the other steps", () => {
+    const names = withOutputs("default")
+      .finishRound()
+      .map((each) => each.split(" ")[0]!);
+    const isRestart = (name: string) => BUILT_IN_SCENARIOS.get(name)?.stage === "restarting";
+    const stages = [names.filter(isRestart), names.filter((name) => !isRestart(name))];
+    expect(stages.flat()).toEqual(names);
+    for (const stage of stages) {
+      const kinds = [...new Set(stage)];
+      expect(stage.slice(0, kinds.length)).toEqual(kinds);
+      expect(stage.length).toBeGreaterThan(kinds.length);
+    }
+  });
+
+  describe("on an error path", () => {
+    /** Plays a round in whose steps `provoke` writes, and returns the error path of each step. */
+    function pathsOf(
+      name: string,
+      provoke: (run: ReturnType<typeof setUp>, index: number) => void,
+    ) {
+      const run = setUp(name, options);
+      run.send("Produce", { topic: "out" });
+      statements("INSERT", 2).forEach(run.append);
+      const paths: ScenarioStep["errorPath"][] = [];
+      for (let step; (step = run.next()[0]) !== undefined;) {
+        provoke(run, paths.push(step.errorPath) - 1);
+        run.append({ kind: "step-end", name, steps: [], outcome: "hit" });
+        run.send("Produce", { topic: `between-steps-${paths.length}` });
+      }
+      return paths;
+    }
+
+    test("fails too when the step is repeated, as does the write that this provokes", () => {
+      const paths = pathsOf("dependency-down", ({ send, append }, index) => {
+        for (const topic of ["out", "retries"]) send("Produce", { topic });
+        if (index > 0) [...statements("SELECT", 1), ...statements("DELETE", 1)].forEach(append);
+      });
+      const [retries, deletes] = [{ topic: "retries" }, { endpoint: "db", operation: "DELETE" }];
+      expect(paths).toEqual([undefined, [retries], [retries, deletes]]);
+    });
+
+    test("is not followed after a step that fails no output", () => {
+      expect(pathsOf("idle/sigterm", ({ send }) => send("Produce", { topic: "retries" }))).toEqual([
+        undefined,
+      ]);
+    });
+
+    test("is followed at most six times", () => {
+      const paths = pathsOf("write-outage", ({ send }, index) =>
+        send("Produce", { topic: `retry-${index}` }),
+      );
+      expect(paths).toHaveLength(1 + 6);
+    });
   });
 
   test("is needed for its scenarios to be in a set", () => {

@@ -1,8 +1,15 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { ApplicationControl } from "../../../../../src/harness/faults/application.ts";
+import { COMBINATIONS } from "../../../../../src/harness/faults/combinations/table.ts";
+import { SCHEMA_REGISTRY } from "../../../../../src/harness/faults/dependency.ts";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
-import type { TargetSession, TriggerApi } from "../../../../../src/harness/faults/target.ts";
+import {
+  type TargetSession,
+  TRIGGER_APIS,
+  type TriggerApi,
+} from "../../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "../fake-target.ts";
-import { type Changes, play } from "./support.ts";
+import { type Changes, OUTPUT, play } from "./support.ts";
 
 const SIGTERM = "application-restart of worker#2 | SIGTERM";
 const RESUME = "expire 40000 and abort | resume";
@@ -240,4 +247,95 @@ test("the state waiting gives a second leader to the sink at which it aims", asy
   }));
   const { calls } = await play({ scenario: "waiting/none", topic: "audit" }, target);
   expect(calls).toContain("move to 2 | hold 1");
+});
+
+describe("an outage", () => {
+  test.for([
+    ["write-outage", false, "+7 s"],
+    ["dependency-down", false, "+7 s"],
+    // Such an application may have a durable buffer.
+    ["write-outage", true, "+35 s"],
+  ] as const)(
+    "in %s, with a commit past a missing output after 7 s and earlier ones: %s, ends at %s",
+    async ([name, hasCommittedEarly, end]) => {
+      const output = { ...OUTPUT, hasCommittedEarly };
+      const earlyCommit = { topic: "orders", partition: 0, offset: 7, clientPort: 40_000 };
+      setTimeout(() => Object.assign(output, { earlyCommit, hasCommittedEarly: true }), 6_950);
+      const { calls } = await play(name, ["Produce"], { application: { output } });
+      expect(calls).toContain(`${end} | end of`);
+    },
+  );
+
+  test("ends with the run", async () => {
+    const endMs = Date.now() + 2_000;
+    const session = { isCancelled: () => Promise.resolve(Date.now() >= endMs) };
+    expect((await play("write-outage", ["Produce"], { session })).calls).toContain("+2 s | end of");
+  });
+});
+
+test("the writes of an error path fail from before the step until after it", async () => {
+  const errorPath = [{ topic: "retries" }, { endpoint: "db", operation: "DELETE" }];
+  const retries = "Produce error NOT_LEADER_OR_FOLLOWER retries";
+  expect((await play({ scenario: "write-outage", errorPath }, ["Produce"])).calls).toBe(
+    `drop-request DELETE | ${retries} | ${WRITE_ERROR} | +35 s | end of ${WRITE_ERROR} | end of drop-request DELETE | end of ${retries}`,
+  );
+});
+
+test("a hold and an error path end if the fault fails", async () => {
+  const target = new FakeTarget([]);
+  target.injectError = new Error("no cluster");
+  const step = {
+    ...atDb("waiting/rebalance"),
+    errorPath: [{ endpoint: "db", operation: "DELETE" }],
+  };
+  await expect(play(step, target)).rejects.toThrow("no cluster");
+  expect(target.calls.join(" | ")).toContain(
+    `${END_OF_HANG} | end of the fault on the dependency | end of drop-request DELETE`,
+  );
+});
+
+test("the state starting has nothing to test if the new process sends no such request", async () => {
+  expect((await play("starting/slow-metadata", ["Fetch"])).calls).toMatch(
+    /skip.*resume|resume.*skip/,
+  );
+});
+
+test("schema-registry-error restarts each caller, and fails only the registry", async () => {
+  const target = new FakeTarget([]);
+  const call = {
+    id: 1,
+    clientPort: 5,
+    endpoint: SCHEMA_REGISTRY,
+    protocol: "http",
+    operation: "GET",
+    inputs: [],
+  } as const;
+  const schemaRegistry: ApplicationControl["schemaRegistry"] = {
+    callers: async () => [
+      (await target.application.instanceAt(null))!,
+      (await target.application.instanceAt(5))!,
+    ],
+    add: () => ({ hits: [call], waitForHit: () => Promise.resolve(call), end: () => undefined }),
+  };
+  const { calls, sentences } = await play("schema-registry-error", target, {
+    application: { schemaRegistry },
+  });
+  expect(calls).toMatch(
+    /restart of worker#1 .* 503 \| \+8 s \| application-restart of worker#2 .* 503$/,
+  );
+  expect(sentences).toContain("Each GET call to the schema registry failed with 503.");
+});
+
+test("each state hits with each fault that it does not rule out", async () => {
+  const all = Object.keys(TRIGGER_APIS) as TriggerApi[];
+  const failed: string[] = [];
+  for (const [scenario, { isForSchemaRegistry }] of COMBINATIONS) {
+    if (isForSchemaRegistry) continue;
+    const step = { scenario, durationMs: 0 };
+    const { hasPlayed, calls } = await play(step, [...all, ...all, ...all, ...all], {
+      protocol: "http",
+    });
+    if (!hasPlayed || calls.includes("skip")) failed.push(`${scenario}: ${calls}`);
+  }
+  expect(failed).toEqual([]);
 });
