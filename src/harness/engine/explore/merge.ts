@@ -106,8 +106,8 @@ function mergeSurveys(surveys: readonly Survey[]): Survey | null {
     ),
     scenarios: distinctBy(
       surveys.flatMap((each) => each.scenarios),
-      ({ name, topic, endpoint, operation, process }) =>
-        [name, topic, endpoint, operation, process].join(),
+      ({ name, topic, endpoint, operation, process, outageMs }) =>
+        [name, topic, endpoint, operation, process, outageMs].join(),
     ),
   };
 }
