@@ -72,8 +72,8 @@ test("the scenarios with which a run begins follow the routine events", async ()
   const first = steps.indexOf("Heartbeat rebalance") + 1;
   expect(steps.slice(first, first + 3)).toEqual([
     "application-crash",
+    "write-rejection",
     "application-crash-before-commit",
-    "revocation",
   ]);
 });
 

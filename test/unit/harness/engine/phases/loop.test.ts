@@ -109,8 +109,8 @@ test("a set has its restarts and rebalances first", () => {
   const order = [
     "application-crash",
     "revocation",
-    "backlog",
     "aborted-transaction",
+    "backlog",
     "lost-ack",
     "invalid-input",
   ];
