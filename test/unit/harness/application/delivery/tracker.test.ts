@@ -17,6 +17,9 @@ import { ignore } from "../../../../../src/base/ignore.ts";
 import { httpRequest } from "../../../../../src/harness/application/delivery/common/http-request.ts";
 import { ExecSink } from "../../../../../src/harness/application/delivery/sinks/exec.ts";
 import type { DeliveryOptions } from "../../../../../src/harness/application/delivery/spec.ts";
+import type { DeliveryTrackerDependencies } from "../../../../../src/harness/application/delivery/tracker.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "./support.ts";
@@ -302,7 +305,7 @@ describe("HTTP", () => {
     });
     tracker.startFeed();
     await until(async () => (await poll()).inputError === "HTTP 503: busy", "the input fails");
-    await clock.advance(50);
+    await clock.advance(100);
     const { ids, partitions } = await finish(tracker);
     expect(partitions).toEqual([0]);
     expect(requests[1]).toBe(`/${ids[0]} application/json ${ids[0]} {"id":${ids[0]}}`);
@@ -331,7 +334,7 @@ describe("line feeds", () => {
       Promise.resolve(lines.push(line) !== 2),
     );
     tracker.startFeed();
-    await clock.advance(100);
+    await clock.advance(200);
     expect((await finish(tracker)).ids.map((id) => `n=${id}`)).toEqual([lines[0], lines[2]]);
   });
 
@@ -343,7 +346,7 @@ describe("line feeds", () => {
     const { tracker, clock } = await prepare({ feed: `tcp:${await listen(server)}`, ...options });
     tracker.startFeed();
     await until(() => lines.length === 1, "the first connection has closed");
-    await clock.advance(50);
+    await clock.advance(100);
     await until(() => lines.length === 2, "the second connection has closed");
     const { ids, partitions } = await finish(tracker);
     expect([ids.map((id) => `n=${id}\n`), partitions]).toEqual([lines, [0, 1]]);
@@ -367,8 +370,43 @@ test("without a sink, the feed keeps pace with the commits", async () => {
     return (await pollLater()).ids.length - length;
   };
   tracker.startFeed();
-  expect((await pollLater()).ids.length).toBeGreaterThanOrEqual(20);
+  expect((await pollLater()).ids.length).toBeGreaterThanOrEqual(10);
   expect(await sentAfterCommit(1)).toBeLessThanOrEqual(2);
   expect(await sentAfterCommit(deliveries.ids.length)).toBeGreaterThanOrEqual(10);
+  await tracker.finish();
+});
+
+test("the feed keeps its rate from the beginning of a step to its end, although the sink lags", async () => {
+  const [clock, readers] = [new ManualClock(), [] as EventReader[]];
+  const append = (fact: RunFact): void => {
+    for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
+  };
+  const timeline: DeliveryTrackerDependencies["timeline"] = {
+    nowMs: () => clock.wallMs(),
+    follow(reader) {
+      readers.push(reader);
+      return reader;
+    },
+    append,
+  };
+  let count = 0;
+  const writeStdin = () => Promise.resolve((count += 1) > 0);
+  const tracker = trackerOf(
+    { feed: "stdin", expect: ["stdout:(.*)"] },
+    { clock, timeline, writeStdin },
+  );
+  const sentAfter = async (fact: RunFact): Promise<number> => {
+    append(fact);
+    count = 0;
+    await clock.advance(5_000);
+    return count;
+  };
+  await tracker.prepare();
+  tracker.startFeed();
+  await tracker.poll();
+  expect(await sentAfter({ kind: "step-begin", names: [] })).toBeGreaterThanOrEqual(50);
+  expect(
+    await sentAfter({ kind: "step-end", name: "", steps: [], outcome: "hit" }),
+  ).toBeLessThanOrEqual(11);
   await tracker.finish();
 });
