@@ -31,7 +31,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/server": "kafka < monitor < records < .",
   "src/harness":
     "timeline < codecs, faults < wire < checks < report < control < targets < application < engine",
-  "src/harness/faults": ". < scenarios < outcomes",
+  "src/harness/faults":
+    "application.ts, dependency.ts, faults.ts, held-output.ts, plan.ts, steps.ts, target.ts, types.ts < combinations < . < scenarios < outcomes",
   "src/harness/wire": ". < dependency, kafka",
   "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
   "src/harness/checks":

@@ -3,7 +3,7 @@ import { ignore } from "../../base/ignore.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { sleep } from "../../client/wait.ts";
 import type { ApplicationControl } from "./application.ts";
-import { playCombination } from "./combinations/play.ts";
+import { playCombination } from "./play-combination.ts";
 import { playDependencyStep } from "./dependency-steps.ts";
 import { nodesOf, playFaultSteps } from "./fault-steps.ts";
 import type { Capability } from "./faults.ts";

@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import { playCombination } from "../../faults/combinations/play.ts";
+import { playCombination } from "../../faults/play-combination.ts";
 import { playScenario } from "../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";

@@ -1,5 +1,5 @@
 import { vi } from "vitest";
-import { playCombination } from "../../../../src/harness/faults/combinations/play.ts";
+import { playCombination } from "../../../../src/harness/faults/play-combination.ts";
 import type { ScenarioStep } from "../../../../src/harness/faults/plan.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";

@@ -1,22 +1,22 @@
-// Plays a state and a fault. This file alone in its folder knows the session and the application.
-import { delay, SystemClock } from "../../../base/clock.ts";
-import { DEFAULT_TIMEOUT_MS } from "../../../client/wait.ts";
-import { handOver, restartApplication } from "../application-faults.ts";
-import type { ApplicationControl } from "../application.ts";
-import { errorFor, finalCallsOf, playOutcome, workOperationsOf } from "../dependency-steps.ts";
-import { type CallFilter, SCHEMA_REGISTRY } from "../dependency.ts";
-import { holdCalls, holdOutput, OUTPUT_WAIT_MS } from "../held-output.ts";
-import type { ScenarioStep } from "../plan.ts";
-import { scenarioRunOf } from "../play.ts";
-import { restartIfStopped } from "../restart-if-stopped.ts";
-import type { StepContext } from "../step-context.ts";
-import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "../steps.ts";
-import { definitionOf } from "../table.ts";
-import type { HoldFate, TargetSession } from "../target.ts";
-import type { CallSummary } from "../traffic-summary.ts";
-import type { Hold } from "../types.ts";
-import { CALL_ERRORS } from "./faults.ts";
-import type { BoundFault, CallOptions, CallOutcomes, Combination, StepRun } from "./types.ts";
+// Plays a state and a fault. Their definitions in combinations/ reach the session and the application only through this file.
+import { delay, SystemClock } from "../../base/clock.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../client/wait.ts";
+import { handOver, restartApplication } from "./application-faults.ts";
+import type { ApplicationControl } from "./application.ts";
+import { errorFor, finalCallsOf, playOutcome, workOperationsOf } from "./dependency-steps.ts";
+import { type CallFilter, SCHEMA_REGISTRY } from "./dependency.ts";
+import { holdCalls, holdOutput, OUTPUT_WAIT_MS } from "./held-output.ts";
+import type { ScenarioStep } from "./plan.ts";
+import { scenarioRunOf } from "./play.ts";
+import { restartIfStopped } from "./restart-if-stopped.ts";
+import type { StepContext } from "./step-context.ts";
+import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "./steps.ts";
+import { definitionOf } from "./table.ts";
+import type { HoldFate, TargetSession } from "./target.ts";
+import type { CallSummary } from "./traffic-summary.ts";
+import type { Hold } from "./types.ts";
+import { CALL_ERRORS } from "./combinations/faults.ts";
+import type { BoundFault, CallOptions, CallOutcomes, Combination, StepRun } from "./combinations/types.ts";
 
 const POLL_MS = 100;
 /** How long a client gets to retry a write. Most back off for 100 ms at first. */
