@@ -14,12 +14,12 @@ import type { CallTrigger, DependencyFault, DependencyStep } from "./plan.ts";
 import { isWrite, rankOf } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { definitionOf, protocolOfError } from "./table.ts";
-import type { CallSummary } from "./traffic-summary.ts";
+import type { CallSummary, OperationSummary } from "./traffic-summary.ts";
 
 /** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
 const POLL_MS = 100;
-/** The SQL statements that take row locks as a rule. */
-const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|COPY|CALL)$/;
+/** The SQL statements that take row locks as a rule. The data of a COPY follows too late for the relay to make it a victim. */
+const ROW_LOCKERS = /^(INSERT|UPDATE|DELETE|MERGE|WITH|CALL)$/;
 /** The faults that change nothing but a response. */
 const ON_RESPONSES = new Set(["dependency-lost-response", "dependency-slow"]);
 const DEADLOCK = "40P01";
@@ -52,8 +52,8 @@ export async function playOutcome(
   const { dependencies, calls } = context.application ?? {};
   const { protocol = "tcp" } =
     dependencies?.list().find(({ name }) => name === trigger.endpoint) ?? {};
-  const names = trigger.operation ? [trigger.operation] : namesOf(calls?.get(trigger.endpoint));
-  const fault = possibleOutcomeOf(outcomes, protocol, names);
+  const operation = trigger.operation ?? mainOperationOf(calls?.get(trigger.endpoint));
+  const fault = possibleOutcomeOf(outcomes, protocol, operation);
   if (fault === undefined) {
     context.log(
       `The step is for a dependency that speaks ${Object.keys(outcomes).join(" or ")}.`,
@@ -74,7 +74,7 @@ export function errorFor(
   outcomes: Required<CallOutcomes>,
   calls: CallSummary,
 ): { readonly fault: DependencyFault; readonly filters: CallFilter[] } {
-  const fault = possibleOutcomeOf(outcomes, calls.protocol, namesOf(calls)) ?? outcomes.tcp;
+  const fault = possibleOutcomeOf(outcomes, calls.protocol, mainOperationOf(calls)) ?? outcomes.tcp;
   return { fault, filters: filtersOf({ trigger: { endpoint: calls.name }, fault }, calls) };
 }
 
@@ -85,22 +85,24 @@ export function workOperationsOf(calls: CallSummary | undefined): string[] {
   );
 }
 
-/** Calls that only read or call functions have no statement that can deadlock, so they get the outcome for TCP. */
+/** A statement that cannot deadlock, such as one that reads or calls a function, gets the outcome for TCP. */
 function possibleOutcomeOf(
   outcomes: CallOutcomes,
   protocol: CallSummary["protocol"],
-  operations: readonly string[],
+  operation = "",
 ): DependencyFault | undefined {
   const fault = outcomes[protocol];
-  const mayLock = operations.some((name) => ROW_LOCKERS.test(name));
-  return fault !== undefined && isDeadlock(fault) && !mayLock ? outcomes.tcp : fault;
+  return fault !== undefined && isDeadlock(fault) && !ROW_LOCKERS.test(operation)
+    ? outcomes.tcp
+    : fault;
 }
 
-/** Leaves out the operations that a fault would wait for in vain, such as a migration's at the start. */
-function namesOf(calls: CallSummary | undefined): string[] {
-  return (calls?.operations ?? []).flatMap(({ name, carriesInput, interval }) =>
-    carriesInput || interval.isSteady ? name : [],
-  );
+/** Returns the operation at which an error aims. One that has not recurred may be a migration's at the start. */
+function mainOperationOf(calls: CallSummary | undefined): string | undefined {
+  const rankIn = (operation: OperationSummary) => rankOf(operation, { kind: "dependency-reset" });
+  return calls?.operations
+    .filter(({ carriesInput, interval }) => carriesInput || interval.isSteady)
+    .sort((a, b) => rankIn(b) - rankIn(a))[0]?.name;
 }
 
 /**

@@ -314,7 +314,7 @@ function withAnyInstance(application: ApplicationControl): ApplicationControl {
 function endingWhen(isOver: () => boolean, context: StepContext): StepContext {
   const { session } = context;
   const isCancelled = async (): Promise<boolean> => isOver() || (await session.isCancelled());
-  // A session is an instance of a class with private fields, so it cannot be copied.
+  // A session may be an instance of a class with private fields, which cannot be copied.
   const get = (_: TargetSession, name: keyof TargetSession) =>
     name === "isCancelled" ? isCancelled : session[name].bind(session);
   return { ...context, session: new Proxy(session, { get }) };

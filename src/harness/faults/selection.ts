@@ -43,9 +43,9 @@ const DEFAULT_ORDER: readonly string[] = [
 
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
-/** The HTTP methods and SQL statements that store nothing by themselves. */
+/** The HTTP methods and SQL statements that store nothing by themselves. `OTHER` is a driver's ping or `DEALLOCATE`, as a rule. */
 const NON_WRITES =
-  /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|FETCH|LOCK)$/;
+  /^(GET|HEAD|OPTIONS|SELECT|SHOW|SET|BEGIN|START|COMMIT|ROLLBACK|SAVEPOINT|RELEASE|FETCH|LOCK|OTHER)$/;
 
 export type AnyScenario = Scenario | Combination;
 

@@ -182,12 +182,12 @@ export const FAULTS = {
   },
 
   "dependency-error": {
-    clause: "each call fails with 503, a deadlock (40P01) or a reset",
+    clause: "each call to a dependency fails with 503, a deadlock (40P01) or a reset",
     isPerOperation: true,
     ...onCalls(CALL_ERRORS, { lasts: true }),
   },
   "dependency-flaky": {
-    clause: "single calls of each kind fail, and the others succeed",
+    clause: "single calls to a dependency fail, and the others succeed",
     ...onCalls(CALL_ERRORS),
     inject: failSingleCalls,
   },
@@ -289,8 +289,11 @@ async function failSingleCalls(run: StepRun): Promise<boolean> {
   const known = run.workOperations();
   const operations = known.length > 0 ? known : [undefined];
   let hasHit = false;
-  for (const operation of operations)
-    hasHit = (await run.failCalls(CALL_ERRORS, { operation })) || hasHit;
+  for (const operation of operations) {
+    // The retry of the last failure gets through, so that a backoff does not grow.
+    const occurrence: number | undefined = hasHit ? 2 : undefined;
+    hasHit = (await run.failCalls(CALL_ERRORS, { operation, occurrence })) || hasHit;
+  }
   const endMs = run.elapsedMs() + run.durationMs;
   for (let count = 0; hasHit && run.elapsedMs() < endMs; count += 1) {
     const goesOn = await run.failCalls(CALL_ERRORS, {

@@ -23,17 +23,26 @@ const RECOVERY_MS = 2_000;
 /** What sets a combination apart from the others. With a `name`, reports show that instead of `STATE/FAULT`. */
 type Choice = Partial<Pick<Combination, "isDefault" | "durationMs" | "isForSchemaRegistry">> & {
   readonly name?: string;
+  readonly clause?: string;
 };
 
 /** The combinations that have exposed mistakes. `DEFAULT_ORDER` in selection.ts says which come first. */
 const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "steady/freeze": { name: "application-freeze", isDefault: hasReplicas },
   "steady/handover": { name: "application-scale", isDefault: hasReplicas },
-  "steady/write-error": { name: "write-outage", isDefault: isChecked, durationMs: "outage" },
-  "steady/write-rejection": { name: "write-rejection", isDefault: isChecked, durationMs: BRIEF_MS },
+  "steady/write-error": { name: "write-outage", isDefault: writesOutput, durationMs: "outage" },
+  "steady/write-rejection": {
+    name: "write-rejection",
+    isDefault: writesOutput,
+    durationMs: BRIEF_MS,
+  },
   "steady/dependency-error": { name: "dependency-error", isDefault: true },
   "steady/dependency-flaky": { name: "dependency-flaky", isDefault: true, durationMs: BRIEF_MS },
-  "steady/dependency-lost-response": { name: "dependency-lost-response", isDefault: true },
+  "steady/dependency-lost-response": {
+    name: "dependency-lost-response",
+    isDefault: true,
+    durationMs: 0,
+  },
   "steady/dependency-down": { name: "dependency-down", isDefault: true, durationMs: "outage" },
   "steady/dependency-slow": { name: "dependency-slow" },
   "steady/http-401": { name: "http-401", isDefault: true, durationMs: BRIEF_MS },
@@ -56,7 +65,7 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "stopping/dependency-error": { isDefault: isKillable },
   "stopping/commit-error": { isDefault: isKillable, durationMs: BRIEF_MS },
 
-  "backlogged/none": { name: "backlog", isDefault: isFed },
+  "backlogged/none": { name: "backlog", isDefault: isFed, durationMs: 0 },
   "backlogged/sigterm": { isDefault: isKillable },
 
   "idle/sigterm": { isDefault: isKillable, durationMs: LONG_MS },
@@ -81,9 +90,19 @@ export const COMBINATIONS: ReadonlyMap<string, Combination> = new Map([
   ),
   [
     "schema-registry-error",
-    combine(STATES.starting, FAULTS["dependency-error"], { ...ON_REGISTRY, isDefault: isKillable }),
+    combine(STATES.starting, FAULTS["dependency-error"], {
+      ...ON_REGISTRY,
+      clause: "each call to the schema registry gets 503",
+      isDefault: isKillable,
+    }),
   ],
-  ["schema-registry-down", combine(STATES.starting, FAULTS["dependency-down"], ON_REGISTRY)],
+  [
+    "schema-registry-down",
+    combine(STATES.starting, FAULTS["dependency-down"], {
+      ...ON_REGISTRY,
+      clause: "the schema registry is down",
+    }),
+  ],
 ]);
 
 /** Returns the name that `STATE/FAULT` has in reports. Any other name is returned as it is. */
@@ -116,13 +135,8 @@ export function partsOf({ state, fault }: Combination): { state: StateName; faul
 }
 
 function combine(state: State, fault: Fault, choice: Choice = {}): Combination {
-  const { isDefault, isForSchemaRegistry, durationMs = LASTING_MS } = choice;
+  const { isDefault, isForSchemaRegistry, durationMs = LASTING_MS, clause = fault.clause } = choice;
   const otherMs = state.estimatedMs + RECOVERY_MS;
-  const clause = isForSchemaRegistry
-    ? fault.clause.replace(/a dependency|(?<=each call)/, (found) =>
-        found === "" ? " to the schema registry" : "the schema registry",
-      )
-    : fault.clause;
   // A process that is killed, or that exits at a fault during its restart, loses the input that it has only in memory.
   const needsRedelivery = fault === FAULTS.kill || state.redelivers === true;
   return {
@@ -148,9 +162,9 @@ function hasReplicas({ instanceCount }: Situation): boolean {
   return instanceCount > 1;
 }
 
-/** Whether the run can tell what a service has made of an output that failed. */
-function isChecked({ isService, sink, hasCheck }: Situation): boolean {
-  return isService && (sink !== null || hasCheck);
+/** Whether a service's output may be a topic. Writes beside another sink, as to a retry topic, fail on its error path. */
+function writesOutput({ isService, sinkTopics, hasCheck }: Situation): boolean {
+  return isService && (sinkTopics.length > 0 || hasCheck);
 }
 
 /** A Kafka client retries its writes by itself, so the application's own code retries only calls, as a rule. */

@@ -60,10 +60,6 @@ export class TopicFeed implements Feed {
     }
   }
 
-  get partitionCount(): number {
-    return this.#producers.length;
-  }
-
   get variants(): InputVariant[] {
     return ["aborted", "committed", ...recordVariantsOf(this.#inputs)];
   }
