@@ -72,7 +72,7 @@ public final class Scenario {
   /**
    * Sets how long a long outage lasts.
    *
-   * @param outage the duration; 130 seconds by default
+   * @param outage the duration; 35 seconds by default
    * @return a changed copy
    */
   public Scenario withOutage(Duration outage) {
