@@ -1,12 +1,12 @@
 // The scenarios that change a cluster in use: correct applications pass them, and the exposed mistakes fail.
 import { resolve } from "node:path";
 import { describe, expect, test } from "vitest";
-import { run, type RunOptions, type ScenarioName } from "../../src/index.ts";
+import { run, type RunOptions } from "../../src/index.ts";
 import { PIPELINE_WORDS } from "../e2e/run/support.ts";
 import { PYTHON } from "../support/python.ts";
 
 /** Plays scenarios against a pipeline from `orders` to `invoices`: one of verdicts/apps.py, or a command. */
-async function play(words: string, scenarios: ScenarioName[], options: RunOptions = {}) {
+async function play(words: string, scenarios: string[], options: RunOptions = {}) {
   const report = await run({
     command: [PYTHON, resolve("test/field/verdicts/apps.py"), ...words.split(" ")],
     feed: "topic:orders",

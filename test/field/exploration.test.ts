@@ -1,4 +1,4 @@
-// Explores the case `ledger` under the faults on its database that the default run leaves out.
+// Explores the case `ledger` under faults on its database.
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
 import { explorationIn, reportIn, test } from "../e2e/run/support.ts";
@@ -8,29 +8,34 @@ import { variantsOf } from "./support/cases.ts";
 import { prepare } from "./support/workspace.ts";
 
 test("a correct consumer survives each hang with a fault of Kafka's", async ({ folder }) => {
-  const faults = ["reset", "slow", "hang", "hang-eviction", "hang-rebalance", "hang-restart"].map(
-    (name) => `dependency-${name}`,
-  );
+  const faults = [
+    "dependency-flaky",
+    "dependency-slow",
+    "waiting/none",
+    "waiting/eviction",
+    "waiting/rebalance",
+    "application-restart",
+  ];
   const command = await ledgerIn(folder, "correct");
   const { code, stdout, stderr } = await command(`explore --faults ${faults.join(",")} --depth 1`);
   expect(code, stdout + stderr).toBe(0);
   const { points = [] } = explorationIn(folder) ?? {};
-  expect(points.map(({ outcome, state }) => [outcome, state])).toEqual(
-    faults.map((name) => [name, "survived"]),
+  expect(points.map(({ outcome, state }) => `${outcome} ${state}`).toSorted()).toEqual(
+    faults.map((name) => `${name} survived`).toSorted(),
   );
 });
 
 test("a loss at a hang is shrunk to that step, and replays on Apache Kafka", async ({ folder }) => {
   const command = await ledgerIn(folder, "timeout-swallowed");
   const { code, stdout, stderr } = await command(
-    "explore --faults dependency-reset,dependency-hang --depth 1 --recovery-timeout 10s",
+    "explore --faults dependency-flaky,waiting/none --depth 1 --recovery-timeout 10s",
   );
   expect(code, stdout + stderr).toBe(3);
-  const loss = { kind: "missing", count: 1, fault: { scenario: "dependency-hang" } };
+  const loss = { kind: "missing", count: 1, fault: { scenario: "waiting/none" } };
   expect(explorationIn(folder)?.failures).toMatchObject([
     {
       findings: [loss],
-      plan: { steps: [{ scenario: "dependency-hang", endpoint: "DATABASE_URL" }] },
+      plan: { steps: [{ scenario: "waiting/none", endpoint: "DATABASE_URL" }] },
       replays: { count: 3, failed: 3 },
     },
   ]);
@@ -47,7 +52,7 @@ test(
   "four jobs that share a database find the failures of one job",
   { timeout: 1_800_000 },
   async ({ folder }) => {
-    const faults = ["down", "reset", "lost-response"].map((name) => `dependency-${name}`);
+    const faults = ["down", "slow", "lost-response"].map((name) => `dependency-${name}`);
     const command = await ledgerIn(folder, "retry-gives-up");
     const explore = async (jobs: number) => {
       const { code, stdout, stderr } = await command(
@@ -67,7 +72,8 @@ test(
       end: "complete",
       states: {
         "dependency-down": "failed",
-        "dependency-reset": "survived",
+        "dependency-slow": "survived",
+        "dependency-lost-response": "survived",
         "application-crash": "survived",
       },
     });

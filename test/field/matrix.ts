@@ -24,7 +24,7 @@ The runs had the earlier, larger default plan, which began with the faults on Ka
 input. Six of its scenarios are now left to [\`explore\`](../testing/explore.md): \`leaders-move-together\`, \`stale-metadata\`, \`throttling\`, \`coordinator-loading\`,
 \`transaction-coordinator-loading\` and \`expired-producer-id\`. Some others expose nothing alone here, and stay for other evidence.
 The [pitfalls](../testing/ways-to-lose-data.md) need the faults on writes, and \`explore\` has found a reported bug with nothing but a leader
-move, \`coordinator-stays-down\` or \`reassignment\`.
+move, \`coordinator-stays-down\` or \`reassignment\`. \`dependency-error-once\` has since become \`dependency-flaky\`.
 
 \`npm run study:matrix -- DIRECTORY\` generates this page from reports that are named after their applications.`;
 

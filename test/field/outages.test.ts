@@ -27,7 +27,7 @@ describe("a producer", () => {
       "stale-broker-list",
       "throttling",
       "long-outage",
-      "long-below-min-isr",
+      "write-outage",
     ];
     const report = await run({ ...forwarder(), faults, outageMs: 2_000, jobs: 1 });
     expect(report).toMatchObject({ doubts: [], verdict: "passed" });
@@ -49,7 +49,7 @@ describe("a producer", () => {
     },
   );
 
-  test.for(["long-outage", "long-below-min-isr"])(
+  test.for(["long-outage", "write-outage"])(
     "that drops a record after its delivery timeout loses it in %s",
     TIMEOUT,
     async (name) => {

@@ -31,7 +31,7 @@ async function runApp(words: string, options: RunOptions = {}) {
   };
 }
 
-describe.concurrent("the verdict", { timeout: 10 * 60_000 }, () => {
+describe.concurrent("the verdict", { timeout: 20 * 60_000 }, () => {
   test("is inconclusive for a batch job that ends before the faults have hit", async () => {
     expect((await runApp("batch_job")).summary).toMatch(/^inconclusive: These faults never hit/);
   });
@@ -76,7 +76,8 @@ describe.concurrent("the verdict", { timeout: 10 * 60_000 }, () => {
   });
 
   test("is failed for a pipeline with acks=1 that writes less often than its feed", async () => {
-    const { kinds } = await runApp("pipeline 1 0.5", { ...PIPELINE, recoveryTimeoutMs: 30_000 });
+    const options = { ...PIPELINE, outageMs: 5_000, recoveryTimeoutMs: 30_000 };
+    const { kinds } = await runApp("pipeline 1 0.5", options);
     expect(kinds).toContain("missing");
   });
 

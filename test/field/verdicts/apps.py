@@ -55,8 +55,13 @@ def steady_producer(burst="1", pause="0.03"):
     producer.flush()
 
 
+def exit_unless_too_large(error, _message):
+    if error and error.code() != KafkaError.MSG_SIZE_TOO_LARGE:
+        os._exit(1)
+
+
 def pipeline(acks="all", work="0", reset="earliest"):
-    """Copies orders to invoices, and commits only what it has flushed."""
+    """Copies orders to invoices, and commits only what it has flushed. It drops an invoice that is too large."""
     producer = Producer(SAFE if acks == "all" else {**CLUSTER, "acks": acks})
     consumer = Consumer({**CLUSTER, "group.id": "billing", "auto.offset.reset": reset,
                          "enable.auto.offset.store": False, "auto.commit.interval.ms": 1000})
@@ -66,7 +71,7 @@ def pipeline(acks="all", work="0", reset="earliest"):
         if order is None or order.error():
             continue
         time.sleep(float(work))
-        producer.produce("invoices", json.dumps({"order": json.loads(order.value())["id"]}))
+        producer.produce("invoices", json.dumps({"order": json.loads(order.value())["id"]}), on_delivery=exit_unless_too_large)
         producer.flush()
         try:
             consumer.store_offsets(order)
