@@ -82,6 +82,7 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
     { writes: "direct", code: 0, isLossy: false },
   ])(
     "exits with $code if its writes are $writes",
+    { timeout: 25 * 60_000 },
     async ({ writes, code, isLossy }, { folder, onTestFinished }) => {
       const [port = 0] = await freePorts(1);
       const witness = await startWitness(port, onTestFinished);
@@ -138,7 +139,7 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
         trigger: { operation: "OffsetCommit", group: "orders" },
         fault: { kind: "application-crash" },
       },
-      { scenario: "dependency-down" },
+      { scenario: "dependency-down", durationMs: 5_000 },
     ];
     writeFileSync(join(folder, "plan.json"), JSON.stringify({ version: 1, steps }));
     const options = {
@@ -430,6 +431,7 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
       reset: "docker compose up --wait --force-recreate --remove-orphans ledger",
       expect: `http://127.0.0.1:${port}/`,
       faults: "dependency-down",
+      outage: "5s",
     }).exited;
     expect(code, stdout + stderr).toBe(3);
     const { findings, dependencies } = reportIn(join(folder, "holdfast-report"));

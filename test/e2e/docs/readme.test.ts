@@ -16,6 +16,9 @@ const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
+/** Two default runs of a service, of which one waits for records that never arrive. */
+const TWO_RUNS = { timeout: 25 * 60_000 };
+
 let checkout: string;
 let clusterOutput: string;
 
@@ -73,7 +76,7 @@ test("a power loss leaves exactly the counts shown", async () => {
   expect(await follow([powerLoss!], checkout)).toContain(powerLossOutput!.text);
 });
 
-test("the kafkajs service loses records as shown, and passes with the fix", async () => {
+test("the kafkajs service loses records as shown, and passes with the fix", TWO_RUNS, async () => {
   const source = await readFile(join(checkout, "examples/billing.mjs"), "utf8");
   expect(source).toContain(blocksIn("js")[0]!.text);
 

@@ -7,6 +7,8 @@ import { follow } from "./follow.ts";
 
 test.each(["node", "python", "java"])(
   "the start for %s catches the loss, and passes with the fix",
+  // An installation, and two default runs of a service.
+  { timeout: 25 * 60_000 },
   async (language) => {
     await withTemporaryFolder(async (folder) => {
       const [checkout, project] = [join(folder, "checkout"), join(folder, "project")];

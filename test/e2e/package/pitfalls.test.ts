@@ -16,6 +16,8 @@ import { IS_FULL } from "../../support/volume.ts";
  * test/unit/harness/checks/timelines.test.ts checks the errors and the advice of all, on saved timelines.
  */
 const PLAYED = IS_FULL ? PITFALLS : ["commit-before-processing", "acks-1"];
+/** A commit leaves out the longest default steps. test/e2e/run/states.test.ts plays them. */
+const SHORTER = IS_FULL ? "" : " --skip backlogged/sigterm,idle/sigterm";
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);
 const SEED_COUNT = Number(process.env["HOLDFAST_PITFALL_SEEDS"] ?? 1);
@@ -80,7 +82,7 @@ describe.concurrent("holdfast run", { timeout: 15 * 60_000 }, () => {
     const impatient = expectedExitCode === 0 || IS_FULL ? "" : " --recovery-timeout 30s";
     const { exitCode, stdout, stderr } = await project.run(
       "sh",
-      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}${impatient}`)],
+      ["-c", line.replace("holdfast run", `holdfast run --seed ${seed}${impatient}${SHORTER}`)],
       { folder, env: { PATH: [...programs, process.env["PATH"]].join(delimiter) } },
     );
     expect(exitCode, stderr + stdout).toBe(expectedExitCode);

@@ -9,7 +9,14 @@ test("a consumer that ignores a 503 loses that id, and one lost response repeats
     command: [process.execPath, resolve("test/e2e/run/sample-caller.mjs")],
     feed: "topic:orders",
     expect: ["webhook:PAYMENT_URL"],
-    faults: ["dependency-lost-response", "dependency-error-once"],
+    plan: {
+      version: 1,
+      steps: [
+        { scenario: "dependency-lost-response", pauseMs: 0 },
+        // Without a duration, one call of each kind fails.
+        { scenario: "dependency-flaky", durationMs: 0, pauseMs: 0 },
+      ],
+    },
     recoveryTimeoutMs: 10_000,
   });
   expect(report).toMatchObject({ verdict: "failed", doubts: [] });
@@ -18,7 +25,7 @@ test("a consumer that ignores a 503 loses that id, and one lost response repeats
       kind: "missing",
       count: 1,
       causeCode: "call-abandoned",
-      fault: { scenario: "dependency-error-once" },
+      fault: { scenario: "dependency-flaky" },
     },
     {
       kind: "duplicated",

@@ -25,11 +25,7 @@ describe.concurrent("input that comes differently than usual", () => {
   });
 
   test("an exit under a backlog is a warning that quotes the error", async ({ folder }) => {
-    const report = await play(
-      { faults: ["backlog"] },
-      "--choke-after-restart",
-      join(folder, "starts"),
-    );
+    const report = await play({ faults: ["backlog"] }, "--choke-once", join(folder, "choked"));
     expect(report.verdict).toBe("passed");
     expect(report.findings.filter(({ kind }) => kind === "overloaded")).toMatchObject([
       { severity: "warning", count: 1, cause: textWith("RangeError: the batch does not fit") },

@@ -21,6 +21,8 @@ function runShop(folder: string, dropped: number, idAt?: string[]) {
     topics: { orders: { partitions: 1 } },
     nodes: 1,
     faults: ["none"],
+    // A run without faults is short, and must get past the dropped order.
+    rate: 20,
     recoveryTimeoutMs: 3_000,
     report: join(folder, "report"),
   });

@@ -1,5 +1,5 @@
 // A service for the tests of `holdfast run`. It copies the topic `orders` to `invoices`, at least once.
-import { appendFileSync, statSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
 import kafkajs from "kafkajs";
 
@@ -15,8 +15,8 @@ const { values } = parseArgs({
     "read-uncommitted": { type: "boolean", default: false },
     // It skips the inputs that this process has already copied.
     deduplicate: { type: "boolean", default: false },
-    // It counts its starts in this file, and exits at the first batch of the second.
-    "choke-after-restart": { type: "string" },
+    // It exits at the first large batch, and creates this file so that it does not exit again.
+    "choke-once": { type: "string" },
     // It parses each value. At an invalid one, it does "exit" or "drop-batch".
     "on-invalid": { type: "string" },
   },
@@ -44,9 +44,8 @@ process.on("SIGTERM", () => {
 let heldBack = [];
 const copied = new Set();
 
-const startsFile = values["choke-after-restart"];
-if (startsFile !== undefined) appendFileSync(startsFile, ".");
-const chokes = startsFile !== undefined && statSync(startsFile).size === 2;
+const LARGE_BATCH_COUNT = 50;
+const chokeFile = values["choke-once"];
 
 function isInvalid({ value }) {
   try {
@@ -62,7 +61,8 @@ await Promise.all([producer.connect(), consumer.connect()]);
 await consumer.subscribe({ topic: "orders", fromBeginning: true });
 await consumer.run({
   async eachBatch({ batch }) {
-    if (chokes) {
+    if (chokeFile && batch.messages.length >= LARGE_BATCH_COUNT && !existsSync(chokeFile)) {
+      writeFileSync(chokeFile, "");
       console.error("RangeError: the batch does not fit");
       process.exit(1);
     }
