@@ -186,6 +186,7 @@ export class ClusterSession implements TargetSession {
   }
 
   async beginRequestFaults(faults: readonly LastingFault[]): Promise<number[]> {
+    this.hasBegun ||= faults.length > 0;
     const ids: number[] = [];
     for (const rule of faults) {
       const { id } = await invoke(this.#cluster, "injectRequestFault", rule);
