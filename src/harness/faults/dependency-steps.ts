@@ -73,9 +73,15 @@ export async function playOutcome(
 export function errorFor(
   outcomes: Required<CallOutcomes>,
   calls: CallSummary,
+  operation?: string,
 ): { readonly fault: DependencyFault; readonly filters: CallFilter[] } {
-  const fault = possibleOutcomeOf(outcomes, calls.protocol, mainOperationOf(calls)) ?? outcomes.tcp;
-  return { fault, filters: filtersOf({ trigger: { endpoint: calls.name }, fault }, calls) };
+  const fault =
+    possibleOutcomeOf(outcomes, calls.protocol, operation ?? mainOperationOf(calls)) ??
+    outcomes.tcp;
+  return {
+    fault,
+    filters: filtersOf({ trigger: { endpoint: calls.name, operation }, fault }, calls),
+  };
 }
 
 /** Returns the operations that carry an input, and the recurring writes. */
@@ -97,12 +103,15 @@ function possibleOutcomeOf(
     : fault;
 }
 
-/** Returns the operation at which an error aims. One that has not recurred may be a migration's at the start. */
 function mainOperationOf(calls: CallSummary | undefined): string | undefined {
-  const rankIn = (operation: OperationSummary) => rankOf(operation, { kind: "dependency-reset" });
-  return calls?.operations
+  return byRank(calls, { kind: "dependency-reset" })[0]?.name;
+}
+
+/** Returns the operations at which a fault can aim, the best first. One that has not recurred may be a migration's at the start. */
+function byRank(calls: CallSummary | undefined, fault: DependencyFault): OperationSummary[] {
+  return (calls?.operations ?? [])
     .filter(({ carriesInput, interval }) => carriesInput || interval.isSteady)
-    .sort((a, b) => rankIn(b) - rankIn(a))[0]?.name;
+    .sort((a, b) => rankOf(b, fault) - rankOf(a, fault));
 }
 
 /**
@@ -175,16 +184,14 @@ function obstacleTo(
  */
 function filtersOf({ trigger, fault }: DependencyStep, calls?: CallSummary): CallFilter[] {
   const any = { endpoint: trigger.endpoint, operation: trigger.operation };
-  const [best] = (calls?.operations ?? [])
-    .filter(({ name }) => name === (trigger.operation ?? name))
-    .sort((a, b) => rankOf(b, fault) - rankOf(a, fault));
+  const best = byRank(calls, fault).find(({ name }) => name === (trigger.operation ?? name));
   if (best === undefined || (best.name === any.operation && !best.carriesInput)) return [any];
   return [{ ...any, operation: best.name, input: best.carriesInput ? "any" : undefined }, any];
 }
 
-/** Returns the filters for the calls that make the application's work durable, and then for any call. */
-export function finalCallsOf(calls: CallSummary): CallFilter[] {
-  const trigger = { endpoint: calls.name };
+/** Returns the filters for the calls that make the application's work durable, or that have `operation`, and then for any call. */
+export function finalCallsOf(calls: CallSummary, operation?: string): CallFilter[] {
+  const trigger = { endpoint: calls.name, operation };
   return filtersOf({ trigger, fault: { kind: "dependency-lost-response" } }, calls);
 }
 

@@ -16,7 +16,13 @@ import type { HoldFate, TargetSession } from "./target.ts";
 import type { CallSummary } from "./traffic-summary.ts";
 import type { Hold } from "./types.ts";
 import { CALL_ERRORS } from "./combinations/faults.ts";
-import type { BoundFault, CallOptions, CallOutcomes, Combination, StepRun } from "./combinations/types.ts";
+import type {
+  BoundFault,
+  CallOptions,
+  CallOutcomes,
+  Combination,
+  StepRun,
+} from "./combinations/types.ts";
 
 const POLL_MS = 100;
 /** How long a client gets to retry a write. Most back off for 100 ms at first. */
@@ -122,7 +128,7 @@ async function failErrorPath(
   );
   for (const write of errorPath) {
     const subject = "topic" in write ? write.topic : `${write.endpoint} (${write.operation})`;
-    log(`The writes to ${subject}, which this step provokes, failed too.`);
+    log(`Any write to ${subject} fails during this step.`);
   }
   return () => {
     for (const rule of rules) rule.end();
@@ -252,7 +258,7 @@ async function failCallsOfInput(
   step: ScenarioStep,
   { session }: StepContext,
 ): Promise<Hold | null> {
-  const { fault, filters } = errorFor(CALL_ERRORS, calls);
+  const { fault, filters } = errorFor(CALL_ERRORS, calls, step.operation);
   const hold = await holdCalls(
     run,
     filters,
@@ -294,11 +300,11 @@ function firstEndpointFor(
 }
 
 function callFiltersOf(
-  { endpoint = "" }: ScenarioStep,
+  { endpoint = "", operation }: ScenarioStep,
   application: ApplicationControl | null,
 ): CallFilter[] {
   const calls = application?.calls?.get(endpoint);
-  return calls === undefined ? [] : finalCallsOf(calls);
+  return calls === undefined ? [] : finalCallsOf(calls, operation);
 }
 
 /** An application may exit at a fault on its output. The fault that follows then goes to an instance that runs again. */

@@ -179,6 +179,7 @@ export function aimsOf(
     name === "application-crash" && traffic.programs.size > 1 ? traffic.programs : [];
   return [
     ...(outputs.length > 0 || state.failsOutput ? outputs : [ANY_REQUEST]),
+    ...(fault.subject === "nothing" && !state.failsOutput ? writesBeforeCommit(traffic) : []),
     ...Array.from(programs, (process) => ({ label: ` of ${process}`, process })),
   ];
 }
@@ -197,7 +198,7 @@ function writersFor(scenario: AnyScenario, traffic: TrafficView, topicFilter?: T
   }));
 }
 
-/** Returns the dependencies whose calls carry ids. If no output is known that way, any whose calls recur may be one. */
+/** Returns the dependencies whose calls carry ids. If no output is known that way, any that is called during work may be one. */
 function dependenciesFor(
   traffic: TrafficView,
   { hasOtherOutput }: { hasOtherOutput: boolean },
@@ -209,6 +210,15 @@ function dependenciesFor(
       ? withIds
       : all.filter(({ operations }) => operations.length > 0);
   return outputs.map(({ name }) => ({ label: ` at ${name}`, endpoint: name }));
+}
+
+/** A held COMMIT takes effect even if its sender stops waiting. The write before it does not, so that gets a hold too. */
+function writesBeforeCommit({ calls }: TrafficView): Aim[] {
+  return [...calls.values()].flatMap(({ name: endpoint, operations }) => {
+    const names = operations.flatMap(({ name, carriesInput }) => (carriesInput ? name : []));
+    const operation = names.includes("COMMIT") ? names.find(isWrite) : undefined;
+    return operation ? { label: ` at ${endpoint} on ${operation}`, endpoint, operation } : [];
+  });
 }
 
 /** Whether a scenario aims only at Produce requests. */

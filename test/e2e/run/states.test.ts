@@ -48,7 +48,7 @@ describe.concurrent("a fault in a state", () => {
   test("an unchecked write to a retry topic loses a record only when the error path fails too", async () => {
     const faults = ["retrying/none"];
     const report = await run({ ...shipperWith("--unchecked-retry-topic"), faults });
-    const errorPath = "The writes to orders-retry, which this step provokes, failed too.";
+    const errorPath = "Any write to orders-retry fails during this step.";
     expect(report.run.scenarios.map(({ steps }) => steps.includes(errorPath))).toEqual([
       false,
       true,

@@ -283,7 +283,18 @@ describe("a dependency", () => {
       return { ...callTo("db", [input]), ...call } as RunFact;
     });
 
+  test("has its write held besides its COMMIT, which would take effect after a timeout", () => {
+    const { append, send, rounds } = setUp("waiting/none", options);
+    send("Fetch");
+    for (const name of ["INSERT", "COMMIT", "OTHER"]) statements(name, 3).forEach(append);
+    expect(rounds.next(45_000).concat(rounds.next(45_000), rounds.next(45_000))).toMatchObject([
+      { id: "waiting/none at db" },
+      { id: "waiting/none at db on INSERT" },
+    ]);
+  });
+
   test.for([
+    ["dependency-error", { INSERT: 8, OTHER: 8 }, []],
     ["dependency-error", { SELECT: 9, INSERT: 8, COMMIT: 7 }, []],
     ["dependency-error", { INSERT: 8, WITH: 6, DELETE: 1 }, ["INSERT", "WITH"]],
     ["dependency-lost-response", { INSERT: 8, COMMIT: 7 }, ["INSERT"]],
