@@ -267,15 +267,17 @@ export class Rounds implements Strategy {
       ),
     );
     // Each kind of step is played once before any is repeated for another output, but no step leaves its stage.
-    if (this.#count === 0) points.sort((a, b) => a.stage - b.stage || a.repetition - b.repetition);
+    // Scenarios that the user has named keep their order.
+    if (this.#count === 0 && this.named.length === 0)
+      points.sort((a, b) => a.stage - b.stage || a.repetition - b.repetition);
     return points.flatMap(({ point }) =>
       isAlive(point) && !this.#begun.has(point.id) ? point : [],
     );
   }
 
-  /** A command is never restarted, and scenarios that the user has named keep their order. */
+  /** A command is never restarted, so it has no stages. */
   #stageOf({ name }: Selected): number {
-    if (!this.#config.situation.isService || this.named.length > 0) return 0;
+    if (!this.#config.situation.isService) return 0;
     return STAGES.indexOf(this.#scenarioOf(name).stage ?? "ordinary");
   }
 

@@ -403,6 +403,13 @@ describe("a dependency", () => {
     }
   });
 
+  test("among other outputs keeps the order of named steps, so that no restart follows an error", () => {
+    const names = withOutputs("retrying/sigterm,dependency-down")
+      .finishRound()
+      .map((each) => each.split(" ")[0]);
+    expect(names.lastIndexOf("retrying/sigterm")).toBeLessThan(names.indexOf("dependency-down"));
+  });
+
   describe("on an error path", () => {
     /** Plays a round in whose steps `provoke` writes, and returns the error path of each step. */
     function pathsOf(
