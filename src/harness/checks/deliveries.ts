@@ -250,10 +250,15 @@ export class Deliveries implements InputFacts {
     if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
   }
 
-  /** A committed input is the application's responsibility, so a removal does not excuse an earlier loss. */
+  /** A removal does not excuse an earlier loss: of an input that is committed, or that a later one of its partition has overtaken. */
   #readRemoval(): void {
-    for (const input of this.ids.keys())
-      if (this.irregular.isCommitted(input) !== true) this.removed.add(input);
+    const passed = new Set<number>();
+    for (let input = this.ids.length - 1; input >= 0; input -= 1) {
+      const partition = this.partitionOf(input);
+      if (!passed.has(partition) && this.irregular.isCommitted(input) !== true)
+        this.removed.add(input);
+      if (this.hasArrived(input)) passed.add(partition);
+    }
   }
 
   #readPhase(isBaseline: boolean): void {

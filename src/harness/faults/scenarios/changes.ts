@@ -15,7 +15,7 @@ const INPUT_WAIT_MS = 10_000;
 /** Enough for two instances with a fetch at each of three brokers. */
 const MAX_DISCONNECTS = 6;
 const TRUNCATED_COUNT = 2;
-/** A few inputs for each partition, and fewer than it has had since the start. */
+/** A few inputs for each partition. */
 const FEW_INPUTS = Array.from({ length: 9 }, () => null);
 
 export const REASSIGNMENT: Scenario = {
@@ -222,6 +222,10 @@ function removing(
       }
       const { topic } = fetch;
       await run.allowTraffic();
+      // A consumer notices a new topic only if its position is beyond the inputs that are there at first.
+      for (const { topic: name, partition } of await run.partitions())
+        if (name === topic && feed.inputCount(partition) > 0)
+          await feed.waitForInputs(partition, FEW_INPUTS.length + 1, INPUT_WAIT_MS);
       await feed.whileDrained(async () => {
         await run.next(FETCHES, undefined, { topic });
         // The first inputs complete the fetches that already wait at the brokers.
@@ -267,7 +271,9 @@ async function addPartition(
  */
 function keepsStateByPartition(run: ScenarioRun, overview: ClusterOverview): boolean {
   // A group that stores its offsets elsewhere never looks up those of its input.
-  const hasTable = overview.topicsReadWithoutGroup.some((topic) => topic !== run.feed?.topic);
+  // The reader of a sink may be a driver.
+  const known = [run.feed?.topic, ...(run.output?.topics ?? [])];
+  const hasTable = overview.topicsReadWithoutGroup.some((topic) => !known.includes(topic));
   return (
     (overview.groups.length > 0 && hasTable) ||
     overview.topics.some(({ name }) => name.endsWith("-repartition"))

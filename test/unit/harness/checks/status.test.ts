@@ -74,6 +74,14 @@ describe("statusOf", () => {
     ]);
   });
 
+  test("a removal does not excuse an input that an application without commits has gone past", () => {
+    const run = started({});
+    const [lost, last] = run.feed(0, 0, 0);
+    for (const { name: sink } of run.deliveries.expectedSinks) run.write([last!], { sink });
+    run.append({ kind: "inputs-removed" });
+    expect(new Set(statusesOf(run, lost!))).toEqual(new Set(["required accepted"]));
+  });
+
   test.for([true, false])(
     "after a fatal exit, input is pending if its source can deliver it again: %s",
     (survivesKill) => {
