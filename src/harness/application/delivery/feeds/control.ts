@@ -13,6 +13,8 @@ const POLL_MS = 25;
 const DRAIN_TIMEOUT_MS = 10_000;
 /** The feed rests while awaited output keeps arriving. After this time without any, a batch may need more input. */
 const REST_MS = 2_000;
+/** The keys decide the partitions, so it may take several tries until each has got a transaction. */
+const MAX_MARKER_ROUNDS = 5;
 
 interface FeedControlDependencies {
   readonly feed: Feed;
@@ -92,7 +94,7 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
 
 /** Returns the means to send inputs besides those that flow. */
 function sendingOf(
-  { feeder, inputOf }: FeedControlDependencies,
+  { feeder, deliveries, inputOf }: FeedControlDependencies,
   topicFeed: TopicFeed | null,
 ): Pick<FeedControl, "send" | "pileUp" | "endWithMarkers"> {
   const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
@@ -102,16 +104,24 @@ function sendingOf(
   return {
     send,
     async pileUp(count, maxWorkMs) {
-      // Keys of the user's decide the partitions, so each of those needs a pile.
-      const hasKeys = topicFeed?.chosenKeys.size === 0;
+      // A key that recurs must stay on its partition, so each partition needs a pile.
+      const hasKeys = topicFeed?.hasRecurringKeys === true;
       const wanted = hasKeys ? count * topicFeed.partitionCount : count;
       const length = Math.ceil(Math.min(wanted, (feeder.provenRate * maxWorkMs) / 1_000));
       const ordinary = Array.from({ length }, () => null);
       return (await send(ordinary, !hasKeys)).filter((input) => input !== null);
     },
-    endWithMarkers() {
+    async endWithMarkers() {
       if (topicFeed === null) return send([null]);
-      return send(Array.from({ length: topicFeed.partitionCount }, () => "committed"));
+      const inputs: (number | null)[] = [];
+      const unmarked = new Set(deliveries.inputCounts.keys());
+      const variants = Array.from({ length: 2 * unmarked.size }, () => "committed" as const);
+      for (let round = 0; round < MAX_MARKER_ROUNDS && unmarked.size > 0; round += 1) {
+        inputs.push(...(await send(variants)));
+        for (const input of inputs)
+          if (input !== null) unmarked.delete(deliveries.partitionOf(input));
+      }
+      return inputs;
     },
   };
 }

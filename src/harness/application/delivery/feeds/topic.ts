@@ -60,6 +60,10 @@ export class TopicFeed implements Feed {
     }
   }
 
+  get hasRecurringKeys(): boolean {
+    return this.#inputs.hasRecurringKeys;
+  }
+
   get variants(): InputVariant[] {
     return ["aborted", "committed", ...recordVariantsOf(this.#inputs)];
   }
@@ -68,7 +72,7 @@ export class TopicFeed implements Feed {
     const input = this.#inputs.bytesOf(id);
     const key = input.key ?? this.#sharedKeyOf(id, beside);
     // In another partition, a record would lose its order with the others of its key.
-    const isInPlace = beside === id || this.#inputs.hasRecurringKeys;
+    const isInPlace = beside === id || this.hasRecurringKeys;
     const placingKey = isInPlace ? key : (this.#inputs.bytesOf(beside).key ?? key);
     const partition = partitionForKey(placingKey, this.#producers.length);
     if (variant === "aborted" || variant === "committed") {
