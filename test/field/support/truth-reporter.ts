@@ -125,7 +125,7 @@ export class TruthReporter implements Reporter {
     if (phase === "baseline")
       this.#sampler ??= setInterval(() => {
         for (const store of this.#lineStores.values()) void store.sample();
-      }, SAMPLE_INTERVAL_MS);
+      }, SAMPLE_INTERVAL_MS).unref();
     if (phase === "stopping") this.#endMs ??= Date.now();
     if (phase === "auditing") {
       const { inputs, outputs } = this.#sources;

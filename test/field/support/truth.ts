@@ -75,7 +75,7 @@ export interface Observed {
   readonly firstStepMs: number;
   /** When the run began to stop the application. */
   readonly endMs: number;
-  /** The faults of the run, oldest first. One without an end is a lasting change, such as an added partition. */
+  /** The faults of the run, oldest first. One without an end was still in force when the run ended. */
   readonly faults: readonly { readonly startMs: number; readonly endMs: number | null }[];
 }
 
@@ -165,7 +165,7 @@ function truthOfCount({ inputs, outputs }: Observed): Truth {
 
 /**
  * A row is stale if its key has an input with a higher id, unless that has an older timestamp. The ids of a feed grow, also
- * after a move to another partition. A row whose id is in no committed record has an aborted input, which may be its last.
+ * after a move to another partition. A row may have an aborted input, which is in no committed record.
  */
 function truthOfLatest({ inputs, outputs }: Observed): Truth {
   const keyed = sightingsIn(inputs, validIds).filter(({ key }) => key !== null);
@@ -176,7 +176,7 @@ function truthOfLatest({ inputs, outputs }: Observed): Truth {
   const isMissing = ({ key, id, timeMs }: Sighting): boolean => {
     const storedId = rows.get(key!);
     if (storedId === undefined) return true;
-    return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? Infinity);
+    return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? 0);
   };
   const countKeys = (sightings: Sighting[]) => new Set(sightings.map(({ key }) => key)).size;
   return { ...AGGREGATE, accepted: countKeys(keyed), missing: countKeys(keyed.filter(isMissing)) };
@@ -232,7 +232,7 @@ function isStall([fromMs, toMs]: Pause, faults: Observed["faults"]): boolean {
   let sinceMs = fromMs;
   for (const { startMs, endMs } of faults) {
     if (Math.min(startMs, toMs) - sinceMs >= CURED_STALL_MS) return true;
-    sinceMs = Math.max(sinceMs, endMs ?? startMs);
+    sinceMs = Math.max(sinceMs, endMs ?? Infinity);
   }
   return toMs - sinceMs >= CURED_STALL_MS;
 }
