@@ -22,7 +22,7 @@ const OUTCOMES = {
   unclear: {
     text: "? unclear",
     style: "is-inconclusive",
-    meaning: "it hit, but the run has a doubt, or harm that may be this step's",
+    meaning: "it was played, but the run is inconclusive, or has a failure that names no step",
   },
   "not-played": {
     text: "– not played",

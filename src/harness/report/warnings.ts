@@ -35,7 +35,7 @@ const WORDS: WordsByCode<CodedWarning, string> = {
     `At the speed measured under a backlog, a poll of ${FULL_POLL_RECORDS} records would take ${formatSeconds(pollMs)}, ` +
     `but group ${quote(group)} has a max.poll.interval.ms of ${formatSeconds(pollIntervalMs)}. ` +
     "A consumer that takes so many at once is removed from its group, and may process the same records forever. " +
-    "Unless it already takes fewer (max.poll.records), lower that number or raise the interval.",
+    "Unless it already takes fewer at once (max.poll.records in Java), lower that number or raise the interval.",
   "commits-stalled": ({ group }) =>
     `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
     "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
