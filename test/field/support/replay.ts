@@ -1,7 +1,7 @@
 // Plays one plan on Holdfast or on Apache Kafka, and keeps a compact record of the result.
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { FindingKind, Plan, RunReport, Verdict } from "../../../src/index.ts";
-import { SCENARIOS } from "../../../src/harness/faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS } from "../../../src/harness/faults/scenarios/built-in.ts";
 import { capabilitiesFor } from "../../../src/harness/faults/table.ts";
 import { TARGET_CAPABILITIES } from "../../../src/harness/faults/faults.ts";
 import type { CheckedRun } from "./truth-reporter.ts";
@@ -87,7 +87,7 @@ export function obstacleOf({ steps }: Plan, target: ReplayTarget): string | null
 }
 
 function scenarioNamed(name: string) {
-  const scenario = new Map(Object.entries(SCENARIOS)).get(name);
+  const scenario = BUILT_IN_SCENARIOS.get(name);
   if (scenario === undefined) throw new Error(`There is no scenario "${name}".`);
   return scenario;
 }

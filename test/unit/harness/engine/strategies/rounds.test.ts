@@ -318,7 +318,7 @@ describe("a dependency", () => {
       const outcome = step.operation === "UPDATE" ? "missed" : "hit";
       append({ kind: "step-end", name: step.scenario, steps: [], outcome });
     }
-    expect(aims).toEqual([undefined, undefined, "INSERT", "INSERT", "UPDATE"]);
+    expect(aims).toEqual([undefined, "INSERT", "UPDATE", undefined, "INSERT"]);
   });
 
   test("that is the schema registry has its own scenario, which is not mentioned before a call", () => {
