@@ -10,7 +10,12 @@ import {
 } from "../../../../../src/harness/faults/combinations/table.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 
-const PIPELINE = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"], report: "out" };
+const PIPELINE = {
+  command: ["app"],
+  feed: "topic:orders",
+  expect: ["topic:invoices"],
+  report: "out",
+};
 const planOf = (step: object) => parsePlan("plan", { version: 1, steps: [step] });
 
 test("each state with each fault is either a step or has a reason against it", () => {
