@@ -172,7 +172,16 @@ export function aimsOf(
     .filter((topic) => traffic.writtenTopics.has(topic))
     .map((topic) => ({ label: ` to ${topic}`, topic }));
   if (fault.subject === "output") return topics.length > 0 ? topics : writersFor(scenario, traffic);
-  if (state.isPerOutput !== true) return [ANY_REQUEST];
+  return state.isPerOutput ? outputsFor(name, scenario, traffic, topics) : [ANY_REQUEST];
+}
+
+/** Returns the aims of a state that holds or fails an output: the sinks among `topics`, and the dependencies. */
+function outputsFor(
+  name: string,
+  { state, fault }: Combination,
+  traffic: TrafficView,
+  topics: readonly Aim[],
+): Aim[] {
   const outputs = [...topics, ...dependenciesFor(traffic, { hasOtherOutput: topics.length > 0 })];
   // Aimed at a request, a crash would hit only one of several programs.
   const programs =

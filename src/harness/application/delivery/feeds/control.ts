@@ -47,13 +47,6 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
     },
     haveArrived: (inputs) =>
       inputs.every((input) => input !== null && deliveries.hasArrived(input)),
-    async repeat(inputs) {
-      const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
-      for (const input of inputs) timeline.append({ kind: "input-repeat", input });
-      // To reject a repetition, as with HTTP 409, is one way to handle it.
-      for (const id of ids) await feed.send(id).catch(ignore);
-      return ids;
-    },
     async waitForOutput(inputs, idleMs) {
       let [pending, progressMs] = [inputs, clock.nowMs()];
       await until(() => {
@@ -94,15 +87,22 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
 
 /** Returns the means to send inputs besides those that flow. */
 function sendingOf(
-  { feeder, deliveries, inputOf }: FeedControlDependencies,
+  { feed, feeder, timeline, deliveries, inputOf }: FeedControlDependencies,
   topicFeed: TopicFeed | null,
-): Pick<FeedControl, "send" | "pileUp" | "endWithMarkers"> {
+): Pick<FeedControl, "send" | "repeat" | "pileUp" | "endWithMarkers"> {
   const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
     const inputs = (await feeder.sendNow(...args)).map((id) => inputOf(id));
     return args[0].map((_, at) => inputs[at] ?? null);
   };
   return {
     send,
+    async repeat(inputs) {
+      const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
+      for (const input of inputs) timeline.append({ kind: "input-repeat", input });
+      // To reject a repetition, as with HTTP 409, is one way to handle it.
+      for (const id of ids) await feed.send(id).catch(ignore);
+      return ids;
+    },
     async pileUp(count, maxWorkMs) {
       // A key that recurs must stay on its partition, so each partition needs a pile.
       const hasKeys = topicFeed?.hasRecurringKeys === true;
