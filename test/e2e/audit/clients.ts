@@ -62,6 +62,8 @@ export function librdkafkaProducer(cluster: Cluster, options: ProducerOptions): 
     `acks=${options.acks}`,
     `enable.idempotence=${options.idempotent}`,
     "compression.type=gzip",
+    // A batch behind a rejected one is out of sequence. librdkafka then bumps its epoch, and stores a retry twice (librdkafka#4953).
+    ...(options.idempotent ? ["max.in.flight.requests.per.connection=1"] : []),
   ];
   return startLibrdkafka("produce", cluster, config);
 }
