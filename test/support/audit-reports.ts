@@ -33,6 +33,7 @@ export const LOST: Finding = {
   clientId: "checkout",
   group: null,
   sampleKeys: ["order-300", "order-301"],
+  originMs: START_MS,
   startMs: START_MS + 3_500,
   endMs: START_MS + 3_900,
   fault: KILL,

@@ -27,7 +27,6 @@ export type DeliveryDoubt = Coded<{
   };
   "output-unchecked": { source: string };
   "nothing-arrived": {
-    inputCount: number;
     isFed: boolean;
     /** The expected sinks without any output, or else all, since no input is in all of them. */
     sinks: readonly string[];
@@ -220,7 +219,6 @@ export class Deliveries implements InputFacts {
     return [
       {
         code: "nothing-arrived",
-        inputCount: this.ids.length,
         isFed,
         sinks,
         hasEmptyTopic: empty.some((sink) => sink.topic !== null),

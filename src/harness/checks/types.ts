@@ -98,6 +98,7 @@ export interface OffsetRange {
 
 /** The history of the cluster. All times are in ms since the epoch. */
 export interface Timeline {
+  /** When the run started the application or, without a run, when the first traffic or fault came. */
   readonly startMs: number;
   readonly endMs: number;
   readonly nodeIds: readonly number[];

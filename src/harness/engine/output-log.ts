@@ -1,6 +1,8 @@
 import { closeSync, openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
-import type { OutputLine } from "../timeline/run-events.ts";
+import { formatStepTime } from "../report/text.ts";
+import { isTimeOrigin, type OutputLine, type RunEvent } from "../timeline/run-events.ts";
+import type { EventReader } from "../timeline/writer.ts";
 import type { Redact } from "./secrets.ts";
 
 /** An application that logs each retry can print hundreds of MiB. The file keeps the start of that, and the last lines. */
@@ -8,7 +10,8 @@ const LIMITS = { headBytes: 16 * 1024 ** 2, tailLines: 1_000 };
 const MAX_LINE_LENGTH = 8_000;
 
 /** The file with the application's output, for the user to read. It has a bounded size, and hides the run's secrets. */
-export class OutputLog {
+export class OutputLog implements EventReader {
+  #originMs = 0;
   #descriptor: number | null;
   #sizeBytes = 0;
   #omittedCount = 0;
@@ -20,6 +23,10 @@ export class OutputLog {
     this.#descriptor = openSync(path, "w", PRIVATE_FILE_MODE);
     this.#redact = redact;
     this.#limits = limits;
+  }
+
+  read(event: RunEvent): void {
+    if (isTimeOrigin(event)) this.#originMs = event.timeMs;
   }
 
   append(whole: OutputLine): void {
@@ -40,7 +47,7 @@ export class OutputLog {
   }
 
   #format({ timeMs, process, text }: OutputLine): string {
-    return `${new Date(timeMs).toISOString()} ${process} | ${this.#redact(text)}\n`;
+    return `[${formatStepTime({ timeMs }, this.#originMs)}] ${process} | ${this.#redact(text)}\n`;
   }
 
   #write(text: string): void {

@@ -282,7 +282,7 @@ function applicationOf(
       const timeMs = timeline.nowMs();
       saved.whenKnown(() => {
         recordLine({ ...line, timeMs });
-        outputLog?.append(line);
+        outputLog?.append({ ...line, timeMs });
       });
     },
     onOutput: isPrinted

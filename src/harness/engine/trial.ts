@@ -70,6 +70,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
     try {
       const timeline = redacting(writer, redact);
       for (const reader of [views, strategy, ...readers]) timeline.follow(reader);
+      if (outputLog !== undefined) timeline.follow(outputLog);
       const announcer = new Announcer(timeline, reporters);
       const outputs = { timeline, views, announcer, redact, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);

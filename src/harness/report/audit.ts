@@ -19,9 +19,10 @@ export async function auditCluster(
   return {
     ...results,
     doubts: results.doubts.map(describeDoubt),
-    findings: traced.map(({ finding, trace }) =>
-      describeFinding(finding, trace, knownBugOf(evidence, finding)),
-    ),
+    findings: traced.map(({ finding, trace }) => ({
+      ...describeFinding(finding, trace, knownBugOf(evidence, finding)),
+      originMs: results.timeline.startMs,
+    })),
     warnings: results.warnings.map(describeWarning),
   };
 }

@@ -50,8 +50,8 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     reason: `Nothing checked what became of the inputs of ${source}.`,
     remedy: "Say with --expect where each id must arrive, or check an aggregate with --check.",
   }),
-  "nothing-arrived": ({ inputCount, isFed, sinks, hasEmptyTopic, hasOtherOutput, hasIdAt }) => ({
-    reason: `Even without faults, none of ${inputCount} accepted inputs reached ${list(sinks)}.`,
+  "nothing-arrived": ({ isFed, sinks, hasEmptyTopic, hasOtherOutput, hasIdAt }) => ({
+    reason: `Even without faults, no accepted input reached ${list(sinks)}.`,
     remedy: [
       "Check that --expect names the application's output, that the output contains the id, and that the application",
       `does not filter the input${isFed ? " (--value)" : ""}. If its first output takes longer, raise --start-timeout.`,

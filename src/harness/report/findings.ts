@@ -156,7 +156,7 @@ export function describeFinding(
   { tally, ...finding }: TalliedFinding,
   trace: Trace,
   bug?: KnownBug,
-): Finding {
+): Omit<Finding, "originMs"> {
   const { incident, count } = tally;
   const place =
     partitionName(finding) || (incident.sink ?? "a partition whose log the audit does not have");

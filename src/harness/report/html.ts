@@ -15,7 +15,6 @@ import {
   formatSeconds,
   formatStepTime,
   printable,
-  type TimeOrigin,
 } from "./text.ts";
 import { renderTimeline } from "./timeline.ts";
 import {
@@ -194,18 +193,18 @@ function renderLink({ directory }: { readonly directory: string }): Markup {
 }
 
 /** Shows the first finding with its trace, and collapses the rest. */
-function renderFindings({ findings, origin }: ShownGroup): Markup {
-  const all = findings.map((finding, position) => renderFinding(finding, origin, position === 0));
+function renderFindings({ findings }: ShownGroup): Markup {
+  const all = findings.map((finding, position) => renderFinding(finding, position === 0));
   const collapsed = all.slice(1);
   return markup`${all.slice(0, 1)}
 ${collapsed.length > 0 && markup`<details><summary>${countOf(collapsed.length, "more finding")}</summary>${collapsed}</details>`}`;
 }
 
-function renderFinding(finding: Finding, report: TimeOrigin, isTraceOpen: boolean): Markup {
-  const { offsets, clientId, group, sampleKeys, fault } = finding;
+function renderFinding(finding: Finding, isTraceOpen: boolean): Markup {
+  const { offsets, clientId, group, sampleKeys, fault, originMs } = finding;
   return markup`<div class="finding"><p>${finding.message}</p>${fields({
     Cause: prose(finding.cause),
-    Fault: fault !== null && describeFault(fault, report),
+    Fault: fault !== null && describeFault(fault, originMs),
     Offsets: offsets.length > 0 && formatOffsets(offsets, MAX_LISTED_ITEMS),
     "Sample keys": codes(sampleKeys),
     "Sample ids": codes(finding.sampleIds ?? []),
@@ -214,17 +213,13 @@ function renderFinding(finding: Finding, report: TimeOrigin, isTraceOpen: boolea
       markup`the ${codes([finding.sameRecordsAs])}finding too`,
     Client: clientId !== null && codes([clientId]),
     Group: group !== null && codes([group]),
-  })}${renderTrace(finding.trace, report, isTraceOpen)}</div>`;
+  })}${renderTrace(finding.trace, originMs, isTraceOpen)}</div>`;
 }
 
-function renderTrace(
-  { record, steps, outcome }: Trace,
-  report: TimeOrigin,
-  isOpen: boolean,
-): Markup {
+function renderTrace({ record, steps, outcome }: Trace, originMs: number, isOpen: boolean): Markup {
   const rows = steps.map(
     (step) =>
-      markup`<tr class="step-${step.kind}"><td class="number">${formatStepTime(step, report)}</td><td>${step.kind}</td><td>${step.text}</td></tr>`,
+      markup`<tr class="step-${step.kind}"><td class="number">${formatStepTime(step, originMs)}</td><td>${step.kind}</td><td>${step.text}</td></tr>`,
   );
   return markup`<details class="trace"${isOpen && " open"}><summary>Trace of ${record}</summary><table>
 <tbody>${rows}<tr class="outcome"><td colspan="2">In the end</td><td>${outcome}</td></tr></tbody>

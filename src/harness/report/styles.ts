@@ -12,7 +12,7 @@ export const STYLES = `
   --error: #b91c28; --error-background: #ffeeec; --error-fill: #d1242f55;
   --warning: #7d4e00; --warning-background: #fff6d6;
   --fault: #f5c15c; --fault-fill: #f5c15c30;
-  --label-width: 132px; --axis-overhang: 16px;
+  --label-width: 200px; --axis-overhang: 16px;
 }
 @media (prefers-color-scheme: dark) {
   :root {
@@ -86,7 +86,7 @@ td { border-top: 1px solid var(--border); }
 .chart .u-legend :is(th, td) { padding: 0 4px; border: 0; font-size: 12px; }
 .lane { padding: 5px 0; border-top: 1px solid var(--border); }
 .row { display: grid; grid-template-columns: var(--label-width) minmax(0, 1fr) var(--axis-overhang); align-items: center; }
-.row > span { overflow: hidden; padding-right: 8px; color: var(--muted); font-size: 12px; line-height: 15px; text-overflow: ellipsis; white-space: nowrap; }
+.row > span { padding: 1px 8px 1px 0; color: var(--muted); font-size: 12px; line-height: 13px; overflow-wrap: anywhere; }
 .row > span > b { color: var(--text); font-size: 13px; }
 .row > svg { display: block; width: 100%; height: 11px; }
 .row.tall > svg { height: 18px; margin: 1px 0; }

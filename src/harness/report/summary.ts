@@ -22,7 +22,6 @@ import {
   formatSeconds,
   formatStepTime,
   partitionName,
-  type TimeOrigin,
 } from "./text.ts";
 import type { Advice, Doubt, Finding, TraceStep, Warning } from "./types.ts";
 import {
@@ -98,7 +97,7 @@ function totalsOf(report: Report): string[] {
 
 /** The main cause has a trace and is never reduced to a line. */
 function causeEntry(group: ShownGroup, isMain: boolean): Entry {
-  const { kind, severity, title, findings, fix, origin, trial } = group;
+  const { kind, severity, title, findings, fix, trial } = group;
   const [finding] = findings;
   const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
   const head = wrap(
@@ -113,9 +112,9 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   const example = [
     ...field(findings.length > 1 ? "Example" : "Found", finding.message),
     ...field("Where", placesOf(findings)),
-    ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, origin)),
+    ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, finding.originMs)),
   ];
-  const traces = tracesOf(finding, origin);
+  const traces = tracesOf(finding);
   return [
     ...traces.map((trace) => [head, example, cause, trace, ending].flat()),
     ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, ending].flat()),
@@ -201,11 +200,11 @@ function fixLines(fix: Advice): Line[] {
 }
 
 /** Returns the forms of a finding's trace, the longest first. They quote one line of the application's output. */
-function tracesOf({ trace, fault }: Finding, origin: TimeOrigin): Line[][] {
+function tracesOf({ trace, fault, originMs }: Finding): Line[][] {
   const quoted = trace.steps.find(({ kind }) => kind === "output");
   const steps = trace.steps.filter((step) => step.kind !== "output" || step === quoted);
   const stepLines = (step: TraceStep): Line[] => {
-    const time = `${formatStepTime(step, origin).padStart(14)}  `;
+    const time = `${formatStepTime(step, originMs).padStart(14)}  `;
     return wrap(time, step === quoted ? clip(step.text, SCREEN.columns - time.length) : step.text);
   };
   return TRACE_END_STEPS.map((endCount) => {

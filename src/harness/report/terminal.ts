@@ -51,7 +51,7 @@ export function terminalReporter(
   const tail = new OutputTail();
   let endActivity: (() => void) | undefined;
   return {
-    ...stepReporter(log, ""),
+    ...stepReporter(log, log.whole),
     ...trialsReporter(log, tail, isVerbose),
     onPhase(phase) {
       endActivity?.();
@@ -62,7 +62,7 @@ export function terminalReporter(
     },
     onStartProgress: (sentence) => log.say(sentence),
     onBegin({ seed, bootstrapServers }) {
-      log.startMs = clock.nowMs();
+      log.begin(log.whole);
       log.say(
         `${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`,
       );
@@ -88,22 +88,23 @@ export function terminalReporter(
 }
 
 /** Logs the steps of one trial, and what they provoke. */
-function stepReporter(log: ProgressLog, prefix: string): Reporter {
+function stepReporter(log: ProgressLog, trial: Subject): Reporter {
   const warnings = new Set<string>();
   return {
     onStepEnd({ name, metTraffic, steps }) {
-      if (steps.length > 0) log.sayBriefly(`${prefix}${name}: ${steps.join(" ")}`);
-      else if (!metTraffic) log.say(`${prefix}${name}: No request to aim at arrived.`);
+      if (steps.length > 0) log.sayBriefly(`${name}: ${steps.join(" ")}`, trial);
+      else if (!metTraffic) log.say(`${name}: No request to aim at arrived.`, trial);
     },
     onRecoveryTimeout(timeoutMs) {
       const seconds = Math.round(timeoutMs / 1000);
       log.say(
-        `${prefix}The run waits up to ${seconds} s for the application to make progress (--recovery-timeout).`,
+        `The run waits up to ${seconds} s for the application to make progress (--recovery-timeout).`,
+        trial,
       );
     },
-    onLikelyFinding: (finding) => log.alert(prefix + describeLikelyFinding(finding)),
+    onLikelyFinding: (finding) => log.alert(describeLikelyFinding(finding), trial),
     onWarning(sentence) {
-      if (!warnings.has(sentence)) log.say(prefix + sentence);
+      if (!warnings.has(sentence)) log.say(sentence, trial);
       warnings.add(sentence);
     },
   };
@@ -129,9 +130,11 @@ function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean):
       if (scenarios === undefined) return quiet;
       const prefix = `part ${job}: `;
       log.say(`${prefix}Starting a cluster for ${countOf(scenarios.length, "scenario")}.`);
+      const part = { ...log.whole, prefix };
       return {
         ...quiet,
-        ...stepReporter(log, prefix),
+        ...stepReporter(log, part),
+        onBegin: () => log.begin(part),
         onProgress({ phase, step }) {
           statuses.set(job, prefix + (step === null ? phase : `${step.index} of ${step.count}`));
           log.showStatus([...statuses.values()].sort().join("; "));
@@ -148,9 +151,15 @@ function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean):
   };
 }
 
+/** The run, or the part of it, that a line is about. Each counts time from the start of its application, as its findings do. */
+interface Subject {
+  readonly prefix: string;
+  originMs: number;
+}
+
 /** The lines of a run's progress, each with its time, and its status line. */
 class ProgressLog {
-  startMs: number;
+  readonly whole: Subject;
   #printedMs: number;
   /** Whether the application has left a line unfinished, which a status line would overwrite. */
   #isMidLine = false;
@@ -160,21 +169,25 @@ class ProgressLog {
   constructor(terminal: Terminal, clock: Pick<Clock, "nowMs">) {
     this.#terminal = terminal;
     this.#clock = clock;
-    this.startMs = clock.nowMs();
-    this.#printedMs = this.startMs;
+    this.#printedMs = clock.nowMs();
+    this.whole = { prefix: "", originMs: this.#printedMs };
   }
 
-  say(text: string): void {
-    this.#print(wrap(this.#prefix(), text));
+  begin(subject: Subject): void {
+    subject.originMs = this.#clock.nowMs();
   }
 
-  sayBriefly(text: string): void {
-    this.#print([{ text: clip(this.#prefix() + text) }]);
+  say(text: string, subject = this.whole): void {
+    this.#print(wrap(this.#prefix(subject), text));
+  }
+
+  sayBriefly(text: string, subject = this.whole): void {
+    this.#print([{ text: clip(this.#prefix(subject) + text) }]);
   }
 
   /** The blank lines make it stand out also without colors. */
-  alert(text: string): void {
-    this.#print([{ text: "" }, ...wrap(this.#prefix(), text, "error"), { text: "" }]);
+  alert(text: string, subject = this.whole): void {
+    this.#print([{ text: "" }, ...wrap(this.#prefix(subject), text, "error"), { text: "" }]);
   }
 
   showStatus(text: string): void {
@@ -197,8 +210,8 @@ class ProgressLog {
     this.#isMidLine = false;
   }
 
-  #prefix(): string {
-    return `holdfast: [${formatSeconds(this.#clock.nowMs() - this.startMs)}] `;
+  #prefix({ prefix, originMs }: Subject): string {
+    return `holdfast: [${formatSeconds(this.#clock.nowMs() - originMs)}] ${prefix}`;
   }
 
   #print(lines: readonly Line[]): void {

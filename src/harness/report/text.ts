@@ -1,11 +1,6 @@
 // The pieces of text that all sentences and formats share.
-import type { FaultEvent, OffsetRange, Timeline } from "../checks/types.ts";
+import type { FaultEvent, OffsetRange } from "../checks/types.ts";
 import type { Finding, TraceStep } from "./types.ts";
-
-/** The part of a report from which its times are counted. */
-export interface TimeOrigin {
-  readonly timeline: Pick<Timeline, "startMs">;
-}
 
 /** A table with the words for each code of a union. */
 export type WordsByCode<Union extends { readonly code: string }, Words> = {
@@ -44,9 +39,9 @@ export function formatSeconds(durationMs: number): string {
   return `${(durationMs / 1000).toFixed(1)} s`;
 }
 
-/** The time of a trace's step on the timeline, such as "4.215 s". */
-export function formatStepTime({ timeMs }: TraceStep, { timeline }: TimeOrigin): string {
-  return `${((timeMs - timeline.startMs) / 1000).toFixed(3)} s`;
+/** The time of a trace's step or of a line of output, such as "4.215 s". */
+export function formatStepTime({ timeMs }: Pick<TraceStep, "timeMs">, originMs: number): string {
+  return `${((timeMs - originMs) / 1000).toFixed(3)} s`;
 }
 
 /** Joins the first few items with commas, and counts the rest. */
@@ -68,9 +63,9 @@ export function partitionName({ topic, partition }: Pick<Finding, "topic" | "par
 }
 
 /** For example "Node 2 lost power (at 4.2 s, scenario unreplicated-tail)". */
-export function describeFault(fault: FaultEvent, { timeline }: TimeOrigin): string {
+export function describeFault(fault: FaultEvent, originMs: number): string {
   const scenario = fault.scenario === null ? "" : `, scenario ${fault.scenario}`;
-  return `${fault.description} (at ${formatSeconds(fault.startMs - timeline.startMs)}${scenario})`;
+  return `${fault.description} (at ${formatSeconds(fault.startMs - originMs)}${scenario})`;
 }
 
 /** Quotes a word for a POSIX shell, if necessary. */

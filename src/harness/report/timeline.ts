@@ -15,6 +15,12 @@ const MIN_BAR_PERCENT = 0.3;
 /** The approximate width of one character of a bar's label. */
 const CHARACTER_PERCENT = 0.75;
 
+const LOSSES: ReadonlySet<Finding["kind"]> = new Set([
+  "missing",
+  "lost",
+  "read-then-lost",
+] as const);
+
 /** The roles of a node in a partition. Each has the CSS class `bar-ROLE`. */
 const ROLES = {
   leader: "Leader",
@@ -26,6 +32,8 @@ const ROLES = {
 
 type Role = keyof typeof ROLES;
 
+type Period = Pick<Finding, "startMs" | "endMs">;
+
 /** A horizontal position and size, as percentages of the time axis. */
 interface Span {
   readonly x: number;
@@ -34,7 +42,7 @@ interface Span {
 
 /**
  * Renders the acks per second above a lane for each node, which shows its faults and its role in
- * each partition. The offsets of the findings are marked at the time when their records were sent.
+ * each partition. The findings are marked above them.
  */
 export function renderTimeline(timeline: Timeline, findings: readonly Finding[]): Markup {
   const histories = partitionHistories(timeline, findings);
@@ -58,7 +66,7 @@ ${
 }
 
 function acksChart(timeline: Timeline, findings: readonly Finding[]): Markup {
-  const band = (kind: "fault" | "error", { startMs, endMs }: FaultEvent | Finding) => ({
+  const band = (kind: "fault" | "error", { startMs, endMs }: FaultEvent | Period) => ({
     kind,
     startMs: startMs - timeline.startMs,
     endMs: (endMs ?? timeline.endMs) - timeline.startMs,
@@ -77,7 +85,9 @@ function acksChart(timeline: Timeline, findings: readonly Finding[]): Markup {
     counts,
     bands: [
       ...timeline.faults.map((fault) => band("fault", fault)),
-      ...findings.filter(({ kind }) => kind === "lost").map((finding) => band("error", finding)),
+      ...findings
+        .filter(({ kind }) => kind === "lost")
+        .map((finding) => band("error", periodOf(finding))),
     ],
   });
 }
@@ -104,8 +114,16 @@ function findingRows(timeline: Timeline, findings: readonly Finding[]): Markup[]
   });
 }
 
+/** A loss is drawn where it became final, at the last event of its trace. Its records may have been sent long before. */
+function periodOf({ kind, trace, startMs, endMs }: Finding): Period {
+  const last = trace.steps.findLast((step) => step.kind !== "output");
+  if (!LOSSES.has(kind) || last === undefined) return { startMs, endMs };
+  return { startMs: last.timeMs, endMs: Math.max(last.timeMs, endMs) };
+}
+
 function findingMark(finding: Finding, timeline: Timeline): Span & { bar: Markup } {
-  const { x, width } = spanOf(timeline, finding.startMs, finding.endMs, MIN_BAR_PERCENT);
+  const { startMs, endMs } = periodOf(finding);
+  const { x, width } = spanOf(timeline, startMs, endMs, MIN_BAR_PERCENT);
   const records =
     finding.offsets.length > 0
       ? `${finding.count === 1 ? "offset" : "offsets"} ${formatOffsets(finding.offsets, 2)}`
@@ -159,7 +177,7 @@ function roleRow(
     const title = `${name}: ${ROLES[role]} (leader epoch ${change.leaderEpoch}, ISR [${change.isr.join(", ")}])`;
     return rectangle(role, span, title);
   });
-  return markup`<div class="row"><span title="${name}">${name}</span><svg shape-rendering="crispEdges">${bars}</svg></div>`;
+  return markup`<div class="row"><span>${name}</span><svg shape-rendering="crispEdges">${bars}</svg></div>`;
 }
 
 function roleOf(nodeId: number, { leader, isr, isUnclean }: PartitionChange): Role {

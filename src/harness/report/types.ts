@@ -53,6 +53,8 @@ export interface Finding extends Omit<CodedFinding, "cause"> {
   readonly fix: Advice;
   /** The history of one of the records. */
   readonly trace: Trace;
+  /** The start of the timeline of its trial, in ms since the epoch. A report counts the times that it shows from there. */
+  readonly originMs: number;
 }
 
 /** The history of one record. Its length is bounded, and it has no record values. */

@@ -5,7 +5,7 @@ import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf, type TimeOrigin } from "./text.ts";
+import { countOf } from "./text.ts";
 import { limitsOf } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
 
@@ -29,7 +29,6 @@ export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix">
 
 /** A group in its report. An error in one of several trials has that `trial`. */
 export interface ShownGroup extends FindingGroup {
-  readonly origin: TimeOrigin;
   readonly trial?: Part | DistinctFailure;
 }
 
@@ -104,21 +103,11 @@ export function groupsOf(report: Report, onlyKind?: Finding["kind"]): ShownGroup
   const grouped = (findings: readonly Finding[]): FindingGroup[] =>
     groupFindings(findings.filter(({ kind }) => kind === (onlyKind ?? kind)));
   const trials = trialsOf(report);
-  if (trials === undefined)
-    return grouped(report.findings).map((group) => ({ ...group, origin: report }));
+  if (trials === undefined) return grouped(report.findings);
   return [
     ...trials.flatMap((trial) => grouped(trial.findings).map((group) => ({ ...group, trial }))),
     ...grouped(report.findings.filter(({ severity }) => severity !== "error")),
-  ].map((group) => ({ ...group, origin: originOf(group) }));
-}
-
-/** Several trials have no common timeline, so the times of a group count from the first event that it shows. */
-function originOf({ findings }: FindingGroup): TimeOrigin {
-  const times = findings.flatMap(({ fault, trace }) => [
-    fault?.startMs ?? Infinity,
-    trace.steps[0]?.timeMs ?? Infinity,
-  ]);
-  return { timeline: { startMs: Math.min(...times) } };
+  ];
 }
 
 /** Groups the findings by their cause. The group whose fix matters most comes first, and errors precede warnings. */

@@ -559,3 +559,8 @@ export type SinkGap =
   | { readonly kind: "reused-id"; readonly inputs: readonly number[] }
   /** Their ids occur in binary data that does not show where an id begins or ends, or among other numbers that may be the id. */
   | { readonly kind: "ambiguous"; readonly inputs: readonly number[] };
+
+/** Whether a run starts the application at this event. Progress lines, traces and saved output count their time from it. */
+export function isTimeOrigin(event: RunEvent): boolean {
+  return event.kind === "phase" && event.phase === "baseline";
+}

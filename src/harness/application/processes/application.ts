@@ -82,6 +82,8 @@ export class Application {
   readonly #targets: readonly Instance[];
   readonly #drivers: readonly Instance[];
   readonly #stopped = new AbortController();
+  /** The ports on which an instance has ever listened. A server that shuts down closes its listener before its connections. */
+  readonly #listenerPorts = new Set<number>();
   /** The instances by the local ports of their connections. At most one entry per port bounds its size. */
   readonly #owners = new Map<number, Instance>();
   /** When the last complete search for them began. */
@@ -189,11 +191,9 @@ export class Application {
     const socketsOf = async (instances: readonly Instance[]) =>
       (await Promise.all(instances.map((each) => each.sockets()))).flat();
     const [ofTargets, ofDrivers] = [await socketsOf(this.#targets), await socketsOf(this.#drivers)];
-    const ownPorts = new Set(
-      [...ofTargets, ...ofDrivers].flatMap(({ localPort, remote }) =>
-        remote === null ? localPort : [],
-      ),
-    );
+    const ownPorts = this.#listenerPorts;
+    for (const { localPort, remote } of [...ofTargets, ...ofDrivers])
+      if (remote === null) ownPorts.add(localPort);
     return ofTargets.flatMap(({ localPort, remote }) =>
       remote === null || ownPorts.has(localPort) || ownPorts.has(remote.port) ? [] : remote,
     );

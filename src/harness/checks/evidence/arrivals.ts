@@ -71,8 +71,12 @@ export class Arrivals implements IdSearch {
     const lacking = unfound.filter((input) => !compacted.has(input));
     this.absent = lacking.filter(isRequired);
     this.excused = lacking.filter((input) => !isRequired(input));
-    this.acceptedCount = foundCount + unfound.filter(isAccepted).length;
-    this.arrivedCount = this.acceptedCount - lacking.filter(isAccepted).length;
+    this.arrivedCount =
+      foundCount + unfound.filter((input) => compacted.has(input) && isAccepted(input)).length;
+    // An ignored probe is left out only once the application has shown that it works.
+    this.acceptedCount = deliveries.hasComeThrough
+      ? this.arrivedCount + lacking.filter(isAccepted).length
+      : ids.length - deliveries.unaccepted.size;
     for (const sink of sinks) this.#addGaps(sink);
     this.sinks = sinks.flatMap((sink) =>
       sink.contents?.error === null

@@ -1,4 +1,5 @@
 import { isDependencyFault } from "../../faults/plan.ts";
+import { isTimeOrigin } from "../../timeline/run-events.ts";
 import type { AuditSource, LedgerFault } from "../../timeline/source.ts";
 import type { FaultEvent, Timeline } from "../types.ts";
 
@@ -11,13 +12,18 @@ const NEARBY_MS = 1000;
 /** When the application was active, and how many of its records were acknowledged. */
 export class TrafficMeter {
   readonly #source: AuditSource;
+  readonly #isRun: boolean;
+  readonly #startMs: number;
   readonly #bucketMs: number;
   readonly #acknowledged: number[];
   readonly #isActive: boolean[];
 
   constructor(source: AuditSource) {
     this.#source = source;
-    const durationMs = Math.max(1, source.endMs - source.startMs);
+    const originMs = originOf(source);
+    this.#isRun = originMs !== undefined;
+    this.#startMs = originMs ?? source.startMs;
+    const durationMs = Math.max(1, source.endMs - this.#startMs);
     this.#bucketMs = bucketWidthFor(durationMs);
     const length = Math.ceil(durationMs / this.#bucketMs);
     this.#acknowledged = Array.from({ length }, () => 0);
@@ -40,13 +46,13 @@ export class TrafficMeter {
     return this.#isActive.slice(first, last + 1).includes(true);
   }
 
-  /** Returns the timeline from the first traffic or fault on, with the partitions that `isUsed` selects. */
+  /** Returns the timeline, with the partitions that `isUsed` selects. */
   timeline(isUsed: (topicId: string, partition: number) => boolean): Timeline {
-    const { startMs, endMs, nodeIds, faults, partitionStates } = this.#source;
-    const firstActive = Math.max(this.#isActive.indexOf(true), 0);
+    const { endMs, nodeIds, faults, partitionStates } = this.#source;
+    const firstActive = this.#isRun ? 0 : Math.max(this.#isActive.indexOf(true), 0);
     const first = Math.min(firstActive, this.#bucketOf(faults[0]?.startMs ?? Infinity));
     return {
-      startMs: startMs + first * this.#bucketMs,
+      startMs: this.#startMs + first * this.#bucketMs,
       endMs,
       nodeIds,
       faults: faults.map(toFaultEvent),
@@ -61,9 +67,14 @@ export class TrafficMeter {
   }
 
   #bucketOf(timeMs: number): number {
-    const bucket = Math.floor((timeMs - this.#source.startMs) / this.#bucketMs);
+    const bucket = Math.floor((timeMs - this.#startMs) / this.#bucketMs);
     return Math.max(0, Math.min(bucket, this.#isActive.length - 1));
   }
+}
+
+function originOf(source: AuditSource): number | undefined {
+  for (const event of source.runEvents()) if (isTimeOrigin(event)) return event.timeMs;
+  return undefined;
 }
 
 export function toFaultEvent(fault: LedgerFault): FaultEvent {

@@ -62,6 +62,7 @@ const finding = z.object({
   causeCode: code<Finding["causeCode"]>(),
   cause: z.string(),
   fix: advice,
+  originMs: z.number(),
   trace: z.object({
     record: z.string(),
     steps: z.array(z.object({ kind: z.enum(TRACE_STEP_KINDS), timeMs, text: z.string() })),

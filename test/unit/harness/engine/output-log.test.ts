@@ -10,10 +10,11 @@ test("the file keeps the start and the end of a flood, and hides secrets in both
     const path = join(folder, "output.log");
     const redact = redactorOf(secretsOf({ command: ["app"] }), { API_KEY: "open-sesame" });
     const log = new OutputLog(path, redact, { headBytes: 1, tailLines: 2 });
+    log.read({ kind: "phase", phase: "baseline", timeMs: 1000 });
     for (let index = 0; index < 10; index++)
-      log.append({ timeMs: 0, process: "app", stream: "stdout", text: `${index} open-sesame` });
+      log.append({ timeMs: 5215, process: "app", stream: "stdout", text: `${index} open-sesame` });
     log.close();
-    expect((await readFile(path, "utf8")).replaceAll("1970-01-01T00:00:00.000Z ", "")).toBe(
+    expect((await readFile(path, "utf8")).replaceAll("[4.215 s] ", "")).toBe(
       "app | 0 [hidden]\n(7 lines are left out. --verbose shows all.)\napp | 8 [hidden]\napp | 9 [hidden]\n",
     );
   }));

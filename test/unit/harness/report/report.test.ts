@@ -172,6 +172,13 @@ describe("the HTML page", () => {
     );
   });
 
+  test("draws a loss at the commit that made it final", () => {
+    const commit = { kind: "commit", timeMs: LOST.originMs + 9000, text: "" } as const;
+    const trace = { ...LOST.trace, steps: [...LOST.trace.steps, commit] };
+    const page = renderHtml({ ...FAILING, findings: [{ ...LOST, kind: "missing", trace }] });
+    expect(page).toContain('"bar-finding" x="90.00%"');
+  });
+
   test.for([
     "acks=-1",
     "fromBeginning=true",

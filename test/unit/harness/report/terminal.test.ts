@@ -97,3 +97,13 @@ test("the application's last output hides a secret, also one that is split or co
   await reporter.onEnd!({ ...auditReport(), run: { ...RUN, exitCode: 1 } });
   expect(screen.lines[0]).toBe("The application's last output:\n  Cannot log in with [hidden]");
 });
+
+test("each part counts time from the start of its own application", () => {
+  const { screen, reporter } = setUp(false);
+  const part = reporter.onRun!({ job: 2, scenarios: ["lost-ack"] })!;
+  screen.nowMs = 9000;
+  part.onBegin!({ seed: 1, bootstrapServers: "" });
+  screen.nowMs = 12_000;
+  part.onWarning!("The process exited.");
+  expect(screen.lines.at(-1)).toBe("holdfast: [3.0 s] part 2: The process exited.");
+});

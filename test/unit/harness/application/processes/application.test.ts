@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
-import { type AddressInfo, createServer, type Socket } from "node:net";
+import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -50,6 +50,20 @@ test("the servers of an application are neither its clients nor its own listener
   await start();
   await untilLines(1);
   expect(await application.servers()).toEqual([{ host: "127.0.0.1", port }]);
+});
+
+test("a client of a listener that has closed is no server", async () => {
+  const script = `const own = net.createServer(() => (own.close(), console.log("closed")));
+    own.listen(0, "127.0.0.1", () => console.log("listening"));`;
+  const { application, start, untilLines } = setUp({ command: [process.execPath, "-e", script] });
+  await start();
+  await untilLines(1);
+  await application.servers();
+  const [port] = await application.listeningPorts();
+  const client = connect(port!, "127.0.0.1").on("error", () => null);
+  onTestFinished(() => void client.destroy());
+  await untilLines(2);
+  expect(await application.servers()).toEqual([]);
 });
 
 describe("a command", () => {

@@ -32,11 +32,11 @@ describe("the summary", () => {
       error [lost]: 12 acknowledged records lost (failure 1)
         Found: 12 acknowledged records are missing from orders-0.
         Where: orders-0; client checkout
-        Fault: Node 1 was killed (at 0.5 s, scenario unreplicated-tail)
+        Fault: Node 1 was killed (at 4.0 s, scenario unreplicated-tail)
         Cause: With acks=1 the leader acknowledged records that no follower had.
         Trace of the record at offset 300 of orders-0:
-             0.000 s  Node 1 acknowledged it at offset 300.
-             0.600 s  application (stderr): Connection closed
+             3.500 s  Node 1 acknowledged it at offset 300.
+             4.100 s  application (stderr): Connection closed
           In the end  orders-0 does not have it.
         Fix: Set acks=all on the producer.
         Points: Scenario: unreplicated-tail
