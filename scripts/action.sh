@@ -84,8 +84,14 @@ report=${INPUT_REPORT:-holdfast-report}
 # The report of an earlier step must not be taken for this one's.
 rm -f -- "$report/report.md"
 exit_code=0
+# Holdfast quotes the application's output, which the runner must not take for workflow commands.
+token=$(od -An -N16 -tx1 /dev/urandom | tr -d ' \n')
+echo "::stop-commands::$token"
 # The replay commands in the report are for the reader's machine, where this runner's paths do not exist.
-HOLDFAST_COMMAND=holdfast "$holdfast" "${args[0]}" "--report=$report" "${args[@]:1}" || exit_code=$?
+HOLDFAST_COMMAND=holdfast HOLDFAST_ANNOTATIONS=$scratch/annotations \
+  "$holdfast" "${args[0]}" "--report=$report" "${args[@]:1}" || exit_code=$?
+printf '\n::%s::\n' "$token"
+[ ! -f "$scratch/annotations" ] || cat "$scratch/annotations"
 [ -f "$report/report.md" ] ||
   broken "Holdfast exited with code $exit_code and wrote no report; the log of this step has the reason." "$exit_code"
 

@@ -50,7 +50,9 @@ export type {
   Warning,
   Trace,
   TraceStep,
+  Quote,
 } from "./harness/report/types.ts";
+export type { StackFrame } from "./harness/checks/output/stack-frames.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type {
   DistinctFailure,

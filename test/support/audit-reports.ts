@@ -49,10 +49,18 @@ export const LOST: Finding = {
     record: "the record at offset 300 of orders-0",
     steps: [
       { kind: "response", timeMs: START_MS + 3_500, text: "Node 1 acknowledged it at offset 300." },
-      { kind: "output", timeMs: START_MS + 4_100, text: "application (stderr): Connection closed" },
     ],
     outcome: "orders-0 does not have it.",
   },
+  quotes: [
+    {
+      timeMs: START_MS + 4_100,
+      originMs: START_MS,
+      process: "application",
+      text: "Connection closed",
+      count: 1,
+    },
+  ],
 };
 
 export const DUPLICATED: Finding = {

@@ -29,6 +29,7 @@ import {
   showActivity,
   showProgress,
 } from "../common/output.ts";
+import { writeAnnotations } from "./annotations.ts";
 import { REPLAY_DIRECTORY } from "./flags.ts";
 import { Interruption } from "./interruption.ts";
 
@@ -67,6 +68,7 @@ export async function mergeInTerminal(
   const { merge } = await import("../../harness/engine/explore/shards.ts");
   const report = await merge(directories, destination);
   await reporterOf({ report: destination }, { json: isJson }).onEnd?.(report);
+  await writeAnnotations(report);
   process.exitCode = exitCodeOf(report);
 }
 
@@ -169,6 +171,7 @@ export async function runUntilSignal(
   try {
     const report = await work(signal);
     if (report === null) return;
+    await writeAnnotations(report);
     const isCutShort = report.run.isInterrupted && report.verdict !== "failed";
     process.exitCode = isCutShort ? signalExitCode() : exitCodeOf(report);
   } catch (error) {

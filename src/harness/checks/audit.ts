@@ -41,7 +41,7 @@ export async function runChecks(
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
   const run = readRun(evidence, await Decoder.of(source.runEvents()));
-  const { arrivals = null, output = [] } = run ?? {};
+  const arrivals = run?.arrivals ?? null;
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
     mustBeUnique: scope === "brokers" && failingKindsOf(options).includes("duplicated"),
@@ -81,7 +81,6 @@ export async function runChecks(
     timeline: timelineOf(evidence),
     evidence,
     arrivals,
-    output,
   };
 }
 
@@ -169,14 +168,14 @@ function auditRun(
   findings: Findings,
 ): readonly CodedDoubt[] {
   if (run === undefined) return [];
-  const { liveness, arrivals, deliveries, wrongOutput, output } = run;
+  const { liveness, arrivals, deliveries, wrongOutput } = run;
   const { stalls, lagStalls, blocks } = liveness;
   const { failOn = [], guarantee = [] } = options;
   const asked = { failOn, guarantee, failingKinds: failingKindsOf(options) };
   for (const { onRun } of Object.values(CHECKS))
     onRun?.(
       evidence,
-      { stalls, lagStalls, blocks, deliveries, arrivals, wrongOutput, output, ...asked },
+      { stalls, lagStalls, blocks, deliveries, arrivals, wrongOutput, ...asked },
       findings,
     );
   return run.doubts;

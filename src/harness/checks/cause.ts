@@ -26,12 +26,6 @@ export interface CallName {
 /** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE. */
 export interface FailedCall extends CallName, Failure {}
 
-/** A process, and the line of its output that names an error, if there is one. */
-export interface ProcessError {
-  readonly process: string;
-  readonly line: string | null;
-}
-
 /** A topic's policy for fsync. */
 export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
 
@@ -99,8 +93,6 @@ export type Cause =
       blocked: Pick<Block, "variant" | "sign" | "isSkipped"> & {
         /** Whether the input is a tombstone on a compacted topic. */
         isCompacted: boolean;
-        /** The error that the application wrote at that time. */
-        line: string | null;
       };
       // skipped
       "offsets-reused": object;
@@ -138,8 +130,8 @@ export type Cause =
       "read-uncommitted": object;
       "aborted-not-dropped": object;
       // overloaded
-      "exit-under-backlog": ProcessError;
-      "eviction-under-backlog": ProcessError;
+      "exit-under-backlog": { process: string };
+      "eviction-under-backlog": { process: string };
       // hanging-transaction
       "marker-missing": {
         transactionalId: string;

@@ -1,5 +1,5 @@
 import type { Decoder } from "../codecs/decoder.ts";
-import type { Obstacle, OutputEvent, OutputLine } from "../timeline/run-events.ts";
+import type { Obstacle } from "../timeline/run-events.ts";
 import type { WrongOutput } from "./aggregate.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
@@ -11,9 +11,6 @@ import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.t
 import { Pace } from "./pace.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
-
-/** The last lines of the application's output that traces can quote. */
-const MAX_OUTPUT_LINES = 20_000;
 
 /** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
 const UNFINISHED = {
@@ -34,7 +31,6 @@ export interface CheckedRun {
   /** Whether the run has the option `check`, and what that has found. */
   readonly hasCheck: boolean;
   readonly wrongOutput: WrongOutput | undefined;
-  readonly output: readonly OutputLine[];
   readonly doubts: readonly CodedDoubt[];
   readonly warnings: readonly CodedWarning[];
 }
@@ -47,15 +43,15 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
   if (!hasRun(evidence)) return undefined;
   const [views, coverage] = [new RunViews(), new Coverage()];
   const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
-  const output: OutputLine[] = [];
   const obstacles: Obstacle[] = [];
+  const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
     views.read(event);
     coverage.read(event);
     dependencies.read(event);
     pace.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
-    if (event.kind === "output") keepRecent(output, event);
+    if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
   const check = views.liveness;
   const { deliveries, aggregate } = check;
@@ -82,9 +78,8 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     dependencies,
     deliveries,
     arrivals,
-    output,
     doubts: doubts.concat(dependencies.doubts(checked), coverage.doubts(checked), checked.doubts),
-    warnings: pace.warnings(),
+    warnings: [...warnings, ...pace.warnings()],
   };
 }
 
@@ -119,11 +114,6 @@ function checkOutput(
 function hasRun({ source }: Evidence): boolean {
   for (const { kind } of source.runEvents()) if (kind === "run-begin") return true;
   return false;
-}
-
-function keepRecent(lines: OutputLine[], event: OutputEvent & OutputLine): void {
-  const line = { ...event, timeMs: event.printedMs ?? event.timeMs };
-  if (lines.push(line) >= 2 * MAX_OUTPUT_LINES) lines.splice(0, MAX_OUTPUT_LINES);
 }
 
 function finalSinksOf({ deliveries, isFinal }: Arrivals): FinalSinks {

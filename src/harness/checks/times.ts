@@ -29,6 +29,8 @@ export const TIMES = {
 
   /** Each process records an event when it learns of it, so a cause may appear this long after its effect. */
   recordingLagMs: 250,
+  /** An error that the application prints this close to an input or to its exit may be about that. */
+  complaintMs: 5_000,
   /** How far from a fault its effect may be: the default broker session timeout, rounded up. */
   faultReachMs: 10_000,
   /** Requests that span less than this may be one burst at the start, so no fault is planned for them. */

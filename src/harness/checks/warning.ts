@@ -1,3 +1,4 @@
+import type { UnsupportedRequestEvent } from "../timeline/run-events.ts";
 import type { Coded, Fix } from "./cause.ts";
 
 /** A producer or consumer whose configs or behaviour could lose or duplicate records, whether or not they did. */
@@ -24,6 +25,7 @@ export type CodedWarning = Coded<{
   /** `pollMs` is the time that a full poll would take. */
   "slow-poll": { group: string; pollMs: number; pollIntervalMs: number };
   "commits-stalled": { group: string };
+  "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

@@ -5,7 +5,7 @@ import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import type { RunOptions } from "./options.ts";
 import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
-import type { AuditReport } from "../report/types.ts";
+import type { AuditReport, Doubt } from "../report/types.ts";
 import { escapedInUrl } from "../application/delivery/common/request-step.ts";
 import type { Saved } from "../application/delivery/common/saved.ts";
 import { longFormOf } from "../application/dependency-option.ts";
@@ -173,12 +173,19 @@ export function savedRedactorOf(saved: Readonly<Saved["secrets"]>): Redact {
 
 /** Hides secrets in the sentences of a report, which may quote the key of a record or the name of a topic. */
 export function redactReport(report: AuditReport, redact: Redact): AuditReport {
+  const quotesOf = ({ quotes }: Pick<Doubt, "quotes">) =>
+    quotes && { quotes: quotes.map((each) => ({ ...each, text: redact(each.text) })) };
   return {
     ...report,
-    doubts: report.doubts.map((each) => ({ ...each, reason: redact(each.reason) })),
+    doubts: report.doubts.map((each) => ({
+      ...each,
+      ...quotesOf(each),
+      reason: redact(each.reason),
+    })),
     warnings: report.warnings.map((each) => ({ ...each, message: redact(each.message) })),
     findings: report.findings.map(({ message, cause, trace, ...finding }) => ({
       ...finding,
+      ...quotesOf(finding),
       message: redact(message),
       cause: redact(cause),
       trace: {
@@ -320,7 +327,11 @@ function spellingsOf(secret: string): string[] {
   const inJaas = quoted(secret);
   const inUrl = new URLSearchParams({ "": secret }).toString().slice(1);
   const whole = [secret, inJaas, quoted(inJaas), inProperties(secret), inProperties(inJaas), inUrl];
+  // In JSON, Go also escapes the characters of HTML, and Python those outside ASCII.
+  const inJson = [/[<>&]/g, /[^ -~]/g].map((escaped) =>
+    inJaas.replace(escaped, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  );
   // Output is hidden line by line, and a key in PEM has many.
   const lines = secret.split("\n").map((line) => line.trim());
-  return [...whole, ...lines.filter(({ length }) => length >= MIN_SECRET_LENGTH)];
+  return [...whole, ...inJson, ...lines.filter(({ length }) => length >= MIN_SECRET_LENGTH)];
 }

@@ -263,7 +263,7 @@ function applicationOf(
   onLine: (line: OutputLine) => void,
 ): Application {
   const { bootstrapServers, controlUrl } = owned.cluster;
-  const recordLine = outputRecorderOf(timeline, redact, clock);
+  const recordLine = outputRecorderOf(timeline, redact);
   const emit = (text: string, stream: OutputLine["stream"]): void =>
     announcer.reporters.emit((each) => each.onOutput?.(text, stream));
   const hideSaved = savedRedactorOf(saved.secrets);

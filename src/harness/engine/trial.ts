@@ -20,6 +20,7 @@ import { redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.
 import type { Strategy } from "./strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
 import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
+import { unsupportedRequestsIn } from "./unsupported-requests.ts";
 
 const clock = new SystemClock();
 
@@ -206,6 +207,8 @@ async function check(
 ): Promise<AuditReport> {
   for (const obstacle of [...obstacles, ...(stack?.obstacles(monitor.sparedConsumers) ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });
+  const logs = await Promise.all(owned.cluster.nodes.map((node) => node.logs()));
+  for (const event of unsupportedRequestsIn(logs)) timeline.append(event);
   const audit = await owned.auditAndSave(config.audit);
   return withRunWarnings(audit, [...(replay?.warnings ?? []), ...announcer.warnings].map(redact));
 }

@@ -1,10 +1,11 @@
 import { type AuditLimits, runChecks } from "../checks/audit.ts";
 import type { AuditOptions } from "../checks/types.ts";
-import type { AuditReport } from "./types.ts";
+import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
 import { knownBugOf } from "./known-bugs.ts";
+import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./quotes.ts";
 import { describeWarning } from "./warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
@@ -14,15 +15,47 @@ export async function auditCluster(
   request: AuditOptions = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
-  const { evidence, arrivals, output, ...results } = await runChecks(source, request, limits);
-  const traced = traceFindings(evidence, results.findings, arrivals, output);
+  const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
+  const originMs = results.timeline.startMs;
+  const focuses = new Map<Finding | Doubt, Focus>();
+  const findings = traceFindings(evidence, results.findings, arrivals).map(
+    ({ finding, id, trace }) => {
+      const described = {
+        ...describeFinding(finding, trace, knownBugOf(evidence, finding)),
+        originMs,
+      };
+      focuses.set(described, focusOnFinding(described, id));
+      return described;
+    },
+  );
+  const warnings = results.warnings.map(describeWarning);
+  const hasFaults = results.timeline.faults.length > 0;
+  const doubts = results.doubts
+    .map(describeDoubt)
+    .map((doubt) => (hasFaults ? doubt : withRejection(doubt, warnings)));
+  const breakdown = doubts.find(({ code }) => code === "run-broke");
+  const mainDoubt = breakdown ?? (results.verdict === "inconclusive" ? doubts[0] : undefined);
+  const hasWorked = breakdown === undefined && hasFaults;
+  if (mainDoubt !== undefined)
+    focuses.set(mainDoubt, focusOnEnd(results.timeline.endMs, hasWorked));
+  const quotesByOwner = quotesFor(source, arrivals, focuses, originMs);
+  const withQuotes = <Owner extends Finding | Doubt>(owner: Owner): Owner => {
+    const quotes = quotesByOwner.get(owner) ?? [];
+    return quotes.length === 0 ? owner : { ...owner, quotes };
+  };
   return {
     ...results,
-    doubts: results.doubts.map(describeDoubt),
-    findings: traced.map(({ finding, trace }) => ({
-      ...describeFinding(finding, trace, knownBugOf(evidence, finding)),
-      originMs: results.timeline.startMs,
-    })),
-    warnings: results.warnings.map(describeWarning),
+    doubts: doubts.map(withQuotes),
+    findings: findings.map(withQuotes),
+    warnings,
+  };
+}
+
+/** A request that the broker has rejected is the likeliest reason why an application does not work without faults. */
+function withRejection(doubt: Doubt, warnings: readonly Warning[]): Doubt {
+  if (!warnings.some(({ code }) => code === "unsupported-request")) return doubt;
+  return {
+    ...doubt,
+    remedy: `Start with the request that the broker rejected (see the warning). If that is not the cause: ${doubt.remedy}`,
   };
 }

@@ -1,4 +1,4 @@
-import type { CallName, Cause, FlushPolicy, ProcessError } from "../checks/cause.ts";
+import type { CallName, Cause, FlushPolicy } from "../checks/cause.ts";
 import type { Block, Stall } from "../checks/liveness/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
@@ -125,13 +125,12 @@ const WORDS: WordsByCode<Cause, string> = {
   "unusual-passed-over": ({ variant }) =>
     `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application went on without a sign of having rejected it.`,
 
-  blocked: ({ sign, line, isCompacted }) =>
+  blocked: ({ sign, isCompacted }) =>
     [
       BLOCK_SIGNS[sign],
       ...(isCompacted
         ? ["On a compacted topic, a tombstone is the regular way to delete a key."]
         : []),
-      line === null ? "It wrote no error." : `It wrote ${quote(line)}.`,
     ].join(" "),
 
   "wrong-without-fault": () =>
@@ -231,10 +230,9 @@ const WORDS: WordsByCode<Cause, string> = {
     "The consumer fetches with read_committed, so its client library must drop the records of aborted transactions, " +
     "and has not. kafkajs 2.2 fails to if the transactions of several producers overlap.",
 
-  "exit-under-backlog": (cause) =>
-    `No fault hit it: it only had more input than usual.${printed(cause)}`,
-  "eviction-under-backlog": (cause) =>
-    `No fault hit it: it was too busy to poll or to send heartbeats in time.${printed(cause)}`,
+  "exit-under-backlog": () => "No fault hit it: it only had more input than usual.",
+  "eviction-under-backlog": () =>
+    "No fault hit it: it was too busy to poll or to send heartbeats in time.",
 
   "marker-missing": ({ transactionalId, timeoutMs, topic, partition, firstOffset, wasDataLost }) =>
     `The transaction of ${quote(transactionalId)} has a timeout of ${timeoutMs} ms, but the partition has no marker for it. ` +
@@ -296,8 +294,4 @@ function describeFlush({ flushMessages, flushMs }: FlushPolicy): string {
     return `With flush.messages=${flushMessages}, up to ${flushMessages - 1} acknowledged records are only in the page cache.`;
   }
   return "Without flush.messages, which is Kafka's default, an acknowledged record is only in the page cache.";
-}
-
-function printed({ line }: ProcessError): string {
-  return line === null ? "" : ` It printed: ${line}`;
 }

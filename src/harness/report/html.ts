@@ -1,5 +1,5 @@
 import type { Timeline } from "../checks/types.ts";
-import type { Advice, Doubt, Finding, Trace, Warning } from "./types.ts";
+import type { Advice, Doubt, Finding, Quote, Trace, Warning } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import { card, type Content, type Markup, markup, prose, section } from "./markup.ts";
 import { renderPage } from "./page.ts";
@@ -12,6 +12,7 @@ import {
   formatCount,
   formatList,
   formatOffsets,
+  formatQuote,
   formatSeconds,
   formatStepTime,
   printable,
@@ -86,8 +87,19 @@ ${lead}${list([...others, ...report.doubts.map(renderDoubt)])}
 </header>`;
 }
 
-function renderDoubt({ reason, remedy }: Doubt): Markup {
-  return markup`${prose(reason)}<br><strong>Remedy:</strong> ${prose(remedy)}`;
+function renderDoubt({ reason, remedy, quotes }: Doubt): Markup {
+  return markup`${prose(reason)}<br><strong>Remedy:</strong> ${prose(remedy)}${renderQuotes(quotes)}`;
+}
+
+function renderQuotes(quotes: readonly Quote[] | undefined): Content {
+  if (quotes === undefined) return null;
+  const rows = quotes.map((quote) => {
+    const { frame } = quote;
+    const place =
+      frame !== undefined && markup`<br>at <strong>${frame.file}:${frame.line}</strong>`;
+    return markup`<tr><td class="number">${formatStepTime(quote, quote.originMs)}</td><td>${formatQuote(quote)}${place}</td></tr>`;
+  });
+  return markup`<details class="quotes" open><summary>The application printed</summary><table><tbody>${rows}</tbody></table></details>`;
 }
 
 function renderTotals(report: Report): Markup {
@@ -213,7 +225,7 @@ function renderFinding(finding: Finding, isTraceOpen: boolean): Markup {
       markup`the ${codes([finding.sameRecordsAs])}finding too`,
     Client: clientId !== null && codes([clientId]),
     Group: group !== null && codes([group]),
-  })}${renderTrace(finding.trace, originMs, isTraceOpen)}</div>`;
+  })}${renderTrace(finding.trace, originMs, isTraceOpen)}${renderQuotes(finding.quotes)}</div>`;
 }
 
 function renderTrace({ record, steps, outcome }: Trace, originMs: number, isOpen: boolean): Markup {

@@ -1,6 +1,6 @@
 import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { Report } from "./reporter.ts";
-import { formatGroup, formatSummary } from "./summary.ts";
+import { formatDoubt, formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
 import { breakdownsIn, durationMsOf, groupsOf, titlesOf } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
@@ -27,6 +27,7 @@ export function renderJunit(report: Report): string {
     reasonsCase(
       "the audit is conclusive",
       report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
+      report.doubts.flatMap((doubt) => formatDoubt(doubt).split("\n")),
     ),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
     ...(report.exploration?.points ?? []).map((point) => pointCase(point, report)),
@@ -82,8 +83,8 @@ function pointCase(
 }
 
 /** A test case that is an error if there is any reason. */
-function reasonsCase(name: string, reasons: readonly string[]): TestCase {
-  return { name, failure: reasons[0] ?? "", element: "error", details: reasons };
+function reasonsCase(name: string, reasons: readonly string[], details = reasons): TestCase {
+  return { name, failure: reasons[0] ?? "", element: "error", details };
 }
 
 function findingsCase(kind: FindingKind, report: Report): TestCase {

@@ -70,11 +70,11 @@ td { border-top: 1px solid var(--border); }
 .fix code, .verdict code { background: var(--surface); }
 .finding { margin-top: 12px; padding-top: 4px; border-top: 1px solid var(--border); }
 .finding .fields { font-size: 14px; }
-.trace td { padding: 4px 8px; }
-.trace td:first-child { width: 1%; text-align: right; }
+.trace td, .quotes td { padding: 4px 8px; }
+.trace td:first-child, .quotes td:first-child { width: 1%; text-align: right; }
 .trace td:nth-child(2):not(:last-child) { width: 1%; color: var(--muted); white-space: nowrap; }
 .trace .step-fault, .trace .step-election { background: var(--fault-fill); }
-.trace .step-output td:last-child { color: var(--muted); font: 12px/21px ui-monospace, monospace; }
+.quotes td:last-child { overflow-wrap: anywhere; font: 12px/21px ui-monospace, monospace; }
 .trace .outcome { background: var(--tone-background); font-weight: 600; }
 .trace .outcome td:first-child { text-align: left; white-space: nowrap; }
 

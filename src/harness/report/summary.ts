@@ -8,7 +8,6 @@ import {
   formatLines,
   formatWhole,
   type Line,
-  SCREEN,
   type Summary,
   wrap,
 } from "./layout.ts";
@@ -19,11 +18,12 @@ import {
   describeFault,
   formatCount,
   formatList,
+  formatQuote,
   formatSeconds,
   formatStepTime,
   partitionName,
 } from "./text.ts";
-import type { Advice, Doubt, Finding, TraceStep, Warning } from "./types.ts";
+import type { Advice, Doubt, Finding, Quote, TraceStep, Warning } from "./types.ts";
 import {
   conclusionOf,
   type ShownGroup,
@@ -72,6 +72,11 @@ export function formatGroup(group: ShownGroup): string {
   return formatLines(causeEntry(group, true)[0] ?? []);
 }
 
+/** Formats a doubt in full, without colors. */
+export function formatDoubt(doubt: Doubt): string {
+  return formatLines(doubtEntry(doubt)[0] ?? []);
+}
+
 function totalsOf(report: Report): string[] {
   const { totals, timeline, run, exploration } = report;
   const { accepted, arrived = 0, outputsPerInput = [] } = totals;
@@ -108,7 +113,9 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   const cause = field("Cause", finding.cause);
   const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
   const ending = [...fixLines(fix), ...trialLines(trial, isMain)];
-  if (!isMain) return [[...head, ...cause, ...ending], [brief]];
+  const [quotes, bestQuote] = quoteForms(finding.quotes);
+  if (!isMain)
+    return [...[quotes, bestQuote].map((each) => [head, cause, each, ending].flat()), [brief]];
   const example = [
     ...field(findings.length > 1 ? "Example" : "Found", finding.message),
     ...field("Where", placesOf(findings)),
@@ -116,8 +123,8 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   ];
   const traces = tracesOf(finding);
   return [
-    ...traces.map((trace) => [head, example, cause, trace, ending].flat()),
-    ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, ending].flat()),
+    ...traces.map((trace) => [head, example, cause, trace, quotes, ending].flat()),
+    ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, bestQuote, ending].flat()),
   ];
 }
 
@@ -171,8 +178,26 @@ function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): Entry 
   ];
 }
 
-function doubtEntry({ reason, remedy }: Doubt): Entry {
-  return [[...wrap("", `doubt: ${reason}`, "inconclusive"), ...wrap("  Remedy: ", remedy, "fix")]];
+function doubtEntry({ reason, remedy, quotes }: Doubt): Entry {
+  return quoteForms(quotes).map((lines) =>
+    [wrap("", `doubt: ${reason}`, "inconclusive"), lines, field("Remedy", remedy, "fix")].flat(),
+  );
+}
+
+/** Returns the lines of all quotes, and those of the first. */
+function quoteForms(quotes: readonly Quote[] | undefined): [Line[], Line[]] {
+  if (quotes === undefined) return [[], []];
+  const blocks = quotes.map((quote) => [
+    ...wrap(`${formatStepTime(quote, quote.originMs).padStart(14)}  `, formatQuote(quote)),
+    ...(quote.frame
+      ? [{ text: `${"".padEnd(16)}at ${quote.frame.file}:${quote.frame.line}` }]
+      : []),
+  ]);
+  const heading = { text: "  The application printed:" };
+  return [
+    [heading, ...blocks.flat()],
+    [heading, ...(blocks[0] ?? [])],
+  ];
 }
 
 function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): Entry {
@@ -199,14 +224,11 @@ function fixLines(fix: Advice): Line[] {
   return field("Fix", fix.text, "fix");
 }
 
-/** Returns the forms of a finding's trace, the longest first. They quote one line of the application's output. */
+/** Returns the forms of a finding's trace, the longest first. */
 function tracesOf({ trace, fault, originMs }: Finding): Line[][] {
-  const quoted = trace.steps.find(({ kind }) => kind === "output");
-  const steps = trace.steps.filter((step) => step.kind !== "output" || step === quoted);
-  const stepLines = (step: TraceStep): Line[] => {
-    const time = `${formatStepTime(step, originMs).padStart(14)}  `;
-    return wrap(time, step === quoted ? clip(step.text, SCREEN.columns - time.length) : step.text);
-  };
+  const { steps } = trace;
+  const stepLines = (step: TraceStep): Line[] =>
+    wrap(`${formatStepTime(step, originMs).padStart(14)}  `, step.text);
   return TRACE_END_STEPS.map((endCount) => {
     const kept = keptIndexesOf(steps, fault, endCount);
     const lines = kept.flatMap((index, position) => {
@@ -233,7 +255,7 @@ function keptIndexesOf(
   endCount: number,
 ): number[] {
   const at = steps.findIndex(({ kind, timeMs }) => kind === "fault" && timeMs === fault?.startMs);
-  const isOwn = ({ kind }: TraceStep): boolean => !["fault", "election", "output"].includes(kind);
+  const isOwn = ({ kind }: TraceStep): boolean => !["fault", "election"].includes(kind);
   const decisive = [
     steps.findLastIndex((step, index) => index < at && isOwn(step)),
     at,

@@ -6,7 +6,6 @@ import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
-import { breakdownsIn } from "./verdict.ts";
 import { describeShrinking, formatExplorationProgress } from "./exploration/text.ts";
 
 /** The output of the terminal reporter. */
@@ -48,11 +47,10 @@ export function terminalReporter(
   clock: Pick<Clock, "nowMs"> = new SystemClock(),
 ): Reporter {
   const log = new ProgressLog(terminal, clock);
-  const tail = new OutputTail();
   let endActivity: (() => void) | undefined;
   return {
     ...stepReporter(log, log.whole),
-    ...trialsReporter(log, tail, isVerbose),
+    ...trialsReporter(log, isVerbose),
     onPhase(phase) {
       endActivity?.();
       terminal.showStatus?.("");
@@ -72,11 +70,9 @@ export function terminalReporter(
     },
     onOutput(text) {
       if (isVerbose) log.makeWayFor(text);
-      else tail.push(text);
     },
     onEnd(report) {
       terminal.showStatus?.("");
-      if (hasNotWorked(report)) tail.print(terminal);
       const screen = formatScreen(
         summaryOf(report),
         pointersOf(report, htmlPath),
@@ -111,21 +107,16 @@ function stepReporter(log: ProgressLog, trial: Subject): Reporter {
 }
 
 /** Logs the steps of each part of a run. An exploration has too many, so only its failures are logged. */
-function trialsReporter(log: ProgressLog, tail: OutputTail, isVerbose: boolean): Reporter {
+function trialsReporter(log: ProgressLog, isVerbose: boolean): Reporter {
   const statuses = new Map<number, string>();
-  let hasAnyBroken = false;
   return {
     onRun({ job, scenarios }) {
-      const ownTail = new OutputTail();
       const quiet: Reporter = {
         onStartProgress: (sentence) => log.say(sentence),
-        onOutput: (text) => (isVerbose ? log.makeWayFor(text) : ownTail.push(text)),
-        onEnd(report) {
-          statuses.delete(job);
-          // The output of a copy that broke explains more than that of one which merely did not pass.
-          hasAnyBroken ||= hasBroken(report);
-          if (!report.ok && (hasBroken(report) || !hasAnyBroken)) tail.text = ownTail.text;
+        onOutput(text) {
+          if (isVerbose) log.makeWayFor(text);
         },
+        onEnd: () => void statuses.delete(job),
       };
       if (scenarios === undefined) return quiet;
       const prefix = `part ${job}: `;
@@ -221,7 +212,7 @@ class ProgressLog {
   }
 }
 
-/** The end of the application's output, which usually says why it does not work. */
+/** The end of the application's output, for `holdfast init`, which has no report to quote it. */
 export class OutputTail {
   text = "";
 
@@ -238,17 +229,6 @@ export class OutputTail {
     const heading = { text: "The application's last output:" };
     terminal.printDiagnostic(formatLines([heading, ...lines.slice(-MAX_TAIL_LINES)]));
   }
-}
-
-/** Whether the application has broken the run, has failed by itself, or has not come as far as the first fault. */
-function hasNotWorked(report: RunReport): boolean {
-  const { verdict, timeline, run } = report;
-  const isUntried = verdict === "inconclusive" && timeline.faults.length === 0;
-  return !run.isInterrupted && (isUntried || hasBroken(report));
-}
-
-function hasBroken(report: RunReport): boolean {
-  return report.run.exitCode !== 0 || breakdownsIn(report).length > 0;
 }
 
 function pointersOf({ run }: RunReport, htmlPath: string): Pointer[] {

@@ -1,6 +1,6 @@
 // The pieces of text that all sentences and formats share.
 import type { FaultEvent, OffsetRange } from "../checks/types.ts";
-import type { Finding, TraceStep } from "./types.ts";
+import type { Finding, Quote, TraceStep } from "./types.ts";
 
 /** A table with the words for each code of a union. */
 export type WordsByCode<Union extends { readonly code: string }, Words> = {
@@ -42,6 +42,11 @@ export function formatSeconds(durationMs: number): string {
 /** The time of a trace's step or of a line of output, such as "4.215 s". */
 export function formatStepTime({ timeMs }: Pick<TraceStep, "timeMs">, originMs: number): string {
   return `${((timeMs - originMs) / 1000).toFixed(3)} s`;
+}
+
+/** For example "worker: Cannot store the order (12 times)". */
+export function formatQuote({ process, text, count }: Quote): string {
+  return `${process}: ${text}${count === 1 ? "" : ` (${formatCount(count)} times)`}`;
 }
 
 /** Joins the first few items with commas, and counts the rest. */

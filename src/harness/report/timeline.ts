@@ -116,7 +116,7 @@ function findingRows(timeline: Timeline, findings: readonly Finding[]): Markup[]
 
 /** A loss is drawn where it became final, at the last event of its trace. Its records may have been sent long before. */
 function periodOf({ kind, trace, startMs, endMs }: Finding): Period {
-  const last = trace.steps.findLast((step) => step.kind !== "output");
+  const last = trace.steps.at(-1);
   if (!LOSSES.has(kind) || last === undefined) return { startMs, endMs };
   return { startMs: last.timeMs, endMs: Math.max(last.timeMs, endMs) };
 }

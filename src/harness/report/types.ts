@@ -4,6 +4,7 @@ import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
+import type { StackFrame } from "../checks/output/stack-frames.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
@@ -55,6 +56,23 @@ export interface Finding extends Omit<CodedFinding, "cause"> {
   readonly trace: Trace;
   /** The start of the timeline of its trial, in ms since the epoch. A report counts the times that it shows from there. */
   readonly originMs: number;
+  /** The application's warnings and errors from the time of that record, the most relevant first. */
+  readonly quotes?: readonly Quote[] | undefined;
+}
+
+/** A message from the application's output. */
+export interface Quote {
+  /** In ms since the epoch. */
+  readonly timeMs: number;
+  /** The start of the timeline of its trial. */
+  readonly originMs: number;
+  readonly process: string;
+  /** Its first line and its exception, in at most 400 characters, with secrets hidden. Escape it for display. */
+  readonly text: string;
+  /** How many messages of that time differ from it only in their numbers, including itself. */
+  readonly count: number;
+  /** The innermost frame of its stack trace that is outside a library. */
+  readonly frame?: StackFrame | undefined;
 }
 
 /** The history of one record. Its length is bounded, and it has no record values. */
@@ -72,7 +90,7 @@ export interface TraceStep {
   readonly kind: (typeof TRACE_STEP_KINDS)[number];
   /** In ms since the epoch. */
   readonly timeMs: number;
-  /** A sentence, or for `output` a line that the application has written. Escape it for display. */
+  /** A sentence. Escape it for display. */
   readonly text: string;
 }
 export const TRACE_STEP_KINDS = [
@@ -86,7 +104,6 @@ export const TRACE_STEP_KINDS = [
   "commit",
   "stall",
   "check",
-  "output",
 ] as const;
 
 /** A change that prevents a finding or a warning. */
@@ -115,6 +132,8 @@ export interface Doubt {
   readonly reason: string;
   /** The option or change that settles it, as a sentence. */
   readonly remedy: string;
+  /** The application's last warnings and errors. One doubt of an inconclusive or broken run has them. */
+  readonly quotes?: readonly Quote[] | undefined;
 }
 
 /** Something that is worth knowing, such as a config that could lose records, or records that could not be checked. */

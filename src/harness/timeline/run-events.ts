@@ -24,6 +24,7 @@ export type RunFact =
   | NotReadyEvent
   | ApplicationExitEvent
   | OutputEvent
+  | UnsupportedRequestEvent
   | FaultsChosenEvent
   | StepPlannedEvent
   | StepWithdrawnEvent
@@ -215,6 +216,16 @@ export interface ApplicationExitEvent {
   /** 0 if the application succeeded, or exited on request. */
   readonly code: number;
   readonly hasStarted: boolean;
+}
+
+/** At some time in the run, a broker has closed a connection because it does not support the version of a request. */
+export interface UnsupportedRequestEvent {
+  readonly kind: "unsupported-request";
+  readonly api: string;
+  readonly version: number;
+  /** Whether the broker supports only later versions. */
+  readonly isTooOld: boolean;
+  readonly clientId: string;
 }
 
 /** A process of the application has written a line. Long lines are truncated, and most lines of a flood are left out. */

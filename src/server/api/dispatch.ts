@@ -172,7 +172,7 @@ export class Dispatcher {
     const fields = { connectionId, clientHost, listenerName, apiKey, apiVersion, clientId };
     if (error instanceof ProtocolError && error.kind !== "not-encodable") {
       this.#quietLogger.warn(
-        fields,
+        { ...fields, problem: error.kind },
         `Closing connection after an invalid request: ${error.message}`,
       );
     } else {

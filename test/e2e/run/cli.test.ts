@@ -127,7 +127,7 @@ describe.concurrent("holdfast run", () => {
   }) => {
     const { cli, finished } = start(folder, "--faults none -- head -n 1");
     cli.child.stdin.end("No module named kafka\n");
-    expect((await finished()).stderr).toContain("last output:\n  No module named kafka");
+    expect((await finished()).stdout).toMatch(/printed:\n.*: No module named kafka/);
   });
 
   test.for<[string, string, number, string]>([

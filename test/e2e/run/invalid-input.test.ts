@@ -21,7 +21,7 @@ describe.concurrent("an invalid record", () => {
     const blocked = report.findings.filter(({ kind }) => kind === "blocked");
     expect(blocked).toMatchObject([{ severity: "warning", topic: "orders", count: 1 }]);
     expect(blocked[0]?.message).toContain("It went on after");
-    expect(blocked[0]?.cause).toContain("SyntaxError");
+    expect(blocked[0]?.quotes?.map(({ text }) => text).join()).toContain("SyntaxError");
     expect(await auditSaved(folder)).toEqual({ code: 0, ...verdictIn(report) });
   });
 

@@ -1,5 +1,4 @@
 // The findings about invalid and unusual inputs.
-import type { OutputLine } from "../../timeline/run-events.ts";
 import { type IrregularVariant, isInvalid } from "../../timeline/variants.ts";
 import type { Fix } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
@@ -7,9 +6,9 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import { isComplaint, messagesIn } from "../output/messages.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import { ERROR_LINE_MS, errorLineIn } from "./error-line.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { Sightings } from "./last-seen.ts";
@@ -17,14 +16,13 @@ import { Sightings } from "./last-seen.ts";
 /** Reports the blocks that the liveness check has found. Every reader of a compacted topic must expect tombstones. */
 export function findBlocked(
   evidence: Evidence,
-  { blocks, deliveries, output }: RunEvidence,
+  { blocks, deliveries }: RunEvidence,
   findings: Findings,
 ): void {
   for (const { input, variant, sign, endMs, isSkipped } of blocks) {
     const [log, offset] = [evidence.logs.ofInput(deliveries, input), deliveries.offsets[input]];
     const startMs = deliveries.acceptedMs[input] ?? endMs;
     const isCompacted = variant === "tombstone" && log?.isCompacted === true;
-    const line = errorLineIn(linesBetween(output, startMs, endMs));
     const tally = findings.tally({
       kind: "blocked",
       severity: isCompacted ? "error" : "warning",
@@ -34,7 +32,7 @@ export function findBlocked(
       group: null,
       explanation: {
         fault: null,
-        cause: { code: "blocked", variant, sign, isSkipped, isCompacted, line },
+        cause: { code: "blocked", variant, sign, isSkipped, isCompacted },
         fix: fixOf(evidence, log, variant),
       },
     });
@@ -53,7 +51,7 @@ function fixOf(evidence: Evidence, log: LogIndex | null, variant: IrregularVaria
 /** Warns of each valid, unusual input that the application has passed over in silence. */
 export function findPassedOver(
   evidence: Evidence,
-  { blocks, arrivals, output }: RunEvidence,
+  { blocks, arrivals }: RunEvidence,
   findings: Findings,
 ): void {
   if (arrivals?.isFinal !== true) return;
@@ -64,7 +62,7 @@ export function findPassedOver(
       !isInvalid(variant) &&
       !deliveries.hasArrived(input) &&
       !blocks.some((block) => block.input === input) &&
-      !isRejected(evidence, arrivals, output, input),
+      !isRejected(evidence, arrivals, input),
   );
   for (const { input, variant } of passed) {
     const tally = findings.tally({
@@ -101,27 +99,17 @@ export function explainNeighbour(
 }
 
 /** Whether the application has complained about an input, or has written it to a topic such as one for dead letters. */
-function isRejected(
-  evidence: Evidence,
-  arrivals: Arrivals,
-  output: readonly OutputLine[],
-  input: number,
-): boolean {
-  const timeMs = arrivals.deliveries.acceptedMs[input] ?? 0;
+function isRejected(evidence: Evidence, arrivals: Arrivals, input: number): boolean {
+  const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
+  for (const message of messagesIn(evidence.source.runEvents())) {
+    if (message.kind === "routine") continue;
+    const delayMs = message.timeMs - acceptedMs;
+    const isNear = -TIMES.recordingLagMs <= delayMs && delayMs <= TIMES.complaintMs;
+    if (isNear && isComplaint(message)) return true;
+    if (arrivals.matcher.find(message.lines.join("\n")).includes(input)) return true;
+  }
   const sightings = new Sightings(evidence, arrivals);
-  const namesIt = ({ stream, text }: OutputLine): boolean =>
-    stream === "stderr" && arrivals.matcher.find(text).includes(input);
-  return (
-    errorLineIn(linesBetween(output, timeMs, timeMs + ERROR_LINE_MS)) !== null ||
-    output.some(namesIt) ||
-    [...journeysOf(evidence, arrivals, [input])].some(
-      ([, journey]) => sightings.unnamedTopicOf(journey) !== undefined,
-    )
-  );
-}
-
-function linesBetween(output: readonly OutputLine[], acceptedMs: number, endMs: number) {
-  return output.filter(
-    ({ timeMs }) => acceptedMs - TIMES.recordingLagMs <= timeMs && timeMs <= endMs,
+  return [...journeysOf(evidence, arrivals, [input])].some(
+    ([, journey]) => sightings.unnamedTopicOf(journey) !== undefined,
   );
 }

@@ -1,4 +1,3 @@
-import type { OutputLine } from "../../timeline/run-events.ts";
 import type { WrongOutput } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Block, Stall } from "../liveness/types.ts";
@@ -37,7 +36,6 @@ export interface RunEvidence {
   readonly arrivals: Arrivals | null;
   readonly wrongOutput?: WrongOutput | undefined;
   /** The last lines of the application's output. */
-  readonly output: readonly OutputLine[];
   readonly guarantee: readonly Guarantee[];
   readonly failOn: readonly FindingKind[];
   /** Those of `failOn`, and those that the guarantees rule out. */

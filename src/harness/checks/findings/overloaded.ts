@@ -1,10 +1,10 @@
-import type { OutputLine, RequestEvent, RunEvent } from "../../timeline/run-events.ts";
+import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { getOrCreate } from "../evidence/collections.ts";
+import { isComplaint, messagesIn } from "../output/messages.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import { ERROR_LINE_MS, errorLineIn } from "./error-line.ts";
-import type { Findings, Tally } from "./findings.ts";
+import type { Findings } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
 const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
@@ -18,52 +18,41 @@ interface Interruption {
   readonly isClean: boolean;
 }
 
-/** Reports the exits and evictions under a backlog, each with the error that the process printed at that time. */
-export function findOverloaded(
-  evidence: Evidence,
-  { output }: RunEvidence,
-  findings: Findings,
-): void {
+/** Reports the exits and evictions under a backlog. */
+export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: Findings): void {
   const interruptions = new Interruptions();
   for (const event of evidence.source.runEvents()) interruptions.read(event);
-  // Lines differ in their timestamps, so the first interruption of a process speaks for the others.
-  const tallies = new Map<string, Tally>();
   for (const each of interruptions.underBacklog) {
     const { code, process, timeMs, isClean } = each;
-    const line = errorLineOf(output, each);
     // Some workers exit on purpose after a number of jobs, and some clients end without a code after an error.
-    if (isClean && line === null) continue;
-    const tally = getOrCreate(tallies, `${code} ${process}`, () =>
-      findings.tally({
-        kind: "overloaded",
-        severity: "warning",
-        isEndToEnd: true,
-        log: null,
-        clientId: null,
-        group: null,
-        explanation: {
-          fault: null,
-          cause: { code, process, line },
-          fix:
-            code === "exit-under-backlog"
-              ? generalFix("poll-in-time", "bound-memory")
-              : generalFix("poll-in-time"),
-        },
-      }),
-    );
+    if (isClean && !hasComplained(evidence, each)) continue;
+    const tally = findings.tally({
+      kind: "overloaded",
+      severity: "warning",
+      isEndToEnd: true,
+      log: null,
+      clientId: null,
+      group: null,
+      explanation: {
+        fault: null,
+        cause: { code, process },
+        fix:
+          code === "exit-under-backlog"
+            ? generalFix("poll-in-time", "bound-memory")
+            : generalFix("poll-in-time"),
+      },
+    });
     tally.addMissing(null, null, timeMs);
   }
 }
 
-function errorLineOf(
-  output: readonly OutputLine[],
-  { process, timeMs }: Interruption,
-): string | null {
-  const [fromMs, toMs] = [timeMs - ERROR_LINE_MS, timeMs + TIMES.recordingLagMs];
-  const near = output.filter(
-    (line) => line.process === process && fromMs <= line.timeMs && line.timeMs <= toMs,
-  );
-  return errorLineIn(near);
+function hasComplained({ source }: Evidence, { process, timeMs }: Interruption): boolean {
+  const [fromMs, toMs] = [timeMs - TIMES.complaintMs, timeMs + TIMES.recordingLagMs];
+  for (const message of messagesIn(source.runEvents())) {
+    const isNear = fromMs <= message.timeMs && message.timeMs <= toMs;
+    if (isNear && message.process === process && isComplaint(message)) return true;
+  }
+  return false;
 }
 
 /** The membership of a process since its last start. */

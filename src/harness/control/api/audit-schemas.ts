@@ -45,6 +45,17 @@ const fault = z.object({
   endMs: timeMs.nullable(),
 });
 
+const quotes = z.array(
+  z.object({
+    timeMs,
+    originMs: timeMs,
+    process: z.string(),
+    text: z.string(),
+    count: z.int(),
+    frame: z.object({ file: z.string(), line: z.int() }).optional(),
+  }),
+);
+
 const finding = z.object({
   kind: z.enum(FINDING_KINDS),
   severity: z.enum(["error", "warning"]),
@@ -68,6 +79,7 @@ const finding = z.object({
     steps: z.array(z.object({ kind: z.enum(TRACE_STEP_KINDS), timeMs, text: z.string() })),
     outcome: z.string(),
   }),
+  quotes: quotes.optional(),
   sampleIds: texts.optional(),
   lastSeen: z.enum(LAST_SEEN).optional(),
   sameRecordsAs: z.enum(FINDING_KINDS).optional(),
@@ -109,6 +121,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
         code: code<NonNullable<Doubt["code"]>>().optional(),
         reason: z.string(),
         remedy: z.string(),
+        quotes: quotes.optional(),
       }),
     )
     .describe("Why the audit cannot pass even without an error"),

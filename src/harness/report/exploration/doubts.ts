@@ -47,10 +47,11 @@ export function doubtUntried({ count, total, end, areAllPairs }: Untried): Doubt
 }
 
 /** Adds to the doubt of a trial the points that it concerns. */
-export function atPoints({ reason, remedy }: Doubt, ids: readonly string[]): Doubt {
+export function atPoints({ reason, remedy, quotes }: Doubt, ids: readonly string[]): Doubt {
   return {
     reason: `Harm is neither shown nor ruled out at ${formatIds(ids, MAX_LISTED_POINTS)}. ${reason}`,
     remedy,
+    quotes,
   };
 }
 
@@ -61,6 +62,7 @@ export function doubtLaterStarts(doubt: Doubt | undefined): Doubt {
     reason: `The application worked in its first run, but not in later ones. ${doubt?.reason ?? "It ended before the first fault."}`,
     remedy:
       "If a run leaves state behind, clear it with --reset. With --jobs, give each copy its own files and ports with {job} and {port}.",
+    quotes: doubt?.quotes,
   };
 }
 

@@ -1,4 +1,3 @@
-import type { OutputLine } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
@@ -10,7 +9,6 @@ import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
 import { describeCommitAfter, readCallSteps, registryStepsOf } from "./call-steps.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
-import { OutputSelector, stepsOfLines } from "./output.ts";
 import { findSubjects, type Subject } from "./subjects.ts";
 
 /** The max number of faults, and of leader changes, that a trace shows besides the finding's own fault. */
@@ -33,17 +31,15 @@ export function traceFindings(
   evidence: Evidence,
   findings: readonly TalliedFinding[],
   arrivals: Arrivals | null,
-  outputLines: readonly OutputLine[],
-): { finding: TalliedFinding; trace: Trace }[] {
+): { finding: TalliedFinding; id: string | undefined; trace: Trace }[] {
   if (findings.length === 0) return [];
   const deliveries = arrivals?.deliveries ?? null;
   const subjects = findSubjects(evidence, findings, arrivals);
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
-  const output = new OutputSelector(outputLines, arrivals);
   const inputOf = ({ id }: Subject) =>
     id === undefined ? undefined : arrivals?.matcher.indexOf(id);
   const callSteps = readCallSteps(evidence, new Set(subjects.map(inputOf)));
-  const drafts = subjects.map((subject) => {
+  return subjects.map((subject) => {
     const index = inputOf(subject);
     const own = [
       ...acceptanceOf(deliveries, index),
@@ -53,7 +49,6 @@ export function traceFindings(
       ...checkSteps(subject.tally),
       ...neighbourSteps(subject.tally, deliveries, index),
     ].sort(byTime);
-    const lines = selectLines(output, subject, index, own);
     const { code } = subject.tally.incident.explanation.cause;
     const steps = [
       ...own,
@@ -66,35 +61,9 @@ export function traceFindings(
       ...(isAbandoned ? describeCommitAfter(evidence.failedCalls.abandoned(index ?? -1), own) : []),
       outcomeOf(evidence, subject, deliveries, index),
     ].join(" ");
-    return { subject, steps, lines, outcome };
+    const trace = { record: labelOf(subject), steps: steps.sort(byTime), outcome };
+    return { finding: subject.finding, id: subject.id, trace };
   });
-  const outputSteps = stepsOfLines(
-    evidence.source,
-    new Set(drafts.flatMap(({ lines }) => lines)),
-    new Set(subjects.map(({ id }) => id)),
-  );
-  return drafts.map(({ subject, steps, lines, outcome }) => ({
-    finding: subject.finding,
-    trace: {
-      record: labelOf(subject),
-      steps: [...steps, ...lines.flatMap((line) => outputSteps.get(line) ?? [])].sort(byTime),
-      outcome,
-    },
-  }));
-}
-
-function selectLines(
-  output: OutputSelector,
-  { tally }: Subject,
-  index: number | undefined,
-  own: readonly TraceStep[],
-): OutputLine[] {
-  const { fault, cause } = tally.incident.explanation;
-  const lastMs = own.at(-1)?.timeMs ?? tally.startMs;
-  // Whatever the application wrote before an id existed, or after it had resumed past it, is not about it.
-  const fromMs = index === undefined ? 0 : (own[0]?.timeMs ?? 0);
-  const resumedMs = cause.code === "committed-before-interruption" ? fault?.endMs : null;
-  return output.select(index, lastMs, fromMs, Math.max(lastMs, resumedMs ?? Infinity));
 }
 
 function stallSteps({ incident, endMs }: Tally): TraceStep[] {

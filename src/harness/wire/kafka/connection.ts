@@ -3,7 +3,6 @@ import type { Clock, Timer } from "../../../base/clock.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { type CallResult, CLOSE_CONNECTION, NO_RESPONSE } from "../../../intercept/call.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { ProtocolError } from "../../../protocol/errors/kafka-error.ts";
 import { FrameDecoder } from "../../../protocol/frame.ts";
 import { decodeRequestHeader } from "../../../protocol/header.ts";
 import { relayedApi, unsupportedApiVersions } from "./api-versions.ts";
@@ -182,7 +181,7 @@ export class ProxyConnection {
 
   #start(upstream: Upstream, frame: Buffer): void {
     const header = decodeRequestHeader(frame);
-    const { apiKey, apiVersion, correlationId } = header;
+    const { apiKey, apiVersion, correlationId, clientId } = header;
     const api = relayedApi(apiKey, apiVersion);
     if (api === undefined && apiKey === APIS.apiVersions.key) {
       const outcome = unsupportedApiVersions(correlationId);
@@ -191,7 +190,10 @@ export class ProxyConnection {
     }
     if (api === undefined) {
       const message = `The proxy does not relay version ${apiVersion} of API key ${apiKey}`;
-      throw new ProtocolError("unsupported-version", message);
+      const fields = { problem: "unsupported-version", apiKey, apiVersion, clientId };
+      this.#warn("the client sent an invalid request", message, fields);
+      this.#stopReading();
+      return;
     }
     const exchange = new Exchange(
       { upstream, connectionId: this.#connectionId },
@@ -309,10 +311,10 @@ export class ProxyConnection {
     this.#linger = this.#dependencies.clock.after(LINGER_MS, () => this.#client.destroy());
   }
 
-  #warn(reason: string, error: unknown): void {
+  #warn(reason: string, error: unknown, fields = {}): void {
     const detail = error instanceof Error ? error.message : String(error);
     this.#dependencies.logger.warn(
-      { connectionId: this.#connectionId },
+      { connectionId: this.#connectionId, ...fields },
       `Closing a connection through the proxy because ${reason}: ${detail}`,
     );
   }

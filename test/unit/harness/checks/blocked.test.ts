@@ -181,7 +181,7 @@ describe("blocked", () => {
     const report = await audit([]);
     expect(report).toMatchObject({ verdict: "passed", doubts: [] });
     expect(report.findings).toMatchObject([{ kind: "blocked", severity: "warning" }]);
-    expect(report.findings[0]?.cause).toContain("JSONDecodeError: Expecting value");
+    expect(report.findings[0]?.quotes?.[0]?.text).toContain("JSONDecodeError: Expecting value");
     expect((await audit(["skips-invalid"])).verdict).toBe("failed");
   });
 
@@ -219,8 +219,8 @@ describe("of two records that were sent together", () => {
     run.giveUp(second);
     const [first, next] = await blocks();
     expect([first?.partition, next?.partition]).toEqual([0, 1]);
-    expect(first?.cause).toContain("for the first");
-    expect(next?.cause).toContain("for the second");
+    expect(first?.quotes?.[0]?.text).toContain("for the first");
+    expect(next?.quotes?.[0]?.text).toContain("for the second");
   });
 
   test("only the first is blamed if the application returns to it", async () => {

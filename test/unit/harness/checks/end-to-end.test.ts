@@ -537,8 +537,8 @@ describe("traces", () => {
       'Client "reader" fetched it from orders-0 on node 1.',
       'Group "billing" committed offset 2 of orders-0, past this record.',
       "application-crash (for 0.5 s).",
-      "worker (stderr): Cannot store [record value]",
     ]);
+    expect(findings[0]!.quotes).toMatchObject([{ text: "Cannot store [record value]" }]);
     expect(outcome).toBe(
       "orders-0 has it at offset 1. It did not arrive in file:out. The commit had passed it before its output was acknowledged.",
     );
@@ -554,9 +554,7 @@ describe("traces", () => {
       { ...line, timeMs: script.nowMs + 1_000, text: "after" },
     ];
     const { findings } = await script.audit(delivered([0, 2, 3], { runEvents }));
-    expect(findings[0]!.trace.steps.filter(({ kind }) => kind === "output")).toMatchObject([
-      { text: "worker (stderr): before" },
-    ]);
+    expect(findings[0]!.quotes).toMatchObject([{ text: "before" }]);
   });
 
   test("say that a write was held, and give no duration for its discarding", async () => {

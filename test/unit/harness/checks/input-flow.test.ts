@@ -107,12 +107,14 @@ describe("a backlog", () => {
     const { findings } = await new Script().audit(
       delivered([0, 1, 2, 3], { runEvents: run.events }),
     );
-    return findings.map(({ severity, cause }) => `${severity}: ${cause}`);
+    return findings.map(({ severity, cause, quotes }) =>
+      `${severity}: ${cause} ${quotes?.[0]?.text ?? ""}`.trim(),
+    );
   }
 
   test("an exit is a warning with its error", async () => {
     expect(await causesOf(["backlog"], crash)).toEqual([
-      "warning: No fault hit it: it only had more input than usual. It printed: CommitFailedError: too late",
+      "warning: No fault hit it: it only had more input than usual. CommitFailedError: too late",
     ]);
   });
 

@@ -69,9 +69,7 @@ test("no text of the timeline keeps a secret", () => {
     },
   ];
   const facts = quoting.map((fact) => redactFact(fact, redact));
-  const recordLine = outputRecorderOf({ append: (fact) => void facts.push(fact) }, redact, {
-    nowMs: () => 0,
-  });
+  const recordLine = outputRecorderOf({ append: (fact) => void facts.push(fact) }, redact);
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
   expect(JSON.stringify(facts)).not.toContain("hunter22");
   expect(facts).toHaveLength(5);

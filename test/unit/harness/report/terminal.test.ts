@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { RunProgress } from "../../../../src/harness/report/reporter.ts";
 import { terminalReporter } from "../../../../src/harness/report/terminal.ts";
-import { auditReport, HOSTILE_SHOWN, hostileAudit, RUN } from "../../../support/audit-reports.ts";
+import { HOSTILE_SHOWN, hostileAudit } from "../../../support/audit-reports.ts";
 
 const PROGRESS: RunProgress = {
   phase: "faults",
@@ -75,27 +75,6 @@ test("a scenario takes one line, and a warning is printed once", () => {
     expect.stringMatching(/^(?=.{100,120}$).* leader-crash: Node 1 crashed\..*\.{3}$/),
     "holdfast: [0.0 s] The process exited.",
   ]);
-});
-
-test.for([
-  [1, ["The application's last output:\n  1 test failed"]],
-  [0, []],
-] as const)(
-  "the application's output is shown only if it has failed (%i)",
-  async ([exitCode, lines]) => {
-    const { screen, reporter } = setUp(true);
-    reporter.onOutput!("\u001B[31m1 test failed\u001B[0m\n", "stdout");
-    await reporter.onEnd!({ ...auditReport(), run: { ...RUN, exitCode } });
-    expect(screen.lines.slice(0, -1)).toEqual(lines);
-  },
-);
-
-test("the application's last output hides a secret, also one that is split or colored", async () => {
-  const { screen, reporter } = setUp(true);
-  reporter.onOutput!("Cannot log in with \u001B[31mhun", "stderr");
-  reporter.onOutput!("\u001B[0mter2\n", "stderr");
-  await reporter.onEnd!({ ...auditReport(), run: { ...RUN, exitCode: 1 } });
-  expect(screen.lines[0]).toBe("The application's last output:\n  Cannot log in with [hidden]");
 });
 
 test("each part counts time from the start of its own application", () => {

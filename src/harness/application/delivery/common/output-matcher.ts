@@ -1,6 +1,7 @@
+import { stripVTControlCharacters } from "node:util";
 import type { OutputLine } from "../../../timeline/run-events.ts";
 
-/** Applies the regular expression of a `stdout:` option to the application's output. */
+/** Applies the regular expression of a `stdout:` option to the application's output, without its colors. */
 export class OutputMatcher {
   readonly #pattern: RegExp;
   readonly #partitions = new Map<string, number>();
@@ -11,9 +12,10 @@ export class OutputMatcher {
   }
 
   /** Returns the first group that took part in each match. */
-  capturesOf({ stream, text }: OutputLine): string[] {
+  capturesOf({ stream, text: printed }: OutputLine): string[] {
     const captures: string[] = [];
     if (stream !== "stdout") return captures;
+    const text = stripVTControlCharacters(printed);
     const pattern = this.#pattern;
     for (let match = pattern.exec(text); match !== null; match = pattern.exec(text)) {
       if (match[0] === "") pattern.lastIndex += 1;

@@ -36,8 +36,9 @@ describe("the summary", () => {
         Cause: With acks=1 the leader acknowledged records that no follower had.
         Trace of the record at offset 300 of orders-0:
              3.500 s  Node 1 acknowledged it at offset 300.
-             4.100 s  application (stderr): Connection closed
           In the end  orders-0 does not have it.
+        The application printed:
+             4.100 s  application: Connection closed
         Fix: Set acks=all on the producer.
         Points: Scenario: unreplicated-tail
         Plan: Shrunk to 1 step; failed in 2 of 3 replays

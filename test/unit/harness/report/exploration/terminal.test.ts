@@ -70,21 +70,3 @@ test("a failure is printed when it is found, and again when it is shrunk", () =>
     "holdfast: [0.0 s] Failure 1: Shrunk to 1 step; failed in 2 of 3 replays. It is saved in failures/1.",
   ]);
 });
-
-test.for([
-  ["run-broke", ["The application's last output:\n  No module named kafka"]],
-  ["fault-missed", []],
-] as const)(
-  "the application's output is shown only if it cannot be explored (%s)",
-  async ([code, lines]) => {
-    const { screen, reporter } = setUp(true);
-    const report = { ...FAILED_EXPLORATION, doubts: [{ code, reason: "", remedy: "" }] };
-    const trial = reporter.onRun!({ job: 1 })!;
-    trial.onOutput!("No module named kafka\n", "stderr");
-    await trial.onEnd!(report);
-    // A later trial that merely fails does not replace that output.
-    await reporter.onRun!({ job: 2 })!.onEnd!(FAILED_EXPLORATION);
-    await reporter.onEnd!(report);
-    expect(screen.lines).toEqual(lines);
-  },
-);

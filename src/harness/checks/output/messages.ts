@@ -1,0 +1,116 @@
+// Reads the application's output as log messages: it joins the lines of a stack trace, and tells errors from routine.
+import { stripVTControlCharacters } from "node:util";
+import type { OutputLine, RunEvent } from "../../timeline/run-events.ts";
+import { TIMES } from "../times.ts";
+
+export type MessageKind =
+  /** A warning or an error. A line without a level is one if it has words of trouble. */
+  | "error"
+  /** The same from a Kafka client. */
+  | "client-error"
+  /** A Kafka client's complaint about a connection or a rebalance, which almost every fault provokes. */
+  | "client-noise"
+  /** Words of trouble at a low level, as in "INFO Skipping a duplicate". */
+  | "remark"
+  /** Any other line without a level on standard error. */
+  | "stderr"
+  | "routine";
+
+/** A line of the application's output, together with those that continue it. */
+export interface LogMessage {
+  readonly timeMs: number;
+  readonly process: string;
+  readonly kind: MessageKind;
+  readonly lines: string[];
+}
+
+/** Enough for a stack trace of Spring with several causes. */
+const MAX_MESSAGE_LINES = 400;
+/** The start of a line decides its kind. */
+const HEAD_LENGTH = 300;
+
+/** A level as a word, as a field, as a number of pino or bunyan, or in librdkafka's prefix. The first one counts. */
+const LEVEL =
+  /\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b|level"?[=:] ?"?(?:[a-zA-Z]+|[1-6]0\b)|^%\d\|/;
+const HIGH_LEVEL = /warn|err|severe|crit|fatal|panic|[4-6]0|%[0-4]/i;
+const TROUBLE =
+  /error|exception|traceback|fail|fatal|panic|warn|invalid|cannot|could not|unable|refused|reject|exceeded|expired|timed? ?out|out of memory|drop|discard|skip|ignor|duplicate|giving up/i;
+/** The logger of a Kafka client. */
+const CLIENT =
+  /^%\d\||"logger":"kafkajs"|\[(?:Consumer|Producer|AdminClient) clientId=|apache\.kafka\.clients\.|\[[Ss]arama\]|kafka\.(?:conn|client|cluster|coordinator|consumer\.(?:fetcher|group_coordinator))\b|\baiokafka[: ]|KafkaConnectionError|^Heartbeat failed|^Unable connect to node|kafka: error while consuming/;
+const NOISE =
+  /connect(?!ion\])|coordinator|rebalanc|re-?join|heartbeat|metadata|leader|brokers are down|CONFWARN|partitioner/i;
+/** The lines that a runtime prints at its start, or around an uncaught exception. */
+const BOILERPLATE = /^(?:Picked up \w+_OPTIONS|Node\.js v\d|(?:\/|file:|node:)\S+:\d+$)/;
+
+/** An indented or empty line, or one that Java, Python, Node or Go puts at the margin within a stack trace. */
+const CONTINUATION =
+  /^(?:\s|[}\]]?$|Caused by: |During handling of |The above exception |goroutine \d|\[signal |created by |panic\(|[\w./-]+\.(?:\(\*\w+\)\.)?[a-zA-Z][\w.[\]]*(?:\(.*\))?$)/;
+const TRACEBACK = "Traceback (most recent call last):";
+const EXCEPTION = /^Caused by: |^(?:\s+\[cause\]: )?[\w.$]*(?:Error|Exception)\b(?::| \[|$)/;
+
+/** Classifies the first line of a message. */
+export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): MessageKind {
+  const head = text.slice(0, HEAD_LENGTH);
+  const level = LEVEL.exec(head)?.[0];
+  if (level !== undefined && !HIGH_LEVEL.test(level))
+    return TROUBLE.test(head) && !CLIENT.test(head) ? "remark" : "routine";
+  if (BOILERPLATE.test(head)) return "routine";
+  if (CLIENT.test(head)) return NOISE.test(head) ? "client-noise" : "client-error";
+  if (level !== undefined || TROUBLE.test(head)) return "error";
+  return stream === "stderr" ? "stderr" : "routine";
+}
+
+/** Whether the form of a line shows that it belongs to the line before it. */
+export function isContinuation(text: string): boolean {
+  return CONTINUATION.test(text.slice(0, HEAD_LENGTH));
+}
+
+/** Yields the messages of a run, in order for each stream of a process. It keeps only the unfinished ones in memory. */
+export function* messagesIn(events: Iterable<RunEvent>): Generator<LogMessage> {
+  const unfinished = new Map<string, LogMessage>();
+  for (const event of events) {
+    if (event.kind !== "output") continue;
+    const { process, stream, printedMs: timeMs = event.timeMs } = event;
+    const [key, text] = [`${stream} ${process}`, stripVTControlCharacters(event.text)];
+    const last = unfinished.get(key);
+    if (last !== undefined && continues(last, text, timeMs)) last.lines.push(text);
+    else if (text.trim() !== "") {
+      if (last !== undefined) yield last;
+      unfinished.set(key, { timeMs, process, kind: kindOf({ text, stream }), lines: [text] });
+    }
+  }
+  yield* unfinished.values();
+}
+
+/** Whether a message reports trouble of any kind. */
+export function isComplaint({ kind }: LogMessage): boolean {
+  return kind !== "routine" && kind !== "stderr";
+}
+
+/** Returns the last line that names an exception. */
+export function exceptionIn(lines: readonly string[]): string | undefined {
+  const start = lines.lastIndexOf(TRACEBACK);
+  return start < 0
+    ? lines.findLast((text) => EXCEPTION.test(text))
+    : lines.slice(start + 1).find((text) => /^\S/.test(text));
+}
+
+function continues(message: LogMessage, text: string, timeMs: number): boolean {
+  const { kind, lines } = message;
+  const delayMs = timeMs - message.timeMs;
+  if (delayMs > TIMES.complaintMs || lines.length >= MAX_MESSAGE_LINES) return false;
+  if (isContinuation(text)) return true;
+  // Python separates chained exceptions by a sentence and an empty line.
+  if (text === TRACEBACK && /exception( occurred)?:$/.test(lines.at(-2) ?? "")) return true;
+  if (kind === "routine" || exceptionIn(lines) !== undefined) return false;
+  // Python names the exception below its frames.
+  if (lines.includes(TRACEBACK)) return true;
+  return delayMs <= TIMES.recordingLagMs && isLoggedException(kind, text);
+}
+
+/** A logger prints an exception below its message. Of the Kafka clients, only Java's does. */
+function isLoggedException(kind: MessageKind, text: string): boolean {
+  if (kind === "error") return text === TRACEBACK || EXCEPTION.test(text);
+  return kind !== "stderr" && /^(?:java|org)\./.test(text);
+}

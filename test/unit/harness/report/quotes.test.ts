@@ -1,0 +1,174 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
+import { redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
+import { unsupportedRequestsIn } from "../../../../src/harness/engine/unsupported-requests.ts";
+import { annotationsOf } from "../../../../src/harness/report/annotations.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderJunit } from "../../../../src/harness/report/junit.ts";
+import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
+import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { escapeMarkup, formatQuote } from "../../../../src/harness/report/text.ts";
+import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
+import { auditReport, HOSTILE, HOSTILE_SHOWN, LOST } from "../../../support/audit-reports.ts";
+import { delivered, IDS } from "../checks/support/delivered.ts";
+import { Script } from "../checks/support/script.ts";
+import { eventsOfRun } from "../checks/support/scripted-run.ts";
+
+const NOISE = "%3|1.0|FAIL|rdkafka#consumer-1| Connect to ipv4#127.0.0.1:9092 failed";
+
+function recorded(lines: readonly string[], timeMs: number): RunEvent[] {
+  const events: RunEvent[] = [...eventsOfRun()];
+  const redact = redactorOf(secretsOf({ env: { DB_PASSWORD: "hunter&22" } }), {});
+  const record = outputRecorderOf(
+    { append: (fact) => void events.push({ timeMs, ...fact }) },
+    redact,
+  );
+  for (const text of lines) record({ timeMs, process: "app", stream: "stderr", text });
+  return events;
+}
+
+/** Returns the quotes for the loss of id 102, if the application prints these lines after its commit. */
+async function quotesOf(lines: readonly string[], delayMs = 0) {
+  const script = new Script();
+  script.send(IDS, { clientId: FEED_CLIENT_ID });
+  script.join();
+  script.fetch(0, 2);
+  script.commit(2);
+  const runEvents = recorded(lines, script.nowMs + delayMs);
+  const { findings } = await script.audit(delivered([0, 2, 3], { runEvents }));
+  return findings[0]!.quotes ?? [];
+}
+
+async function textsOf(lines: readonly string[], delayMs = 0): Promise<string[]> {
+  return (await quotesOf(lines, delayMs)).map(formatQuote);
+}
+
+/** The files hold the output of the real runtimes, and of logback, pino, slog and zap. Each program fails in line 3. */
+function stackTrace(name: string): string {
+  return readFileSync(join(import.meta.dirname, "stack-traces", `${name}.txt`), "utf8");
+}
+
+test.for([
+  ["java-uncaught", "com/shop/Billing.java", /no charge \| Caused by: .*NumberFormat/],
+  ["java-logged", "com/shop/Billing.java", /^\[main\] .*Cannot charge \| .*NumberFormat/],
+  ["java-json", "com/shop/Billing.java", /^Cannot charge .*NumberFormat.*"x"$/],
+  ["python-uncaught", "/app/billing.py", /^RuntimeError: no charge$/],
+  ["python-logged", "/app/billing.py", /Cannot charge \| json.decoder.JSONDecodeError/],
+  ["python-json", "/app/billing.py", /^Cannot charge \| json.decoder.JSONDecodeError/],
+  ["node-uncaught", "/app/billing.mjs", /^KafkaJSNonRetriableError: .* string\.$/],
+  ["node-logged", "/app/billing.mjs", /^Error: Cannot charge \| .*groupId/],
+  ["node-json", "/app/billing.mjs", /Cannot charge .*KafkaJSNonRetriableError/],
+  ["go-uncaught", "/app/billing.go", /^panic: regexp/],
+  ["go-recovered", "/app/billing.go", /^Cannot charge$/],
+  ["go-zap", "/app/billing.go", /^Cannot charge/],
+] as const)(
+  "a stack trace is one quote with the application's line (%s)",
+  async ([name, file, text]) => {
+    const quotes = await quotesOf(stackTrace(name).repeat(2).split("\n"));
+    expect(quotes).toMatchObject([{ frame: { file, line: 3 }, count: 2 }]);
+    expect(quotes[0]!.text).toMatch(text);
+  },
+);
+
+describe("a finding's quotes", () => {
+  test("have the frame of a line of JSON that was truncated", async () => {
+    const line = stackTrace("java-json").slice(0, -20);
+    expect(await quotesOf([line])).toMatchObject([{ frame: { line: 3 } }]);
+  });
+
+  test("start with the record's own error, and leave out other records and routine", async () => {
+    const lines = ["WARN try 1", "WARN try 2", "ERROR at 103", "INFO got 102", "ERROR at 102"];
+    expect(await textsOf(lines)).toEqual(["app: ERROR at 102", "app: WARN try 1 (2 times)"]);
+    expect(await textsOf(lines, 60_000)).toEqual(["app: ERROR at 102"]);
+  });
+
+  test("have a client's noise only if there is nothing else", async () => {
+    expect(await textsOf([NOISE])).toEqual([`app: ${NOISE}`]);
+    expect(await textsOf([NOISE, "status 503", NOISE])).toEqual(["app: status 503"]);
+  });
+
+  test("have an error from a flood that the timeline cannot hold", async () => {
+    const flood = Array<string>(1_000).fill(`DEBUG ${"0123456 ".repeat(1_000)}`);
+    expect(recorded(flood, 0).length).toBeLessThan(600);
+    expect(await textsOf([...flood, "dropping message"])).toEqual(["app: dropping message"]);
+  });
+
+  test("are bounded in number and length", async () => {
+    const lines = Array.from({ length: 300 }, (_, index) => `ERROR ${"x".repeat(500 + index)}`);
+    expect((await quotesOf(lines)).map(({ text }) => text.length)).toEqual([400, 400, 400]);
+  });
+
+  test.for(["Cannot use \u001B[31mhun\u001B[0mter&22", '{"msg":"Cannot use hunter\\u002622"}'])(
+    "hide a secret that is colored or escaped (%#)",
+    async (line) => {
+      expect(await textsOf([line])).toEqual(["app: Cannot use [hidden]"]);
+    },
+  );
+});
+
+test("a run that never worked has the last output, and the request that the broker rejected", async () => {
+  const fields = { problem: "unsupported-version", apiKey: 19, apiVersion: 0, clientId: "old" };
+  const log = JSON.stringify({ level: "warn", ...fields });
+  const rejections = unsupportedRequestsIn([log, log]).map((each) => ({ ...each, timeMs: 0 }));
+  const runEvents = [...recorded(["INFO Creating topics", "EOF"], 0), ...rejections];
+  const { doubts, warnings } = await new Script().audit(delivered([], { runEvents }));
+  expect(doubts[0]?.quotes).toMatchObject([{ text: "EOF" }, { text: "INFO Creating topics" }]);
+  expect(doubts[0]?.remedy).toMatch(/^Start with the request that the broker rejected/);
+  expect(warnings.map(({ message }) => message)).toEqual([
+    expect.stringMatching(/CreateTopics v0 from client "old".*upgrade/),
+  ]);
+});
+
+const quotesAt = (file: string, text: string) => [
+  { timeMs: 1, originMs: 0, process: "app", text, count: 1, frame: { file, line: 3 } },
+];
+
+test.for([
+  ["text", formatSummary, HOSTILE_SHOWN],
+  ["Markdown", renderMarkdown, HOSTILE_SHOWN],
+  ["HTML", renderHtml, escapeMarkup(HOSTILE)],
+  ["JUnit", renderJunit, escapeMarkup(HOSTILE)],
+] as const)("%s escapes the quotes of findings and doubts", ([, render, shown]) => {
+  const quotes = quotesAt(HOSTILE, HOSTILE);
+  for (const owners of [
+    { findings: [{ ...LOST, quotes }] },
+    { doubts: [{ reason: "", remedy: "", quotes }] },
+  ]) {
+    const rendered = render(auditReport(owners));
+    expect(rendered).toContain(`${shown}:3`);
+    expect(rendered).not.toContain("\u001B");
+  }
+});
+
+describe("an annotation", () => {
+  const files = [
+    "a/main.go",
+    "b/main.go",
+    "b/cmd/main.go",
+    "src/com/shop/Billing.java",
+    "x,y:z.py",
+  ];
+  const annotate = (file: string, prefix = "", text = "failed") =>
+    annotationsOf(auditReport({ findings: [{ ...LOST, quotes: quotesAt(file, text) }] }), {
+      files,
+      prefix,
+    });
+
+  test.for([
+    ["/home/runner/shop/a/main.go", "", ["a/main.go"]],
+    ["com/shop/Billing.java", "", ["src/com/shop/Billing.java"]],
+    ["/app/main.go", "b/", ["b/main.go"]],
+    ["/app/main.go", "", []],
+    ["/app/in.go", "a/", []],
+  ] as const)("for %s in %j is at %j", ([file, prefix, paths]) => {
+    expect(annotate(file, prefix).map((each) => /file=(.*?),/.exec(each)?.[1])).toEqual(paths);
+  });
+
+  test("cannot add a command or a property", () => {
+    expect(annotate("x,y:z.py", "", "%0A\n::add-mask::")[0]).toMatch(
+      /^::error file=x%2Cy%3Az.py,line=3,title=Holdfast%3A [^:,]+::app: %250A\\u\{a\}::add-mask::%0A.*$/,
+    );
+  });
+});
