@@ -34,6 +34,7 @@ export type {
   ClientUse,
   FaultEvent,
   FindingKind,
+  Severity,
   Guarantee,
   LastSeen,
   OffsetRange,
@@ -69,6 +70,7 @@ export type {
   RunProgress,
   Shard,
 } from "./harness/report/reporter.ts";
+export type { AcceptEntry, FindingSignature } from "./harness/timeline/accept-entry.ts";
 export type { LikelyFinding } from "./harness/checks/likely-findings.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { DependencyOptions } from "./harness/application/dependency-option.ts";

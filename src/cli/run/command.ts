@@ -73,6 +73,7 @@ export function runCommand(): Command {
     .addHelpText("before", EXAMPLES);
   return addRunFlags(runner, { ...PLAN_OPTIONS, report: RUN_OPTIONS.report })
     .option(...VERBOSE_FLAG)
+    .option("--last-failed", "Play only the steps that failed in the last run, to check a fix")
     .option("--list", "Print the steps that would be played, and start nothing")
     .action(run);
 }
@@ -158,17 +159,18 @@ export async function runOptionsOf(
 
 async function run(
   command: readonly string[],
-  { list, ...flags }: CliFlags & { readonly list?: true },
+  { list, lastFailed, ...flags }: CliFlags & { readonly list?: true; readonly lastFailed?: true },
   runner: Command,
 ): Promise<void> {
-  const { report = RUN_OPTIONS.report.default, ...options } = await runOptionsOf(command, runner);
+  const { report = RUN_OPTIONS.report.default, ...given } = await runOptionsOf(command, runner);
+  const options = { ...given, report, lastFailed };
   if (list) {
     const { listSteps } = await import("./list.ts");
     printResult(listSteps(options), flags.json === true);
     return;
   }
   const { runInTerminal } = await import("./execute.ts");
-  await runInTerminal({ ...options, report }, flags);
+  await runInTerminal(options, flags);
 }
 
 async function replay(

@@ -2,6 +2,7 @@
 import { groupBy } from "../../base/group-by.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { configOf, requestedStepsOf, type RunConfig } from "../../harness/engine/config.ts";
+import { withLastFailed } from "../../harness/engine/last-failed.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { split } from "../../harness/engine/parts.ts";
 import { scenariosOf } from "../../harness/engine/strategies/rounds.ts";
@@ -36,7 +37,7 @@ const CLOSING_LINE =
 
 /** Throws INVALID_ARGUMENT if the options are invalid, or name a step that the target cannot do. */
 export function listSteps(options: RunOptions): Result {
-  const config = configOf(options);
+  const config = configOf(withLastFailed(options));
   const limit = limitOf(config.target.kind, requestedStepsOf(config), config.scenarios);
   if (limit !== null)
     throw new ClusterError("INVALID_ARGUMENT", describeLimit(config.target, limit));

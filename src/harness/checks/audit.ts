@@ -50,7 +50,7 @@ export async function runChecks(
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
   const runDoubts = auditRun(evidence, run, options, collected);
-  const findings = collected.finish((tally) => severityOf(tally, options, run));
+  const findings = findingsOf(collected, options, run);
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
   // The end of a timeline explains whatever it lacks.
   const doubts: CodedDoubt[] =
@@ -66,7 +66,10 @@ export async function runChecks(
     doubts: doubts.filter(({ code }) => code !== "bailed" || verdict !== "failed"),
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
-    warnings: [...(run?.warnings ?? []), ...findWarnings(evidence, results)],
+    warnings: [
+      ...(run ? [...run.acceptance.warnings(findings), ...run.warnings] : []),
+      ...findWarnings(evidence, results),
+    ],
     clients: clientUsesOf(evidence),
     target: source.target,
     profile: source.profile,
@@ -82,6 +85,11 @@ export async function runChecks(
     evidence,
     arrivals,
   };
+}
+
+function findingsOf(collected: Findings, options: AuditOptions, run: CheckedRun | undefined) {
+  const findings = collected.finish((tally) => severityOf(tally, options, run));
+  return run?.acceptance.apply(findings) ?? findings;
 }
 
 /** A failed setup explains why there was no input, no traffic and no fault. */

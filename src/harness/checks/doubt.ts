@@ -17,6 +17,7 @@ export type CodedDoubt =
       "no-fault-hit": { dependency?: MissedDependency };
       /** `hasFetched` is whether the consumers of a run have waited for records. */
       "no-traffic": { hasFetched: boolean };
+      "ended-by-accepted": object;
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */
       "failed-writes": { count: number; mayRetry: boolean };

@@ -6,6 +6,8 @@ import { failingKindsOf } from "./findings/doubts.ts";
 import type { Liveness } from "./liveness/liveness.ts";
 import { TIMES } from "./times.ts";
 import type { AuditOptions, FindingKind } from "./types.ts";
+import type { AcceptEntry } from "../timeline/accept-entry.ts";
+import { mayAccept } from "./acceptance.ts";
 
 /** Harm that a run has seen while it goes on. Only the audit decides whether it is a finding. */
 export interface LikelyFinding {
@@ -39,7 +41,7 @@ interface Stragglers {
   inputs: readonly number[];
 }
 
-/** Tells from the sinks what will probably fail the run. No verdict depends on it. */
+/** Tells from the sinks what will probably fail the run, and so leaves out the kinds that may be accepted. No verdict depends on it. */
 export class LikelyFindings implements EventReader {
   /** The first one that still stands. */
   current: LikelyFinding | null = null;
@@ -51,6 +53,7 @@ export class LikelyFindings implements EventReader {
   /** By sink, the number of outputs that are no duplicates. */
   readonly #firstOutputCounts = new Map<string, number>();
   #steps: readonly string[] = [];
+  #accept: readonly AcceptEntry[] = [];
   readonly #failedCalls = new Map<number, DependencyCallEvent>();
   /** Oldest first. Each has a pending input. */
   #stragglers: Stragglers[] = [];
@@ -72,7 +75,8 @@ export class LikelyFindings implements EventReader {
   }
 
   read(event: RunEvent): void {
-    if (event.kind === "step-begin") this.#steps = event.names;
+    if (event.kind === "run-begin") this.#accept = event.accept ?? [];
+    else if (event.kind === "step-begin") this.#steps = event.names;
     else if (event.kind === "wait-end") this.#addStragglers(event.timeMs);
     else if (event.kind === "sink-read") this.#readSink(event);
     else if (event.kind === "dependency-call" && hasFailed(event))
@@ -104,6 +108,7 @@ export class LikelyFindings implements EventReader {
 
   /** An input that its group has not committed yet will be delivered again. */
   #findMissing(nowMs: number): LikelyFinding | null {
+    if (mayAccept(this.#accept, "missing", "lost")) return null;
     const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
     for (const { steps, timeMs, inputs } of this.#stragglers) {
       if (nowMs < timeMs + graceMs) break;
@@ -139,7 +144,10 @@ export class LikelyFindings implements EventReader {
       ["aborted-read", event.arrived.filter((input) => variants.get(input) === "aborted").length],
       ["duplicated", this.#countDuplicates(event)],
     ] as const;
-    const found = counts.find(([kind, count]) => count > 0 && this.#failingKinds.includes(kind));
+    const found = counts.find(
+      ([kind, count]) =>
+        count > 0 && this.#failingKinds.includes(kind) && !mayAccept(this.#accept, kind),
+    );
     return found === undefined ? null : { kind: found[0], count: found[1], steps: this.#steps };
   }
 

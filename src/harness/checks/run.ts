@@ -11,6 +11,7 @@ import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.t
 import { Pace } from "./pace.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
+import { Acceptance } from "./acceptance.ts";
 
 /** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
 const UNFINISHED = {
@@ -25,6 +26,9 @@ export interface CheckedRun {
   readonly liveness: LivenessResult;
   readonly deliveries: Deliveries;
   readonly coverage: Coverage;
+  readonly acceptance: Acceptance;
+  /** Whether a lasting stall, a wrong output or a doubt has kept steps or input from being checked. */
+  readonly hasEndedEarly: boolean;
   readonly dependencies: DependencyUse;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
@@ -41,15 +45,12 @@ export interface CheckedRun {
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [views, coverage] = [new RunViews(), new Coverage()];
+  const [views, coverage, acceptance] = [new RunViews(), new Coverage(), new Acceptance()];
   const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
-    views.read(event);
-    coverage.read(event);
-    dependencies.read(event);
-    pace.read(event);
+    for (const reader of [views, coverage, acceptance, dependencies, pace]) reader.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
@@ -75,6 +76,8 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     wrongOutput: checked.wrongOutput,
     liveness,
     coverage,
+    acceptance,
+    hasEndedEarly: checked.hasEndedEarly,
     dependencies,
     deliveries,
     arrivals,

@@ -19,6 +19,15 @@ export const FINDING_KINDS = [
 ] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
+/** The option `check` says only that the output is wrong, so to accept that would accept every bug. */
+export const ACCEPTABLE_KINDS: readonly FindingKind[] = FINDING_KINDS.filter(
+  (kind) => kind !== "wrong-output",
+);
+
+/** Only an `error` fails a run. `accepted` is an error that the option `accept` lists. */
+export type Severity = (typeof SEVERITIES)[number];
+export const SEVERITIES = ["error", "accepted", "warning"] as const;
+
 /**
  * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates and
  * reads of aborted records fail the audit, and `ordered` makes reordering within a partition fail it.

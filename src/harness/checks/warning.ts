@@ -1,5 +1,6 @@
 import type { UnsupportedRequestEvent } from "../timeline/run-events.ts";
 import type { Coded, Fix } from "./cause.ts";
+import type { AcceptEntry } from "../timeline/accept-entry.ts";
 
 /** A producer or consumer whose configs or behaviour could lose or duplicate records, whether or not they did. */
 export interface Exposure {
@@ -26,6 +27,8 @@ export type CodedWarning = Coded<{
   "slow-poll": { group: string; pollMs: number; pollIntervalMs: number };
   "commits-stalled": { group: string };
   "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
+  /** `number` is the position of the entry in the option `accept`, counted from 1. */
+  "unmatched-accept": { number: number; entry: AcceptEntry };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

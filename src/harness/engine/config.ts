@@ -32,12 +32,13 @@ import { isService, mainCommandOf, processesOf, targetsOf } from "../application
 import { type Description, descriptionOf, situationOf } from "./description.ts";
 import type { AuditOptions } from "../checks/types.ts";
 import type { Reporter, Shard } from "../report/reporter.ts";
+import type { AcceptEntry } from "../timeline/accept-entry.ts";
 
 const MAX_RANDOM_SEED = 100_000;
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
 export type Schedule =
-  | { readonly kind: "plan"; readonly plan: Plan }
+  | { readonly kind: "plan"; readonly plan: Plan; readonly isLastFailed?: true }
   | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
 
 /** The parsed options of a run. Its description is that of a sample job, until `configOfJob` has replaced it. */
@@ -70,6 +71,9 @@ export interface RunConfig extends Description {
   /** Whether to play no further fault once the sinks show harm. */
   readonly bails: boolean;
   readonly audit: AuditOptions;
+  readonly accept: readonly AcceptEntry[];
+  /** The sinks as `accept` names them, with `{job}` and `{port}`. */
+  readonly givenSinks: readonly string[];
   /** The directory in which the run is saved, if any. */
   readonly reportPath: string | undefined;
   readonly reporters: readonly Reporter[];
@@ -166,6 +170,7 @@ export function configOf(options: RunOptions): RunConfig {
     skip,
     bails: options.bail === true,
     audit,
+    ...acceptanceOf(options),
     reportPath: options.report,
     reporters: options.reporters ?? [],
     signal: options.signal ?? new AbortController().signal,
@@ -212,6 +217,10 @@ export function readJsonFile(file: string, remedy: string): unknown {
   }
 }
 
+function acceptanceOf({ accept = [], expect = [], orExpect = [] }: RunOptions) {
+  return { accept, givenSinks: [...expect, ...orExpect] };
+}
+
 /** A command may keep its output until it ends. */
 function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
   return isService && schedule.kind === "plan" && schedule.plan.catchUp === true;
@@ -242,7 +251,11 @@ function scheduleOf(options: RunOptions, ownNames: readonly string[]): Schedule 
     return { kind: "plan", plan: withOutage(parsePlan(plan, value), options) };
   }
   if (plan !== undefined)
-    return { kind: "plan", plan: withOutage(parsePlan("run: plan", plan), options) };
+    return {
+      kind: "plan",
+      plan: withOutage(parsePlan("run: plan", plan), options),
+      ...(options.lastFailed === true && { isLastFailed: true }),
+    };
   const names =
     faults?.map(reportedNameOf) ??
     (ownNames.length > 0

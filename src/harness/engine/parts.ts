@@ -16,6 +16,7 @@ import { partPathOf } from "./saved-run.ts";
 import { Scheduler, type SchedulerDependencies } from "./scheduler.ts";
 import { Rounds, scenariosOf } from "./strategies/rounds.ts";
 import { redactorOf } from "./secrets.ts";
+import { failedPlanOfParts } from "./phases/failed-steps.ts";
 
 /**
  * Deals a list out to the shards, and this shard's share to at most `jobCount` parts. The list does not depend on the
@@ -98,7 +99,7 @@ export function reportOfParts(
   return withVerdict({
     ...sum,
     doubts: open,
-    run: { ...run, scenarios, exitCode, exitStatus },
+    run: { ...run, scenarios, exitCode, exitStatus, failedPlan: failedPlanOfParts(reports) },
     parts,
   });
 }

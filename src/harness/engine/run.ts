@@ -17,6 +17,7 @@ import { describeLimit } from "../report/target.ts";
 import { emptyReportOf } from "./empty-report.ts";
 import { playParts } from "./parts.ts";
 import type { Reporters } from "./reporters.ts";
+import { withLastFailed } from "./last-failed.ts";
 
 /** Runs a command under faults, and resolves with the report. src/index.ts documents it. */
 export function run(options: RunOptions): Promise<RunReport> {
@@ -29,7 +30,7 @@ export async function replayRun(
   replay: Replay | undefined,
 ): Promise<RunReport> {
   checkPlatform();
-  const whole = configOf(options);
+  const whole = configOf(withLastFailed(options));
   await checkSchemaFiles(whole.delivery);
   const { config, obstacles } =
     replay?.skipsUnsupported === true

@@ -211,6 +211,8 @@ export function redacting(
 }
 
 export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): RunFact {
+  if (fact.kind === "run-begin")
+    return { ...fact, givenSinks: fact.givenSinks?.map(distinctly(redact)) };
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "setup-failed")
     return { ...fact, action: redact(fact.action), error: redact(fact.error) };

@@ -352,6 +352,8 @@ function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
     recoveryTimeoutMs: recoveryTimeoutMs === null ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
     dependencies: [...config.dependencies.map(describeDependency), ...(stack?.unrelayed ?? [])],
+    accept: config.accept,
+    givenSinks: config.givenSinks,
   };
 }
 

@@ -4,10 +4,11 @@ import type { ApplicationExit } from "../application/processes/application.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
 import type { RunViews } from "../checks/views.ts";
 import type { Capability } from "../faults/faults.ts";
-import { PLAN_VERSION } from "../faults/plan.ts";
+import { PLAN_VERSION, type PlanStep } from "../faults/plan.ts";
 import { writeReports } from "../report/files.ts";
 import type { Reporter, RunDetails, RunProgress, RunReport } from "../report/reporter.ts";
 import type { AuditReport } from "../report/types.ts";
+import { errorsIn } from "../report/verdict.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import { timelineDirectoryOf } from "../timeline/files.ts";
 import type { Obstacle } from "../timeline/run-events.ts";
@@ -232,8 +233,21 @@ function detailsOf(
     replay: directory?.replayCommand,
     ...(directory !== null &&
       flags !== null && { replayOnKafka: `${directory.replayCommand} ${flags}` }),
-    ...(replay !== undefined && { reproduction: reproductionOf(replay, audit) }),
+    ...(replay === undefined
+      ? lastFailedOf(config, faults.stepsBehind(errorsIn(audit)))
+      : { reproduction: reproductionOf(replay, audit) }),
   };
+}
+
+/** A run of the last failed steps hands all of them on, so that one lucky or interrupted attempt drops none. */
+function lastFailedOf(
+  { schedule, catchUp }: RunConfig,
+  steps: readonly PlanStep[],
+): Pick<RunDetails, "failedPlan" | "isLastFailed"> {
+  if (schedule.kind === "plan" && schedule.isLastFailed)
+    return { failedPlan: schedule.plan, isLastFailed: true };
+  if (steps.length === 0) return {};
+  return { failedPlan: { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps } };
 }
 
 function progressOf({

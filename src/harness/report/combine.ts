@@ -16,6 +16,9 @@ import { describeWarning } from "./warnings.ts";
 export const JOBS_WARNING =
   "Copies of the application ran side by side (--jobs), so any state that they share can cause or hide a loss. Give each its own files and database with {job}.";
 
+/** The warnings that something has not happened. They hold for the whole only if every trial has them. */
+const OF_ALL_TRIALS = new Set<Warning["code"]>(["idle-during-faults", "unmatched-accept"]);
+
 /** Returns the sum of at least one report. It has every finding and every doubt, so its verdict is the worst of theirs. */
 export function combine(reports: readonly AuditReport[]): AuditReport {
   const first = must(reports[0], "there is a report to combine");
@@ -105,7 +108,7 @@ function combineWarnings(reports: readonly AuditReport[]): Warning[] {
   return [...groups.values()].flatMap((same) => {
     const [warning] = same;
     const names = { topics: namesIn(same, "topics"), clientIds: namesIn(same, "clientIds") };
-    if (warning.code === "idle-during-faults" && same.length < reports.length) return [];
+    if (OF_ALL_TRIALS.has(warning.code) && same.length < reports.length) return [];
     if (warning.code !== "redelivery") return warning.topics ? { ...warning, ...names } : warning;
     const count = same.reduce((sum, each) => sum + (each.count ?? 0), 0);
     const fix = same.find((each) => each.fix !== undefined)?.fix ?? null;

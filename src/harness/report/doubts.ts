@@ -43,6 +43,10 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: "No further fault followed the first finding (--bail).",
     remedy: "Leave out --bail to play the whole plan.",
   }),
+  "ended-by-accepted": () => ({
+    reason: "An accepted finding ended the run early, so it may hide other findings.",
+    remedy: "Fix it, or leave out the step that provokes it with --skip.",
+  }),
   "container-unrecognized": ({ container, service }) => ({
     reason: `${container} connected to Kafka, but was not recognized as a part of the application, so no fault was aimed at it.`,
     remedy: `Set "services: { ${service}: application }" in holdfast.yaml, or give it the role dependency or driver if it is not under test.`,

@@ -31,6 +31,7 @@ import { traitsOf } from "../timeline/target-traits.ts";
 import { COVERAGE_STYLES, renderCoverage } from "./exploration/coverage-map.ts";
 import { describeEffort, describeShrinking, formatDuration } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
+import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
 
 /** A longer list of faults is collapsed. */
 const MAX_OPEN_FAULTS = 12;
@@ -167,9 +168,19 @@ function renderGroup(group: ShownGroup, index: number, all: readonly ShownGroup[
 <h3><span class="badge">${trial?.name ?? group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
 ${isFirstOfTrial && "plan" in trial && renderPlan(trial)}
 ${renderFix(group.fix)}
+${renderAcceptance(group)}
 ${renderFindings(group)}
 ${isFirstOfTrial && fields({ ...replayFieldsOf(trial), "Full report": renderLink(trial) })}
 </article>`;
+}
+
+function renderAcceptance({ severity, findings }: ShownGroup): Content {
+  if (severity === "accepted") return fields({ Reason: acceptReasonsOf(findings) });
+  const lines = acceptEntriesOf(findings).map((entry) => markup`\n  ${entry}`);
+  return (
+    lines.length > 0 &&
+    markup`<details><summary>Accept it in holdfast.yaml</summary><pre>accept:${lines}</pre></details>`
+  );
 }
 
 function renderPlan(failure: DistinctFailure): Markup {

@@ -9,6 +9,7 @@ import type {
   ExplorationProgress,
   FaultPoint,
 } from "./exploration/types.ts";
+import type { Plan } from "../faults/plan.ts";
 
 /** The result of {@link run}, {@link explore} and {@link merge}, and the content of report.json. A run with a failure is at best `inconclusive`. */
 export interface RunReport extends AuditReport {
@@ -62,6 +63,10 @@ export interface RunDetails {
   readonly replay?: string | undefined;
   /** The shell command line that repeats it on Apache Kafka, if it has failed on Holdfast under faults that Kafka can do. */
   readonly replayOnKafka?: string | undefined;
+  /** The steps that the option `lastFailed` plays next. Absent if no step has failed. */
+  readonly failedPlan?: Plan | undefined;
+  /** Set if the run has played only the steps that had failed before. */
+  readonly isLastFailed?: true | undefined;
   /** For the replay of a run that had failed, the comparison with that run. */
   readonly reproduction?: Reproduction | undefined;
 }

@@ -33,6 +33,7 @@ import {
   titlesOf,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
+import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -50,13 +51,15 @@ export function formatSummary(report: Report, { color }: SummaryOptions = {}): s
 
 export function summaryOf(report: Report): Summary {
   const groups = groupsOf(report);
-  const errors = groups.filter(({ severity }) => severity === "error");
-  const warned = groupBy(groups.slice(errors.length), ({ kind }) => kind);
+  const withSeverity = (wanted: Finding["severity"]) =>
+    groups.filter(({ severity }) => severity === wanted);
+  const warned = groupBy(withSeverity("warning"), ({ kind }) => kind);
   return {
     conclusion: conclusionOf(report),
     reasons: [
-      ...errors.map((group, index) => causeEntry(group, index === 0)),
+      ...withSeverity("error").map((group, index) => causeEntry(group, index === 0)),
       ...report.doubts.map(doubtEntry),
+      ...withSeverity("accepted").map((group) => causeEntry(group, false)),
     ],
     warnings: [
       ...Array.from(warned.values(), warnedKindEntry),
@@ -112,7 +115,7 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   );
   const cause = field("Cause", finding.cause);
   const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
-  const ending = [...fixLines(fix), ...trialLines(trial, isMain)];
+  const ending = [...fixLines(fix), ...acceptLines(findings), ...trialLines(trial, isMain)];
   const [quotes, bestQuote] = quoteForms(finding.quotes);
   if (!isMain)
     return [...[quotes, bestQuote].map((each) => [head, cause, each, ending].flat()), [brief]];
@@ -126,6 +129,14 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
     ...traces.map((trace) => [head, example, cause, trace, quotes, ending].flat()),
     ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, bestQuote, ending].flat()),
   ];
+}
+
+/** Says how to accept errors, or why they are accepted. An entry is never wrapped, because the user copies it. */
+function acceptLines(findings: readonly Finding[]): Line[] {
+  const entries = acceptEntriesOf(findings);
+  if (entries.length === 0) return field("Reason", acceptReasonsOf(findings));
+  const heading = 'To accept it for now, add this to "accept:" in holdfast.yaml, with your reason:';
+  return [heading, ...entries].map((text) => ({ text: `  ${text}` }));
 }
 
 /** Says how to repeat one of several trials. A command is never wrapped, because the user copies it. */

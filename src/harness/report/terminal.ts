@@ -7,6 +7,7 @@ import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
 import { describeShrinking, formatExplorationProgress } from "./exploration/text.ts";
+import { holdfastCommand } from "./command.ts";
 
 /** The output of the terminal reporter. */
 export interface Terminal {
@@ -231,9 +232,15 @@ export class OutputTail {
   }
 }
 
-function pointersOf({ run }: RunReport, htmlPath: string): Pointer[] {
+function pointersOf({ run, verdict }: RunReport, htmlPath: string): Pointer[] {
   const output = run.outputPath === undefined ? [] : [["Output", run.outputPath] as const];
-  return [["Report", htmlPath], ...output, ...labeledReplaysOf(run)];
+  const pointers: Pointer[] = [["Report", htmlPath], ...output, ...labeledReplaysOf(run)];
+  if (verdict !== "failed" || run.failedPlan === undefined) return pointers;
+  const steps = countOf(run.failedPlan.steps.length, "step");
+  return [
+    ...pointers,
+    ["Check a fix", `${holdfastCommand()} run --last-failed, with the same options (${steps})`],
+  ];
 }
 
 /** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */

@@ -1,11 +1,11 @@
 import { groupBy } from "../../base/group-by.ts";
-import { type AuditTotals, FINDING_KINDS, type Verdict } from "../checks/types.ts";
+import { type AuditTotals, FINDING_KINDS, SEVERITIES, type Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
 import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf } from "./text.ts";
+import { countOf, formatList } from "./text.ts";
 import { limitsOf } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
 
@@ -51,6 +51,11 @@ export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[]
   return findings.filter(({ severity }) => severity === "error");
 }
 
+/** Returns the findings that would fail a run without the option `accept`. */
+export function acceptedIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
+  return findings.filter(({ severity }) => severity === "accepted");
+}
+
 /** Returns the reasons why the run of an audit broke. */
 export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] {
   return doubts.flatMap(({ code, reason }) => (code === "run-broke" ? reason : []));
@@ -63,23 +68,28 @@ export function conclusionOf(report: Report): Conclusion {
   if (verdict === "passed")
     return {
       ...common,
-      headline: passingHeadline(report),
+      headline:
+        (report.run?.isLastFailed ? "(last failed steps only) " : "") + passingHeadline(report),
       notes: [...notes, ...describeScope(report)],
     };
   if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
   const [breakdown] = breakdownsIn(report);
+  const subject = acceptedIn(report).length > 0 ? "Harm beyond the accepted findings" : "Data loss";
   return breakdown === undefined
-    ? { ...common, headline: "Data loss is neither shown nor ruled out" }
+    ? { ...common, headline: `${subject} is neither shown nor ruled out` }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
 }
 
 function notesOf(report: Report): string[] {
   const { verdict, exploration } = report;
-  const { reproduction, shard } = report.run ?? {};
+  const { reproduction, shard, isLastFailed, faults = [] } = report.run ?? {};
   return [
     reproduction ? describeReproduction(reproduction, report) : [],
     shard
       ? `This is shard ${shard.index} of ${shard.count}. Combine all of them with holdfast merge.`
+      : [],
+    isLastFailed
+      ? `This run covers only the steps that had failed: ${formatList(faults)}. Run without --last-failed to play all.`
       : [],
     exploration ? limitsOf(exploration, verdict) : [],
   ].flat();
@@ -125,7 +135,7 @@ export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
 function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]): number {
   const difference = (rankOf: (first: Finding) => number): number => rankOf(a[0]) - rankOf(b[0]);
   return (
-    difference(({ severity }) => Number(severity !== "error")) ||
+    difference(({ severity }) => SEVERITIES.indexOf(severity)) ||
     difference(({ fix }) => Number(fix.changes.length === 0)) ||
     difference(({ kind }) => FINDING_KINDS.indexOf(kind)) ||
     difference(({ causeCode }) => VAGUENESS[causeCode] ?? 0) ||
@@ -165,6 +175,9 @@ function totalOf(findings: readonly Finding[]): number {
 }
 
 function passingHeadline({ findings, totals, scope }: AuditReport): string {
+  const accepted = acceptedIn({ findings });
+  if (accepted.length > 0)
+    return `No error other than the accepted findings: ${titlesOf(accepted)}`;
   const but = findings.length > 0 ? `, but with ${titlesOf(findings)}` : "";
   const missing = findings.filter(({ kind }) => kind === "missing");
   if (missing.some(({ causeCode }) => causeCode === "dropped-too-large"))

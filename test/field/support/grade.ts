@@ -55,7 +55,7 @@ export function gradeOf(
   if (truth === null || truth.accepted === 0)
     throw new Error("The truth could not be read, or has no input. See run.log.");
   const ruledOut: Harm[] = ["missing", ...guarantee.flatMap((each) => PROMISES[each] ?? [])];
-  const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm));
+  const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm) && !isAccepted(harm, run));
   const outcome = outcomeOf(variant, run, isHarmed);
   const errors = report.findings.filter(({ severity }) => severity === "error");
   const isComparable = variant.truth.countsDiffer === undefined && report.scope !== "aggregate";
@@ -96,6 +96,16 @@ export function regressionOf(recorded: Grade | undefined, now: Grade): string | 
   if (recorded.hasTrueCounts === true && now.hasTrueCounts === false)
     return "the counts no longer equal the truth";
   return null;
+}
+
+/** Whether accepted findings account for every record that the truth has with this harm. */
+function isAccepted(harm: Harm, { report, truth }: CheckedRun): boolean {
+  if (truth === null || harm === "stalled" || harm === "blocked") return false;
+  const kind = harm === "aborted" ? "aborted-read" : harm;
+  const accepted = report.findings.filter(
+    (each) => each.severity === "accepted" && each.kind === kind,
+  );
+  return accepted.reduce((sum, { count }) => sum + count, 0) >= (truth[harm] ?? 0);
 }
 
 function outcomeOf(

@@ -64,9 +64,9 @@ describe("holdfast.yaml", () => {
   test("has a key for each flag", () => {
     const flags = runCommand().options.map((option) => option.name());
     const { properties }: { readonly properties?: object } = runFileJsonSchema();
-    expect([...Object.keys(properties!), "file", "json", "list", "verbose"].sort()).toEqual(
-      [...flags, "command", "processes", "services", "env", "setup"].sort(),
-    );
+    expect(
+      [...Object.keys(properties!), "file", "json", "last-failed", "list", "verbose"].sort(),
+    ).toEqual([...flags, "accept", "command", "processes", "services", "env", "setup"].sort());
   });
 
   test("has an up-to-date JSON Schema (npm run generate)", () => {

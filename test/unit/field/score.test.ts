@@ -104,6 +104,15 @@ describe("a grade", () => {
     expect(gradeOf(withOutput, run, {}).hasTrueCounts).toBe(false);
   });
 
+  test.for([
+    [1, "passed"],
+    [2, "false pass"],
+  ] as const)("with one accepted loss of %i is: %s", ([missing, outcome]) => {
+    const run = runOf("passed", [LOSS], { missing });
+    Object.assign(run.report.findings[0]!, { severity: "accepted" });
+    expect(gradeOf(CORRECT, run, {}).outcome).toBe(outcome);
+  });
+
   test("is a false pass if the truth breaks the stated guarantee", () => {
     const run = runOf("passed", [], { duplicated: 1 });
     expect(gradeOf(CORRECT, run, { guarantee: ["exactly-once"] }).outcome).toBe("false pass");

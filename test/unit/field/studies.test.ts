@@ -79,7 +79,14 @@ describe("the page about clients", () => {
       seconds: 600,
       jobs: 1,
       end: "budget",
-      points: { survived: 5, failed: 1, inconclusive: 0, "not-reached": 1, untried: 3 },
+      points: {
+        survived: 5,
+        failed: 1,
+        accepted: 0,
+        inconclusive: 0,
+        "not-reached": 1,
+        untried: 3,
+      },
       failures: [failure],
     };
     return clientsPage([result], { sarama: { "producer: P": { url: "https://example.com/1" } } });

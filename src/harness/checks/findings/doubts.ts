@@ -22,6 +22,7 @@ export interface CheckResults {
 interface RunResults {
   readonly liveness: LivenessResult;
   readonly hasCheck: boolean;
+  readonly hasEndedEarly: boolean;
   readonly deliveries: Deliveries;
   readonly doubts: readonly CodedDoubt[];
 }
@@ -63,7 +64,17 @@ export function findDoubts(
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),
     ...doubtCommits(options, results.uncheckedGroups),
   ];
-  return run === undefined ? doubts : withoutEffectsOfExit(doubts, run.deliveries);
+  if (run === undefined) return doubts;
+  return [...withoutEffectsOfExit(doubts, run.deliveries), ...doubtAccepted(results.findings, run)];
+}
+
+/** An error explains why a run has ended early. Once it is accepted, the rest of the run is owed again. */
+function doubtAccepted(findings: readonly CodedFinding[], run: RunResults): CodedDoubt[] {
+  if (run.doubts.length > 0 || findings.some(({ severity }) => severity === "error")) return [];
+  const hasGivenUp = run.deliveries.irregular.givenUpAt !== null;
+  const hasEndedRun = ({ kind, severity }: CodedFinding): boolean =>
+    severity === "accepted" && (run.hasEndedEarly || (kind === "blocked" && hasGivenUp));
+  return findings.some(hasEndedRun) ? [{ code: "ended-by-accepted" }] : [];
 }
 
 function doubtTraffic(

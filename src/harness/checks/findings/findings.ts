@@ -12,12 +12,15 @@ import {
   FINDING_KINDS,
   type FindingKind,
   type OffsetRange,
+  SEVERITIES,
+  type Severity,
 } from "../types.ts";
+import type { FindingSignature } from "../../timeline/accept-entry.ts";
 
 /** Records of one partition and one client that met the same fate for the same reason. */
 export interface CodedFinding {
   readonly kind: FindingKind;
-  readonly severity: "error" | "warning";
+  readonly severity: Severity;
   /** Null, like `partition`, for a stall and for records that were in no partition or went to another kind of sink. */
   readonly topic: string | null;
   readonly partition: number | null;
@@ -44,6 +47,10 @@ export interface CodedFinding {
   readonly lastSeen?: LastSeen | undefined;
   /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
   readonly sameRecordsAs?: FindingKind | undefined;
+  /** For an error of a run, the entries that the option `accept` needs for it: one for each sink. */
+  readonly signatures?: readonly FindingSignature[] | undefined;
+  /** For an accepted finding, the reason in its entry. */
+  readonly acceptReason?: string | undefined;
 }
 
 /** Why something happened to a record, and what prevents it. */
@@ -70,7 +77,7 @@ export interface Loss {
 export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs"> {
   readonly kind: FindingKind;
   /** The severity unless an option makes it an error. */
-  readonly severity: CodedFinding["severity"];
+  readonly severity: "error" | "warning";
   /** Whether it follows from a run's events, and not from the ledger alone. */
   readonly isEndToEnd?: boolean;
   /** The sink that it is about, if it is about one. */
@@ -252,7 +259,7 @@ type Sortable = Pick<CodedFinding, "severity" | "kind" | "startMs" | "partition"
 /** Orders findings as a report lists them: errors first, then by kind, time and partition. */
 export function compareFindings(a: Sortable, b: Sortable): number {
   return (
-    Number(b.severity === "error") - Number(a.severity === "error") ||
+    SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
     FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind) ||
     a.startMs - b.startMs ||
     (a.partition ?? 0) - (b.partition ?? 0)

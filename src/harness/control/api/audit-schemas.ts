@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { FINDING_KINDS, LAST_SEEN, VERDICTS } from "../../checks/types.ts";
+import { FINDING_KINDS, LAST_SEEN, SEVERITIES, VERDICTS } from "../../checks/types.ts";
 import {
   type Advice,
   type AuditReport,
@@ -58,7 +58,7 @@ const quotes = z.array(
 
 const finding = z.object({
   kind: z.enum(FINDING_KINDS),
-  severity: z.enum(["error", "warning"]),
+  severity: z.enum(SEVERITIES),
   message: z.string(),
   topic: z.string().nullable(),
   partition: z.int().nullable(),

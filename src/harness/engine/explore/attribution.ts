@@ -2,7 +2,7 @@
 import type { Doubt, Finding } from "../../report/types.ts";
 import { describeRemark } from "../../report/exploration/doubts.ts";
 import type { RunReport } from "../../report/reporter.ts";
-import { errorsIn } from "../../report/verdict.ts";
+import { acceptedIn, errorsIn } from "../../report/verdict.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
 import { withoutSteps } from "../../faults/plan.ts";
 import type { Point } from "../strategies/strategy.ts";
@@ -13,7 +13,7 @@ import type { PointResult } from "./state.ts";
 /** `unknown` means that the point is to be tried again, and that this attempt does not count. */
 export type Share =
   | { readonly state: "unknown" }
-  | { readonly state: "survived" | "not-reached"; readonly note?: string }
+  | { readonly state: "survived" | "accepted" | "not-reached"; readonly note?: string }
   | { readonly state: "inconclusive"; readonly doubt: Doubt }
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
@@ -48,6 +48,8 @@ export class Attribution {
     if (this.#isUnknown(attempt)) return { state: "unknown" };
     const doubt = this.#doubtAbout(attempt);
     if (doubt !== undefined) return { state: "inconclusive", doubt };
+    if (acceptedIn(this.#report).some((finding) => this.#suspectOf(finding) === attempt))
+      return { state: "accepted" };
     if (!hasHit(attempt)) return { state: "not-reached" };
     return attempt.hasExited
       ? { state: "survived", note: describeRemark({ code: "fatal-exit" }) }
@@ -73,7 +75,7 @@ export class Attribution {
     if (this.#errors.length > 0 && attempt.recoveredMs === null) return true;
     // A finding has one suspect, but its records may have met the faults of later points too.
     const startMs = attempt.startMs ?? Infinity;
-    return this.#errors.some(
+    return [...this.#errors, ...acceptedIn(this.#report)].some(
       (finding) =>
         startMs > (this.#suspectOf(finding)?.startMs ?? Infinity) && startMs <= finding.endMs,
     );

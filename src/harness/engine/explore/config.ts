@@ -45,6 +45,7 @@ const schema = z.looseObject({
   ...schemasOf(EXPLORE_OPTIONS),
   report: EXPLORE_OPTIONS.report.type.schema(SCHEMA_KIT),
   plan: excluded("Pass it to run instead"),
+  lastFailed: excluded("Replay one of its failures instead"),
   durationMs: excluded("Use budgetMs instead"),
   stdio: excluded("Take the output with a reporter's onRun instead"),
 });

@@ -14,6 +14,7 @@ import type { RunReport } from "../../report/reporter.ts";
 const PRECEDENCE: readonly PointState[] = [
   "failed",
   "inconclusive",
+  "accepted",
   "survived",
   "not-reached",
   "untried",

@@ -10,7 +10,7 @@ import type {
 import { atPoints, doubtUntried } from "../../report/exploration/doubts.ts";
 import { describeDoubt } from "../../report/doubts.ts";
 import type { Doubt } from "../../report/types.ts";
-import { titlesOf } from "../../report/verdict.ts";
+import { acceptedIn, titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
@@ -57,17 +57,19 @@ export function reportOf(
   });
 }
 
-/** Returns `State.total` after one more trial. It keeps one finding for each cause of a warning, so that it stays small. */
+/** Returns `State.total` after one more trial. It keeps one finding for each cause that is no error, so that it stays small. */
 export function totalAfter({ total, survey }: State, report: RunReport): RunReport {
   const added = {
     ...report,
     doubts: [],
-    findings: report.ok ? report.findings : [],
+    findings: report.ok ? report.findings : acceptedIn(report),
     warnings: report.warnings.filter(({ code }) => code !== "run"),
     coverage: report.coverage && { ...report.coverage, missed: [] },
   };
   const sum = combine(survey === null ? [added] : [total, added]);
-  const byCause = groupBy(sum.findings, ({ kind, causeCode }) => `${kind} ${causeCode}`);
+  const byCause = groupBy(sum.findings, ({ kind, causeCode, acceptReason }) =>
+    [kind, causeCode, acceptReason].join(),
+  );
   const findings = Array.from(byCause.values(), (same) => ({
     ...same[0],
     count: same.reduce((count, each) => count + each.count, 0),

@@ -243,6 +243,8 @@ export const PLAN_OPTIONS = {
     defaultHelp: "one round",
     save: save.asIs,
   },
+  // It is no key of holdfast.yaml, where it would narrow every run. The command `run` adds its flag.
+  lastFailed: { type: values.boolean, save: save.never },
   bail: {
     type: values.boolean,
     flag: "--bail",
@@ -460,6 +462,11 @@ export const REPORT_OPTIONS = {
     type: values.namesOf("kind of finding", FINDING_KINDS),
     flag: "--fail-on <kinds>",
     help: `Treat these kinds of finding as errors: ${FINDING_KINDS.join(", ")}`,
+    save: save.asIs,
+  },
+  accept: {
+    type: values.acceptEntries,
+    help: "Known findings that do not fail the run. The summary prints the entry for each error.",
     save: save.asIs,
   },
   report: {

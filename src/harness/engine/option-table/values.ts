@@ -10,6 +10,8 @@ import type { DependencyOptions } from "../../application/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
+import { ACCEPTABLE_KINDS } from "../../checks/types.ts";
+import type { AcceptEntry } from "../../timeline/accept-entry.ts";
 
 export interface ValueType<T> {
   /** Validates the value that the library takes. */
@@ -304,6 +306,27 @@ export const feed: ValueType<string | readonly RequestStep[]> = {
       "must be a source such as topic:orders, or a list of requests with url, and optionally method, header, body and save",
     ),
 };
+
+const REASON = 'must say why the finding is accepted, such as "TICKET-123"';
+
+export const acceptEntries: ValueType<readonly AcceptEntry[]> = {
+  schema: (kit) => acceptList(kit, nonEmpty(kit)),
+  // YAML reads an HTTP status as a number.
+  file: (kit) => acceptList(kit, kit.z.union([nonEmpty(kit), kit.z.int()]).transform(String)),
+};
+
+function acceptList(kit: SchemaKit, error: ZodType<string>): ZodType<AcceptEntry[]> {
+  const entry = kit.input({
+    finding: kit.oneOf("acceptable finding", ACCEPTABLE_KINDS),
+    process: nonEmpty(kit).optional(),
+    sink: nonEmpty(kit).optional(),
+    cause: kit.z.string("must be the code of a cause; copy the entry from the summary"),
+    error: error.optional(),
+    step: nonEmpty(kit).optional(),
+    reason: kit.z.string(REASON).regex(/\S/, REASON),
+  });
+  return kit.z.array(entry, "must be a list of entries, as the summary prints them");
+}
 
 /** An object that another module validates, such as a plan. */
 export function objectOf<T extends object>({ z }: SchemaKit, message?: string): ZodType<T> {

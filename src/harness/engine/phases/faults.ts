@@ -14,6 +14,9 @@ import { expectsFirstCommit, type Point, type Strategy } from "../strategies/str
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 import { StepLog } from "./step-log.ts";
+import { mayAccept } from "../../checks/acceptance.ts";
+import type { Finding } from "../../report/types.ts";
+import { failedStepsOf, type StepSpan } from "./failed-steps.ts";
 
 /** The faults end after this many waits have run out. The run cannot pass by then, and each costs a whole timeout. */
 const MAX_LAPSE_COUNT = 3;
@@ -39,6 +42,7 @@ export class FaultPhase {
   readonly #player: PlanPlayer;
   readonly #stopped = new AbortController();
   readonly #log: StepLog;
+  readonly #spans: StepSpan[] = [];
   /** The points that `arm` has taken from the strategy, and that `play` gets first. */
   #upcoming: readonly Point[] = [];
   /** The session of `holdWrites`. */
@@ -83,8 +87,13 @@ export class FaultPhase {
 
   /** The steps that have begun. As a plan, they repeat this run. */
   get played(): readonly PlanStep[] {
-    const [{ played }, { strategy }] = [this.#player, this.#dependencies];
-    return strategy.replayOf?.(played, (step) => this.#log.isExcused(step)) ?? played;
+    return this.#replayOf(this.#player.played);
+  }
+
+  /** Returns those of `played` that may have caused these errors. */
+  stepsBehind(errors: readonly Finding[]): readonly PlanStep[] {
+    const failed = new Set(failedStepsOf(this.#spans, errors));
+    return this.#replayOf(this.#player.played.filter((step) => failed.has(step)));
   }
 
   get step(): RunProgress["step"] {
@@ -188,10 +197,19 @@ export class FaultPhase {
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {
     this.recordPlan();
     this.#log.begin(points);
-    return this.#player.play(
-      points.flatMap(({ steps }) => steps),
-      onArmed,
-    );
+    const { state } = this.#dependencies;
+    const span = {
+      steps: points.flatMap(({ steps }) => steps),
+      startMs: state.nowMs,
+      endMs: Infinity,
+    };
+    this.#spans.push(span);
+    return this.#player.play(span.steps, onArmed).finally(() => (span.endMs = state.nowMs));
+  }
+
+  #replayOf(steps: readonly PlanStep[]): readonly PlanStep[] {
+    const { strategy } = this.#dependencies;
+    return strategy.replayOf?.(steps, (step) => this.#log.isExcused(step)) ?? steps;
   }
 
   /**
@@ -215,12 +233,15 @@ export class FaultPhase {
 
   /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
   async #waitOrRestart(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
-    const [{ recovery }, { bails, catchUp }] = [this.#dependencies, this.#config];
+    const [{ recovery }, { bails, catchUp, accept }] = [this.#dependencies, this.#config];
     const { liveness } = recovery;
     // A wait within the step may have run out already.
     const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
-    if (bails && works && liveness.lapseCount > 0) return this.#bail();
-    if (liveness.lapseCount >= (bails || catchUp ? 1 : MAX_LAPSE_COUNT)) return false;
+    if (catchUp && liveness.lapseCount > 0) return false;
+    // A wait that has run out for an accepted finding does not fail the run.
+    const failureCount = mayAccept(accept, "missing", "lost", "stalled") ? 0 : liveness.lapseCount;
+    if (bails && works && failureCount > 0) return this.#bail();
+    if (failureCount >= (bails ? 1 : MAX_LAPSE_COUNT)) return false;
     return works || (await recovery.restart(signal));
   }
 

@@ -30,11 +30,13 @@ export interface ExplorationDetails {
 /**
  * `survived`: the fault hit and did no harm. `failed`: it did harm. `inconclusive`: it hit, and neither is shown.
  * `not-reached`: the application did not send the request. `untried`: the exploration ended first.
+ * `accepted`: it did only harm that the option `accept` lists.
  */
 export type PointState = (typeof POINT_STATES)[number];
 export const POINT_STATES = [
   "survived",
   "failed",
+  "accepted",
   "inconclusive",
   "not-reached",
   "untried",

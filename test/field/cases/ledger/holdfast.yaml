@@ -5,5 +5,7 @@ reset: psql -c "drop table if exists orders, inbox; create table orders (id bigi
 dependency: [DATABASE_URL]
 expect: ['exec:psql -Atc "select id from orders"']
 guarantee: [exactly-once]
-# kafkajs delivers some records of aborted transactions that overlap, which breaks exactly-once.
-skip: [aborted-input]
+accept:
+  - finding: aborted-read
+    cause: aborted-not-dropped
+    reason: kafkajs delivers some records of aborted transactions that overlap.

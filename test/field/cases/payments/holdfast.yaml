@@ -4,5 +4,7 @@ feed: topic:orders
 dependency: [SERVICE_URL]
 expect: [file:service.log]
 guarantee: [exactly-once]
-# kafkajs delivers some records of aborted transactions that overlap, which breaks exactly-once.
-skip: [aborted-input]
+accept:
+  - finding: aborted-read
+    cause: aborted-not-dropped
+    reason: kafkajs delivers some records of aborted transactions that overlap.

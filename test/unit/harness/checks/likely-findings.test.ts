@@ -63,6 +63,15 @@ class Pipeline extends ScriptedRun {
 }
 
 describe("a likely finding", () => {
+  test("is not announced if it may be accepted", () => {
+    const run = new Pipeline();
+    const accept = [{ finding: "missing", cause: "any", reason: "known" }];
+    run.append({ ...run.events.find((each) => each.kind === "run-begin")!, accept });
+    run.lose();
+    run.workFor(12);
+    expect(run.likely).toEqual([]);
+  });
+
   test("names the scenario once, and is taken back if the input arrives", () => {
     const run = new Pipeline();
     run.lose();

@@ -106,7 +106,7 @@ function Findings({ group: { kind, severity, title, fix, findings } }: { group: 
   return (
     <div class="stack findings">
       <h3 class="row">
-        <Badge tone={severity}>{kind}</Badge> {title}
+        <Badge tone={severity === "error" ? "error" : "warning"}>{kind}</Badge> {title}
       </h3>
       <Table
         label={title}

@@ -67,6 +67,14 @@ describe("a service", () => {
     ]);
   });
 
+  test("has neither survived nor failed a point whose harm is accepted", () => {
+    const findings = [{ ...MISSING, severity: "accepted" }];
+    expect(statesOf(SERVICE, [{}, { hasRecovered: false }], { findings })).toEqual([
+      "survived",
+      "accepted",
+    ]);
+  });
+
   test("has survived if the checks allow the loss that has ended the trial", () => {
     const findings = [{ ...MISSING, severity: "warning" }];
     expect(statesOf(SERVICE, [{}, { hasExited: true, hasRecovered: false }], { findings })).toEqual(

@@ -23,10 +23,12 @@ async function play({
   restartHelps = true,
   checkPasses = true,
   bail = false,
+  accepted = "duplicated",
 }) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
   const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
   const likely = new LikelyFindings(liveness, {}, ignore);
+  const accept = [{ finding: accepted, cause: "any", reason: "known" }];
   const dueMs = new Map<number, number>();
   let [stepCount, isStalled] = [0, false];
   const append = run.append.bind(run);
@@ -59,9 +61,10 @@ async function play({
       run.accept(0);
     },
   } as unknown as FaultPhaseDependencies;
-  await new FaultPhase(dependencies, { ...configOf({ ...OPTIONS, bail }), durationMs: 0 }).play(
-    signal,
-  );
+  await new FaultPhase(dependencies, {
+    ...configOf({ ...OPTIONS, bail, accept }),
+    durationMs: 0,
+  }).play(signal);
   await recovery.waitFor("end", signal);
   return { stepCount, seconds: (state.nowMs - startMs) / 1_000, ...run.finish() };
 }
@@ -94,6 +97,12 @@ test.for([
   ["the steps go on after a restart", { stallCount: 1 }, PLAN.length, 1],
   ["they end if the restart does not help", { stallCount: 1, restartHelps: false }, 1, 1],
   ["they end at the third stall", { stallCount: Infinity }, 3, 3],
+  [
+    "they go on if stalls may be accepted",
+    { stallCount: 4, accepted: "stalled", bail: true },
+    PLAN.length,
+    4,
+  ],
   ["with bail, they end at the first", { stallCount: 1, bail: true }, 1, 1],
 ] as const)("harm-stays: each stall is reported, and %s", async ([, options, steps, count]) => {
   const { stepCount, stalls, doubts } = await play(options);

@@ -1,0 +1,122 @@
+// The option `accept`: an error that matches an entry is still reported, but does not fail the run.
+import { errorNamed, isRetriable } from "../../protocol/errors/kafka-error.ts";
+import {
+  type AcceptEntry,
+  type FindingSignature,
+  SIGNATURE_KEYS,
+} from "../timeline/accept-entry.ts";
+import { programOf, type RunEvent } from "../timeline/run-events.ts";
+import type { EventReader } from "../timeline/writer.ts";
+import type { Cause } from "./cause.ts";
+import { getOrCreate } from "./evidence/collections.ts";
+import { compareFindings, type TalliedFinding } from "./findings/findings.ts";
+import { ACCEPTABLE_KINDS, type FindingKind } from "./types.ts";
+import type { CodedWarning } from "./warning.ts";
+
+/** Whether harm of one of these kinds may turn out to be accepted. Only the audit knows its cause. */
+export function mayAccept(entries: readonly AcceptEntry[], ...kinds: FindingKind[]): boolean {
+  return kinds.some((kind) => entries.some(({ finding }) => finding === kind));
+}
+
+/** Gives the errors of a run their signatures, and compares those with the run's entries. */
+export class Acceptance implements EventReader {
+  #entries: readonly AcceptEntry[] = [];
+  /** The names of the sinks in this job, and in the options, which may have `{job}` and `{port}`. */
+  #sinks: readonly string[] = [];
+  #givenSinks: readonly string[] = [];
+  readonly #programs = new Set<string>();
+  /** The programs behind each group, and behind each client of a topic. Many libraries have one default client id. */
+  readonly #senders = new Map<string, Set<string>>();
+  readonly #steps: { readonly names: readonly string[]; readonly timeMs: number }[] = [];
+
+  read(event: RunEvent): void {
+    if (event.kind === "run-begin") {
+      this.#entries = event.accept ?? [];
+      this.#givenSinks = event.givenSinks ?? [];
+    } else if (event.kind === "description") this.#sinks = event.sinks.map(({ name }) => name);
+    else if (event.kind === "step-begin") this.#steps.push(event);
+    else if (event.kind === "process-start" && event.isDriver !== true)
+      this.#programs.add(programOf(event.process));
+    else if (event.kind === "request") {
+      const { groups, topics, clientId } = event.request;
+      for (const key of [...groups, ...topics.map(({ topic }) => clientKeyOf(clientId, topic))])
+        getOrCreate(this.#senders, key, () => new Set()).add(programOf(event.process));
+    }
+  }
+
+  /** Returns the findings, of which those that match are now `accepted`. */
+  apply(findings: readonly TalliedFinding[]): TalliedFinding[] {
+    return findings.map((finding) => this.#decide(finding)).sort(compareFindings);
+  }
+
+  /** Returns a warning for each entry that matches none of the findings that `apply` has returned. */
+  warnings(findings: readonly TalliedFinding[]): CodedWarning[] {
+    const all = findings.flatMap(({ signatures = [] }) => signatures);
+    return this.#entries.flatMap((entry, index) =>
+      all.some((signature) => matches(entry, signature))
+        ? []
+        : { code: "unmatched-accept", number: index + 1, entry },
+    );
+  }
+
+  #decide(finding: TalliedFinding): TalliedFinding {
+    if (finding.severity !== "error" || !ACCEPTABLE_KINDS.includes(finding.kind)) return finding;
+    const signatures = this.#signaturesOf(finding);
+    const reasons = signatures.map(
+      (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
+    );
+    if (reasons.includes(undefined)) return { ...finding, signatures };
+    const acceptReason = [...new Set(reasons)].join("; ");
+    return { ...finding, signatures, severity: "accepted", acceptReason };
+  }
+
+  /** Each sink has a signature of its own, so that the entry for one sink accepts no loss in another. */
+  #signaturesOf(finding: TalliedFinding): FindingSignature[] {
+    const { kind, cause, topic, endMs, tally } = finding;
+    const { missingFrom = [], sink = topic ?? undefined } = tally.incident;
+    return (missingFrom.length > 0 ? missingFrom : [sink]).map((name) => ({
+      finding: kind,
+      process: this.#processOf(finding),
+      sink: name && withoutTopicPrefix(this.#givenSinks[this.#sinks.indexOf(name)] ?? name),
+      cause: cause.code,
+      error: errorOf(cause),
+      // Two stalls may look the same from outside, and differ only in what has provoked them.
+      step: kind === "stalled" ? this.#stepBefore(endMs) : undefined,
+    }));
+  }
+
+  #processOf({ cause, group, clientId, topic }: TalliedFinding): string {
+    const involved =
+      "stalls" in cause
+        ? new Set(cause.stalls.map(({ process }) => programOf(process)))
+        : this.#senders.get(group ?? clientKeyOf(clientId, topic));
+    const names = [...this.#programs].filter(
+      (name) => this.#programs.size === 1 || involved?.has(name) === true,
+    );
+    return names.sort().join("+") || "unknown";
+  }
+
+  #stepBefore(endMs: number): string {
+    return this.#steps.findLast(({ timeMs }) => timeMs < endMs)?.names.join("+") ?? "none";
+  }
+}
+
+function matches(entry: AcceptEntry, signature: FindingSignature): boolean {
+  const wanted = { ...entry, sink: entry.sink && withoutTopicPrefix(entry.sink) };
+  return SIGNATURE_KEYS.every((key) => wanted[key] === undefined || wanted[key] === signature[key]);
+}
+
+/** The seed and the timing decide which of Kafka's retriable errors a request gets. */
+function errorOf(cause: Cause): string | undefined {
+  if (!("error" in cause)) return "variant" in cause ? cause.variant : undefined;
+  const error = cause.error ?? "none";
+  return isRetriable(errorNamed(error)) ? "retriable" : error;
+}
+
+function clientKeyOf(clientId: string | null, topic: string | null): string {
+  return JSON.stringify([clientId, topic]);
+}
+
+function withoutTopicPrefix(sink: string): string {
+  return sink.replace(/^topic:/, "");
+}

@@ -1,0 +1,58 @@
+// Gates an application with two bugs as docs/testing/ci.md describes: accept one, fix the other.
+import { writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect } from "vitest";
+import type { Severity } from "../../src/index.ts";
+import { reportIn, test } from "../e2e/run/support.ts";
+import { holdfast } from "../support/cli.ts";
+
+const NOTIFIER = `${process.execPath} ${resolve("test/field/gate/notifier.mjs")}`;
+const DESCRIPTION = `
+feed: topic:orders
+expect: [webhook:HOOK_URL]
+faults: [application-crash, dependency-error-once]
+recovery-timeout: 10s
+`;
+
+test(
+  "an accepted bug neither hides another one nor fails the run",
+  { timeout: 600_000 },
+  async ({ folder }) => {
+    const run = async (flags: string) => {
+      const { code, stdout } = await holdfast(`run ${flags}`, { folder });
+      const { findings, coverage } = reportIn(join(folder, "holdfast-report"));
+      const stepsOf = (severity: Severity) => [
+        ...new Set(
+          findings.flatMap((each) => (each.severity === severity ? each.fault?.scenario : [])),
+        ),
+      ];
+      return {
+        code,
+        stdout,
+        hit: coverage?.hit,
+        failed: stepsOf("error"),
+        accepted: stepsOf("accepted"),
+      };
+    };
+    const [failed, accepted] = [["application-crash"], ["dependency-error-once"]];
+    writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
+    const first = await run(`--seed 1 -- ${NOTIFIER}`);
+    const entry = /^ +- \{.*error: 503.*$/m.exec(first.stdout)![0].replace('""', "TICKET-1");
+    writeFileSync(join(folder, "holdfast.yaml"), `${DESCRIPTION}accept:\n${entry}\n`);
+
+    for (const seed of [2, 3, 4])
+      expect(await run(`--seed ${seed} -- ${NOTIFIER}`)).toMatchObject({
+        code: 3,
+        failed,
+        accepted,
+      });
+
+    expect(await run(`--last-failed -- ${NOTIFIER} --fixed`)).toMatchObject({
+      code: 0,
+      hit: failed,
+    });
+    const last = await run(`--seed 5 -- ${NOTIFIER} --fixed`);
+    expect(last).toMatchObject({ code: 0, failed: [], accepted });
+    expect(last.stdout).toContain("PASSED: No error other than the accepted findings");
+  },
+);

@@ -1,0 +1,106 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { parse as parseYaml } from "yaml";
+import { configOf } from "../../../../src/harness/engine/config.ts";
+import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
+import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
+import { formatSignature } from "../../../../src/harness/report/accept.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { combine } from "../../../../src/harness/report/combine.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderJunit } from "../../../../src/harness/report/junit.ts";
+import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
+import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import type { RunBeginEvent } from "../../../../src/harness/timeline/run-events.ts";
+import type { AcceptEntry, AuditReport } from "../../../../src/index.ts";
+import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
+
+const LOSS = "commit-before-write";
+
+function audit(name: string, options: Pick<RunBeginEvent, "accept" | "givenSinks"> = {}) {
+  const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`));
+  const events = Array.from(source.runEvents(), (event) =>
+    event.kind === "run-begin" ? { ...event, ...options } : event,
+  );
+  return auditCluster({ ...source, runEvents: () => events }, request);
+}
+
+function read(yaml: string): readonly AcceptEntry[] {
+  return RUN_OPTIONS.accept.type.file!(SCHEMA_KIT).parse(parseYaml(yaml));
+}
+
+/** Returns the entries that a user copies from the summary of a saved run. */
+async function pastedFrom(name: string): Promise<readonly AcceptEntry[]> {
+  const lines = formatSummary(await audit(name)).match(/^ +- \{.*$/gm)!;
+  return read(lines.join("\n").replaceAll('reason: ""', "reason: TICKET-1"));
+}
+
+function unmatchedIn({ warnings }: AuditReport): string[] {
+  return warnings.flatMap(({ code, message }) => (code === "unmatched-accept" ? message : []));
+}
+
+test("the printed entries turn a failure into a pass that shows the loss in every format", async () => {
+  const report = await audit(LOSS, { accept: await pastedFrom(LOSS) });
+  expect(report.findings[0]).toMatchObject({ severity: "accepted", acceptReason: "TICKET-1" });
+  expect(unmatchedIn(report)).toEqual([]);
+  expect(formatSummary(report)).toMatch(/^PASSED: No error other than the accepted .* missing/);
+  expect(renderJunit(report)).toMatch(/failures="0".*<skipped message="Accepted \(TICKET-1\)/s);
+  expect(renderMarkdown(report)).toMatch(/accepted \[missing\].*Reason: TICKET-1/s);
+  expect(renderHtml(report)).toMatch(/class="card accepted".*TICKET-1/s);
+});
+
+test.for(["finding", "process", "sink", "cause", "error", "step"])(
+  "an entry with another %s accepts nothing, and gets a warning",
+  async (key) => {
+    const accept = Array.from(await pastedFrom(LOSS), (entry) => ({ ...entry, [key]: "other" }));
+    const report = await audit(LOSS, { accept });
+    expect(report.verdict).toBe("failed");
+    expect(unmatchedIn(report)[0]).toMatch(new RegExp(`^Entry 1 .*${key}: other`));
+  },
+);
+
+test("a run with several causes fails until each is accepted", async () => {
+  const name = "core-payments-no-idempotency-key";
+  const { verdict, findings } = await audit(name, { accept: (await pastedFrom(name)).slice(1) });
+  expect(verdict).toBe("failed");
+  expect(findings.map(({ severity }) => severity)).toContain("accepted");
+});
+
+test("an entry that has matched in one job gets no warning", async () => {
+  const accept = await pastedFrom(LOSS);
+  const [hit, other] = [await audit(LOSS, { accept }), await audit("slow-start", { accept })];
+  expect(unmatchedIn(combine([hit, other]))).toEqual([]);
+  expect(unmatchedIn(combine([other, other]))).toHaveLength(accept.length);
+});
+
+test("a sink has the same name in every job", async () => {
+  const report = await audit(LOSS, { givenSinks: ["file:out-{job}.log"] });
+  expect(formatSummary(report)).toContain('sink: "file:out-{job}.log"');
+});
+
+test("an accepted stall that ends the run makes it inconclusive", async () => {
+  const name = "reported-sarama-consumer-stalls";
+  expect(await audit(name, { accept: await pastedFrom(name) })).toMatchObject({
+    verdict: "inconclusive",
+    doubts: [{ code: "ended-by-accepted" }],
+  });
+});
+
+test.for(["503", "08006", "40P01", "2E000", "null", 'exec:psql -c "select a, b" # {x}'])(
+  "YAML reads the printed value %s back",
+  (error) => {
+    const signature = { finding: "missing", cause: "any", error };
+    expect(read(`- { ${formatSignature(signature)}, reason: x }`)).toMatchObject([signature]);
+  },
+);
+
+test.for<[object, RegExp]>([
+  [{ reason: undefined }, /reason.*must say why/],
+  [{ reason: " " }, /reason.*must say why/],
+  [{ cause: undefined }, /cause/],
+  [{ proces: "worker" }, /proces\b/],
+  [{ finding: "wrong-output" }, /acceptable finding/],
+])("an entry with %o is a usage error", ([change, message]) => {
+  const accept = [{ finding: "missing", cause: "any", reason: "TICKET-1", ...change }];
+  expect(() => configOf({ command: ["app"], accept })).toThrow(message);
+});
