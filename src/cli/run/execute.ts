@@ -11,7 +11,7 @@ import { printable, shellQuoted } from "../../harness/report/text.ts";
 import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import type { RequestStep } from "../../harness/application/delivery/common/request-step.ts";
 import { longFormOf } from "../../harness/application/dependency-option.ts";
-import { originOf } from "../../harness/application/dependencies/location.ts";
+import { originOf } from "../../harness/application/location.ts";
 import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";

@@ -2,16 +2,30 @@ import { Command } from "commander";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 
+/** The options that `init` most often cannot guess. It takes all others from holdfast.yaml. */
+const FLAGS = [
+  "feed",
+  "value",
+  "key",
+  "schema",
+  "expect",
+  "dependencies",
+  "topics",
+  "compose",
+  "basePort",
+  "startTimeoutMs",
+] as const;
+
 /** Builds `holdfast init`. */
 export function initCommand(): Command {
-  const { compose, basePort, startTimeoutMs } = RUN_OPTIONS;
-  const table = { compose, basePort, startTimeoutMs };
+  const table = Object.fromEntries(FLAGS.map((name) => [name, RUN_OPTIONS[name]]));
   const command = new Command("init")
     .summary("Watch an application, and write a holdfast.yaml that describes it")
     .description(
-      "Run a command, or else the Compose file of this directory, briefly without faults, and write a commented " +
-        "holdfast.yaml from what it does. If it reads a topic, that gets test input, so give it a test database. " +
-        "What you must still fill in is marked FILL_IN. An existing file is never overwritten.",
+      "Run a command, or else the Compose file of this directory, a few times without faults, and write a " +
+        "holdfast.yaml from what it does. It gets test input, so give it a test database. " +
+        "If the file exists, init continues from it, and keeps your keys and comments. " +
+        "If it cannot complete the file, it says what to add, and exits with 1.",
     )
     .usage("[options] [-- <command...>]")
     .argument("[command...]", "The application's program and its arguments; {brokers} is replaced");

@@ -1,18 +1,24 @@
 // What `holdfast init` does once its arguments are parsed.
-import { existsSync, lstatSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { type Observation, observe } from "../../harness/engine/observation.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { filesIn } from "../../harness/engine/output-search.ts";
 import { redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
+import { holdfastCommand } from "../../harness/report/command.ts";
 import type { Reporter } from "../../harness/report/reporter.ts";
 import { OutputTail } from "../../harness/report/terminal.ts";
 import { printable } from "../../harness/report/text.ts";
+import { isInUse, LOOPBACK } from "../../harness/targets/nodes/ports.ts";
+import { EXIT_CODES } from "../common/exit-codes.ts";
 import { print, printDiagnostic, withProgress } from "../common/output.ts";
-import { draftOf, summaryOf } from "./draft.ts";
+import { gapOf, hintsOf, summaryOf } from "./draft-notes.ts";
+import { revised } from "./draft.ts";
 import { runUntilSignal, terminalOf } from "./execute.ts";
-import { DEFAULT_FILE, UNFILLED } from "./run-file.ts";
+import { mergeFlags, optionsOf } from "./flags.ts";
+import { type Attempt, complete, hasInput, hasOutput } from "./guesses.ts";
+import { DEFAULT_FILE, readDraft } from "./run-file.ts";
 
 /** The names that `docker compose` looks for, in its order. */
 const COMPOSE_FILES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -22,72 +28,97 @@ const OVERRIDE_FILES = ["compose", "docker-compose"].flatMap((name) => [
 ]);
 const SCHEMA_FILE = /\.(avsc|proto|schema\.json)$/;
 
-/** Watches the application, and creates holdfast.yaml in the working directory. */
-export async function initInTerminal(given: RunOptions): Promise<void> {
-  // Unlike `existsSync`, this also sees a broken link.
-  if (lstatSync(DEFAULT_FILE, { throwIfNoEntry: false }) !== undefined) {
-    const message = `${DEFAULT_FILE} already exists. Edit it, or move it away to start again.`;
-    throw new ClusterError("INVALID_ARGUMENT", message);
-  }
-  const composeFiles = given.compose ?? composeFilesIn(".");
-  if ((given.command ?? composeFiles) === undefined) {
-    const message =
-      'This directory has no Compose file. Pass the command of the application after "--", or pass --compose.';
-    throw new ClusterError("INVALID_ARGUMENT", message);
-  }
-  // Beside a command, the file may be its infrastructure, or a second copy of the application.
-  const options = given.command === undefined ? { ...given, compose: composeFiles } : given;
-  if (options.compose !== composeFiles)
-    printDiagnostic(
-      `holdfast: To start the services of ${composeFiles?.[0]} too, pass it with --compose.`,
-    );
-  const redact = redactorOf(secretsOf(options), process.env);
+/** Watches the application, and creates or continues holdfast.yaml in the working directory. */
+export async function initInTerminal(flags: RunOptions): Promise<void> {
+  checkHasNoSecret(flags);
+  const before = existsSync(DEFAULT_FILE) ? readDraft(DEFAULT_FILE) : {};
+  const given = withApplication(mergeFlags(before, flags));
+  const machine = { env: process.env, isListening: (port: number) => isInUse(LOOPBACK, port) };
+  const tails = new Map<Observation, OutputTail>();
   await runUntilSignal(async (signal) => {
-    const seen = await watch({ ...options, signal });
+    const attempt = await complete(given, machine, async (options, news) => {
+      const change = news.length > 0 ? `with ${news.join(", ")}` : "without the wrong guesses";
+      say(
+        tails.size === 0 ? "Running the application without faults" : `Running it again ${change}`,
+      );
+      const tail = new OutputTail();
+      const reporters = [reporterOf(options, tail)];
+      const trial = observe({ ...optionsOf(options), reporters, signal });
+      const seen = await withProgress("Watching the application", trial);
+      tails.set(seen, tail);
+      return seen;
+    });
     const schemaFiles = filesIn(".").filter((path) => SCHEMA_FILE.test(path));
-    const { text, unfilled } = draftOf({ options, seen, schemaFiles, redact });
-    create(text);
-    const next =
-      unfilled.length === 0 ? "Read it" : `Replace the ${UNFILLED} of ${unfilled.join(", ")}`;
-    for (const line of summaryOf(seen)) print(printable(redact(line)));
-    print(`\nWrote ${DEFAULT_FILE}. ${next}, and then run "holdfast run".`);
+    const gap = gapOf(attempt, schemaFiles);
+    if (gap.length > 0) {
+      tails.get(attempt.seen)?.print(terminalOf(false, attempt.options));
+      process.exitCode = EXIT_CODES.failure;
+    }
+    finish(before, attempt, gap);
     return null;
   });
 }
 
-/** Rejects if the application has shown nothing that could be described. */
-async function watch(options: RunOptions): Promise<Observation> {
-  const terminal = terminalOf(false, options);
-  const say = (sentence: string): void =>
-    printDiagnostic(`holdfast: ${printable(terminal.redact?.(sentence) ?? sentence)}`);
-  const tail = new OutputTail();
+/** Throws INVALID_ARGUMENT if a flag has a password. The flags are saved in a file that users commit. */
+export function checkHasNoSecret({ command = [], dependencies = [] }: RunOptions): void {
+  // Only the argument before it shows that an argument is a password.
+  const text = [...command, ...dependencies.filter((each) => typeof each === "string")].join(" ");
+  const shown = redactorOf(secretsOf({ command }), {})(text);
+  if (shown === text) return;
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `init does not save the secret in: ${shown}. Export it as a variable, or write that option in ${DEFAULT_FILE} yourself, as in command: ./app --password "$PASSWORD". Then run "${holdfastCommand()} init" again.`,
+  );
+}
+
+/** Without a command, the application is the Compose project of this directory. */
+function withApplication(options: RunOptions): RunOptions {
+  if (options.compose !== undefined) return options;
+  const compose = composeFilesIn(".");
+  if ((options.command ?? options.processes) !== undefined) {
+    // Beside a command, the file may be its infrastructure, or a second copy of the application.
+    if (compose) say(`To start the services of ${compose[0]} too, pass it with --compose.`);
+    return options;
+  }
+  if (compose !== undefined) return { ...options, compose };
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    'This directory has no Compose file. Pass the command of the application after "--", or pass --compose.',
+  );
+}
+
+function reporterOf(options: RunOptions, tail: OutputTail): Reporter {
+  const redact = redactorOf(secretsOf(options), process.env);
   const warnings = new Set<string>();
-  const reporter: Reporter = {
+  return {
     onOutput: (text) => tail.push(text),
     onWarning(sentence) {
-      if (!warnings.has(sentence)) say(sentence);
+      if (!warnings.has(sentence)) say(redact(sentence));
       warnings.add(sentence);
     },
   };
-  say("Running the application without input or faults");
-  const seen = await withProgress(
-    "Watching the application",
-    observe({ ...options, reporters: [reporter] }, (topic) =>
-      say(`Running it again with input in the topic ${topic}`),
-    ),
-  );
-  const { hasConnected, ports, exit } = seen;
-  const hasFailed = exit !== undefined && exit.code !== 0;
-  const isSilent = !hasConnected && (ports.length === 0 || exit !== undefined);
-  if (hasFailed || isSilent) tail.print(terminal);
-  if (!isSilent) return seen;
-  const problem = hasFailed
-    ? `The application ${terminal.redact?.(exit.status)} before it connected to Kafka.`
-    : "The application did not connect to Kafka.";
-  throw new ClusterError(
-    "START_FAILED",
-    `${problem} No file was written. It must take the brokers from KAFKA_BOOTSTRAP_SERVERS or {brokers}. For a fixed address, pass --base-port 9092, and for a slow start, --start-timeout.`,
-  );
+}
+
+/** Writes the file, and says what to do next. */
+function finish(before: RunOptions, attempt: Attempt, gap: readonly string[]): void {
+  const { options: after, seen } = attempt;
+  const redact = redactorOf(secretsOf(after), process.env);
+  const hints = hintsOf(attempt);
+  const notes = [...gap, ...hints].map(redact);
+  const unfilled = [hasInput(after) ? [] : "feed", hasOutput(after) ? [] : "expect"].flat();
+  const text = existsSync(DEFAULT_FILE) ? readFileSync(DEFAULT_FILE, "utf8") : "";
+  write(revised(text, { before, after, unfilled, notes }));
+  const next =
+    gap.length === 0
+      ? `Wrote ${DEFAULT_FILE}, which passes without faults. Read it, and then run "${holdfastCommand()} run".`
+      : `Wrote ${DEFAULT_FILE}, which is not complete. Add the lines that apply, or change a key that it has, and run "${holdfastCommand()} init" again.`;
+  for (const lines of [summaryOf(seen), gap, hints].filter(({ length }) => length > 0))
+    print(`\n${lines.map((line) => printable(redact(line))).join("\n")}`);
+  print(`\n${next}`);
+}
+
+function say(sentence: string): void {
+  printDiagnostic(`holdfast: ${printable(sentence)}`);
 }
 
 /** Returns the files that `docker compose` would read. The name of the override file need not match that of the first. */
@@ -98,13 +129,12 @@ export function composeFilesIn(directory: string): string[] | undefined {
   return file === undefined ? undefined : [file, override].flat();
 }
 
-/** The file may have appeared while the application ran. */
-function create(text: string): void {
+function write(text: string): void {
   try {
-    writeFileSync(DEFAULT_FILE, text, { flag: "wx" });
+    writeFileSync(DEFAULT_FILE, text);
   } catch (cause) {
     print(text);
-    const message = `Cannot create ${DEFAULT_FILE} (${messageOf(cause)}). Its text is above.`;
+    const message = `Cannot write ${DEFAULT_FILE} (${messageOf(cause)}). Its text is above.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });
   }
 }

@@ -13,7 +13,7 @@ export const DEFAULT_FILE = "holdfast.yaml";
 export const UNFILLED = "FILL_IN";
 
 /** The keys of the file, each with the name of its option. */
-const KEYS = Object.entries(RUN_FLAGS).flatMap(([name, { type, flag = "", help }]) => {
+export const KEYS = Object.entries(RUN_FLAGS).flatMap(([name, { type, flag = "", help }]) => {
   if (help === undefined) return [];
   const [, key = name] = /^--(\S+)/.exec(flag) ?? [];
   return { key, name, schema: (type.file ?? type.schema)(SCHEMA_KIT).describe(help).optional() };
@@ -38,9 +38,19 @@ export function readRunFile(path: string): RunFlags {
     value === UNFILLED ? key : [],
   );
   if (unfilled.length > 0) {
-    const message = `${path} is not filled in. Replace the ${UNFILLED} of ${unfilled.join(", ")}: the comment above each says how.`;
+    const message = `${path} is not filled in. Replace the ${UNFILLED} of ${unfilled.join(", ")}, or run "holdfast init" again. The notes at the end of the file say what is missing.`;
     throw new ClusterError("INVALID_ARGUMENT", message);
   }
+  return flagsOf(path, document);
+}
+
+/** Like `readRunFile`, but leaves out the keys that are not filled in. */
+export function readDraft(path: string): RunFlags {
+  const entries = Object.entries(readYaml(path) ?? {});
+  return flagsOf(path, Object.fromEntries(entries.filter(([, value]) => value !== UNFILLED)));
+}
+
+function flagsOf(path: string, document: unknown): RunFlags {
   const values = parse(path, schema, document);
   return Object.fromEntries(
     KEYS.flatMap(({ key, name }) => (key in values ? [[name, values[key]]] : [])),

@@ -23,17 +23,3 @@ export function withPlaceholder(text: string, name: string, value: string): stri
     text[index - 1] === "$" ? match : value,
   );
 }
-
-/** Replaces the placeholder of each dependency with its real address. */
-export function withAddresses(
-  text: string,
-  options: readonly (string | DependencyOptions)[] = [],
-): string {
-  return options
-    .map(longFormOf)
-    .reduce(
-      (result, { name, address }) =>
-        address === undefined ? result : withPlaceholder(result, name, address),
-      text,
-    );
-}

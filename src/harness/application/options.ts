@@ -40,7 +40,8 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
   readonly setup?: readonly SetupStep[] | undefined;
   /**
    * The servers besides Kafka that the application calls, and that get faults too: `VARIABLE` for a variable with a URL
-   * or `HOST:PORT`, or `NAME=ADDRESS` for `{NAME}` in arguments and `env`. The application gets the address of a relay.
+   * or `HOST:PORT`, or `NAME=ADDRESS` for `{NAME}`, `{NAME.host}` and `{NAME.port}` in arguments and `env`.
+   * The application gets the address of a relay.
    */
   readonly dependencies?: readonly (string | DependencyOptions)[] | undefined;
   /**

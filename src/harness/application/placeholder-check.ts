@@ -10,6 +10,8 @@ import type { ApplicationOptions, SetupStep } from "./options.ts";
 const MIN_TYPO_LENGTH = 4;
 const OF_INPUT = ["id", "uuid", "key", "now"];
 const OF_CLUSTER = ["brokers", "schema-registry"];
+/** Matches `{db.host}` and `{db.port}`, but not Spring's `${db.host}` or Camel's `{{db.host}}`. */
+const ADDRESS_PART = /(?<![${])\{([\w.-]+)\.(?:host|port)\}/g;
 
 type Options = ApplicationOptions & DeliveryOptions;
 
@@ -30,6 +32,7 @@ export function checkPlaceholders(options: Options): void {
   const addresses = (options.dependencies ?? [])
     .map(longFormOf)
     .flatMap(({ name, address }) => (address === undefined ? [] : name));
+  checkAddressParts(options, [...addresses, "schema-registry"]);
   const saved = savedNamesOf(options.setup);
   const reserved = [...OF_INPUT, ...OF_CLUSTER, "job", "port", ...addresses];
   const taken = saved.find((name) => reserved.includes(name));
@@ -46,6 +49,16 @@ export function checkPlaceholders(options: Options): void {
     if (name !== undefined)
       fail(`Only exec:COMMAND and an HTTP URL are sinks that can have {${name}}. Use one of them.`);
   }
+}
+
+/** A command is not checked, because it may be a script with such braces of its own. */
+function checkAddressParts({ env, processes = {} }: Options, known: readonly string[]): void {
+  const variables = JSON.stringify([env, Object.values(processes).map((each) => each.env)]);
+  for (const [placeholder, name = ""] of variables.matchAll(ADDRESS_PART))
+    if (!known.includes(name))
+      fail(
+        `Unknown placeholder ${placeholder} in env. It needs a dependency with an address, as in --dependency ${name}=localhost:5432.`,
+      );
 }
 
 function checkPlace({ name, templates = [], command = "", known }: Place, saved: string[]): void {

@@ -1,222 +1,283 @@
-// Runs an application briefly without faults, to learn how to describe it. `holdfast init` writes the result down.
-import { lookup } from "node:dns/promises";
-import { type Address, parseAddress } from "../../base/address.ts";
+// Runs an application briefly without faults, to learn how to describe it. `holdfast init` guesses from the result.
 import { ignore } from "../../base/ignore.ts";
 import type { ClusterClient } from "../../client/cluster-client.ts";
 import { CommittedReader, type ReadBatch, recordsOf } from "../../client/committed-reader.ts";
+import { describeTopic } from "../../client/live-topic.ts";
 import { Deadline, sleep } from "../../client/wait.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
-import { parseLocation } from "../application/dependencies/location.ts";
-import type { Environment } from "../application/processes/spec.ts";
+import { type DeliverySpec, hasOwnIds } from "../application/delivery/spec.ts";
 import { DependencyUse } from "../checks/dependency-use.ts";
+import { fedIdsIn } from "../checks/evidence/fed-ids.ts";
 import { TIMES } from "../checks/times.ts";
-import type { Traffic } from "../checks/traffic.ts";
 import { RunViews } from "../checks/views.ts";
 import { checkPlatform } from "../control/client/start-cluster.ts";
-import type { RunEvent } from "../timeline/run-events.ts";
+import type { DependencyProtocol } from "../faults/dependency.ts";
+import type { DependencyCallEvent, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { configOf, configOfJob } from "./config.ts";
 import type { RunOptions } from "./options.ts";
-import { FAILURE, fileSinksOf, isResult, stdoutSinksOf } from "./output-search.ts";
+import { FAILURE, fileSinksOf, isResult, reportsFailure, stdoutSinksOf } from "./output-search.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
+import { searchTables } from "./table-search.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 import type { TrialParts } from "./trial-parts.ts";
 import { trial } from "./trial.ts";
 
 const POLL_MS = 250;
-/** A trial ends when the application has shown nothing new for this long: once it works, and once it has started. */
-const QUIET_MS = { working: 2_000, started: 10_000 };
+/** A trial ends when the application has shown nothing new for this long: once it waits for input, and once it has started. */
+const QUIET_MS = { idle: 2_000, started: 10_000 };
 /** The topics that Kafka, Streams and Connect keep for themselves. */
 const INTERNAL_TOPIC = /^_|-(changelog|repartition)$|connect[-_.](config|offset|status)/;
+/** A usual address of a developer's broker, such as localhost:9092 or 127.0.0.1:29092. */
+const LOCAL_BROKER = /(?:localhost|127\.0\.0\.1|::1\]?):([1-5]?909[2-4])\b/;
+const READS: ReadonlySet<string> = new Set(["GET", "HEAD", "SELECT"]);
+/** Overrides the options that would make a trial play faults, or save a report. */
+const WITHOUT_FAULTS: RunOptions = {
+  faults: ["none"],
+  jobs: 1,
+  plan: undefined,
+  shard: undefined,
+  durationMs: undefined,
+  report: undefined,
+};
 
-/** The behaviour of an application in a trial without faults. */
-export interface Observation {
-  /** The topic that was fed, if any. */
-  readonly fed: string | undefined;
+/** The facts that are known while the application runs. */
+interface Activity {
   readonly read: readonly string[];
   readonly written: readonly string[];
-  /** The sinks in which a fed id has arrived, without a word of failure. */
-  readonly reached: readonly string[];
-  /** The topics that it has looked up, but neither read nor written. They may not have existed. */
+  /** The topics that it has looked up, but neither read nor written. */
   readonly lookedUp: readonly string[];
   readonly groups: readonly string[];
   readonly isTransactional: boolean;
   /** Whether it has sent any request to a broker. */
   readonly hasConnected: boolean;
+  /** The port of a local broker that its output names. Most clients log the address that they cannot reach. */
+  readonly loggedBrokerPort: number | undefined;
   /** The TCP ports on which it listens, or that its containers publish. */
   readonly ports: readonly number[];
-  /** The other servers to which it was connected, each with the names of the variables that have its address. */
-  readonly servers: readonly { readonly address: string; readonly variables: readonly string[] }[];
-  /** The Compose services that it has called. */
-  readonly services: readonly string[];
+  /** The `IP:PORT` of the servers to which it was connected without a relay. */
+  readonly servers: readonly string[];
+  /** The dependencies and Compose services that it has called. */
+  readonly called: readonly string[];
   /** Set if it has ended by itself. */
   readonly exit: { readonly status: string; readonly code: number } | undefined;
 }
 
+/** A dependency to which the application has written the id of an input. */
+export interface Store {
+  readonly name: string;
+  readonly protocol: DependencyProtocol;
+  /** Why its tables could not be searched, as a sentence. */
+  readonly error?: string;
+}
+
+/** The behaviour of an application in a trial without faults. */
+export interface Observation extends Activity {
+  /** The topics that it has looked up, and that nothing has created. */
+  readonly missing: readonly string[];
+  /** The sinks in which an id has arrived: those of the options, or else the topics and tables that a search has found. */
+  readonly reached: readonly string[];
+  /** The sinks for the files and for the lines of stdout that have an id. Either may be a log. */
+  readonly files: readonly string[];
+  readonly lines: readonly string[];
+  readonly stores: readonly Store[];
+  /** Why the last input was not accepted, if none was. */
+  readonly inputError: string | null;
+  /** Whether its output reports a failure for most inputs. */
+  readonly rejectsInput: boolean;
+  /** Why a run without faults would not pass, in sentences. Without a described output, only why it would not start. */
+  readonly problems: readonly string[];
+}
+
 /**
- * Runs the application without input. A pipeline writes nothing then, so one that reads a topic is run again, and that
- * topic is fed. Rejects with the reason of the option `signal` if that aborts.
+ * Runs the application once. If the options describe its output, that is an ordinary run without faults. Otherwise the
+ * output is searched for. Rejects with the reason of the option `signal` if that aborts.
  */
-export async function observe(
-  options: RunOptions,
-  onFeed: (topic: string) => void,
-): Promise<Observation> {
+export async function observe(options: RunOptions): Promise<Observation> {
   checkPlatform();
-  const idle = await observeOnce(options);
-  const topic = inputTopicOf(idle);
-  if (topic === undefined) return idle;
-  onFeed(topic);
-  const fed = await observeOnce({ ...options, feed: `topic:${topic}` }, { topic, idle });
-  return fed.read.includes(topic) ? fed : idle;
-}
-
-/**
- * Returns the topic from which an application most likely takes its input. If that does not exist, a consumer only looks
- * it up, and then waits or fails.
- */
-export function inputTopicOf({
-  read,
-  written,
-  lookedUp,
-  groups,
-  exit,
-}: Observation): string | undefined {
-  const mayLackTopic = groups.length > 0 || (exit !== undefined && exit.code !== 0);
-  return [...read, ...(mayLackTopic ? lookedUp : [])].find(
-    (topic) => !written.includes(topic) && !FAILURE.test(topic),
-  );
-}
-
-/** The topic that a second trial feeds, and the result of the first. */
-interface Feeding {
-  readonly topic: string;
-  readonly idle: Observation;
-}
-
-async function observeOnce(options: RunOptions, feeding?: Feeding): Promise<Observation> {
-  const config = await configOfJob(configOf({ ...options, faults: ["none"], jobs: 1 }), 1);
+  const config = await configOfJob(configOf({ ...options, ...WITHOUT_FAULTS }), 1);
+  const isDescribed = config.delivery.sinks.length > 0 || config.delivery.check !== null;
   const views = new RunViews();
-  const observer = new Observer(views, feeding);
-  await trial(config, {
+  const observer = new Observer(views);
+  const { report } = await trial(config, {
     views,
     strategy: new FixedPlan([], config.startTimeoutMs),
     readers: [observer],
-    phases: (cluster, parts, signal) => observer.watch(cluster, parts, signal),
+    phases: (cluster, parts, signal) => observer.run({ cluster, parts, signal }, isDescribed),
   });
   options.signal?.throwIfAborted();
-  const servers = observer.addresses.map(async (address) => ({
-    address,
-    variables: await variablesNaming(address, process.env),
-  }));
-  return { ...observer.facts, reached: observer.reached(), servers: await Promise.all(servers) };
+  const errors = report.findings.filter(({ severity }) => severity === "error");
+  const problems = [
+    ...errors.map(({ message }) => `Without any fault: ${message}`),
+    ...report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`),
+  ];
+  return {
+    ...observer.result(config.delivery),
+    problems: isDescribed || observer.hasStartFailed ? problems : [],
+  };
+}
+
+interface RunningTrial {
+  readonly cluster: TrialCluster;
+  readonly parts: TrialParts;
+  readonly signal: AbortSignal;
 }
 
 /** Sums up the timeline of one trial, and decides when that has shown enough. */
 class Observer implements EventReader {
-  readonly #feeding: Feeding | undefined;
-  readonly #traffic: Traffic;
+  /** Whether a readiness check or the option `setup` has failed. */
+  hasStartFailed = false;
+  readonly #views: RunViews;
   readonly #dependencies = new DependencyUse();
   readonly #namedTopics = new Set<string>();
   readonly #ports = new Set<number>();
-  readonly #ids: readonly string[];
   readonly #stdout: string[] = [];
-  readonly #reachedTopics = new Set<string>();
+  /** By dependency, the first call that has written an id. */
+  readonly #firstWrites = new Map<string, DependencyCallEvent>();
+  readonly #found = new Set<string>();
+  readonly #missing: string[] = [];
+  readonly #stores: Store[] = [];
   #startMs = Infinity;
+  #failureLineCount = 0;
+  #loggedBrokerPort: number | undefined;
   #isTransactional = false;
-  #exit: Observation["exit"];
+  #exit: Activity["exit"];
 
-  constructor({ traffic, deliveries }: RunViews, feeding: Feeding | undefined) {
-    this.#traffic = traffic;
-    this.#ids = deliveries.ids;
-    this.#feeding = feeding;
+  constructor(views: RunViews) {
+    this.#views = views;
   }
 
-  get addresses(): readonly string[] {
-    return this.#dependencies.scope?.undescribed ?? [];
+  read(event: RunEvent): void {
+    this.#dependencies.read(event);
+    if (event.kind === "output") this.#readLine(event.text, event.stream);
+    else if (event.kind === "dependency-call") this.#readCall(event);
+    else if (event.kind === "not-ready" || event.kind === "setup-failed")
+      this.hasStartFailed = true;
+    else if (event.kind === "request") {
+      for (const { topic } of event.request.topics) this.#namedTopics.add(topic);
+      this.#isTransactional ||= event.request.transactionalIds.length > 0;
+    }
   }
 
-  get facts(): Omit<Observation, "servers" | "reached"> {
+  /** Runs the application, and then looks at the topics and tables while the cluster and the containers still exist. */
+  async run(running: RunningTrial, isDescribed: boolean): Promise<void> {
+    const { cluster, parts, signal } = running;
+    const ended = new AbortController();
+    void parts.application.exited.then(() => ended.abort());
+    this.#startMs = parts.monitor.nowMs;
+    if (isDescribed) await parts.phases.run(signal);
+    else await this.#watch({ ...running, signal: AbortSignal.any([ended.signal, signal]) });
+    if (ended.signal.aborted) this.#exit = await parts.application.exited;
+    // Docker publishes a port whether or not anything listens, so these are no sign of a start.
+    for (const port of cluster.stack?.applicationPorts ?? []) this.#ports.add(port);
+    const client = clientOf(cluster, SUPERVISOR_CLIENT_ID);
+    try {
+      for (const topic of this.#activity.lookedUp)
+        await client
+          .withAnyBroker((send) => describeTopic(send, topic, null))
+          .catch(() => this.#missing.push(topic));
+      if (isDescribed || hasOwnIds(cluster.config.delivery)) return;
+      await this.#searchTopics(client, signal);
+      await this.#searchStores(running);
+    } finally {
+      client.close();
+    }
+  }
+
+  /** Call it when the application has ended, and so has flushed its output. */
+  result({ feed, sinks }: DeliverySpec): Omit<Observation, "problems"> {
+    const { ids, sinks: outputs, inputError } = this.#views.deliveries;
+    // The names on the timeline may have hidden parts.
+    const reached = sinks.filter((_, index) => outputs[index]?.arrivalCount);
+    const fedPath = feed?.path;
+    return {
+      ...this.#activity,
+      missing: this.#missing,
+      reached: [...this.#found, ...reached.map(({ name }) => name)],
+      files: ids.length === 0 ? [] : fileSinksOf(".", { sinceMs: this.#startMs, ids, fedPath }),
+      lines: stdoutSinksOf(this.#stdout, ids),
+      stores: this.#stores,
+      inputError: ids.length === 0 ? inputError : null,
+      rejectsInput: ids.length > 0 && this.#failureLineCount >= ids.length / 2,
+    };
+  }
+
+  get #activity(): Activity {
     const own = (topics: Iterable<string>): string[] =>
       [...topics].filter((topic) => !INTERNAL_TOPIC.test(topic));
-    const { firstFetchesMs, writtenTopics, groups, processes } = this.#traffic;
+    const { firstFetchesMs, writtenTopics, groups, processes } = this.#views.traffic;
     const [read, written] = [own(firstFetchesMs.keys()), own(writtenTopics)];
+    const { undescribed: servers = [], spared: called = [] } = this.#dependencies.scope ?? {};
     return {
-      fed: this.#feeding?.topic,
       read,
       written,
       lookedUp: own(this.#namedTopics).filter((topic) => ![...read, ...written].includes(topic)),
       groups: [...groups.keys()],
       isTransactional: this.#isTransactional,
       hasConnected: processes.size > 0,
+      loggedBrokerPort: this.#loggedBrokerPort,
       ports: [...this.#ports],
-      services: this.#dependencies.scope?.spared ?? [],
+      servers,
+      called,
       exit: this.#exit,
     };
   }
 
-  /** Call it when the application has ended, and so has flushed its output. */
-  reached(): string[] {
-    return [
-      ...Array.from(this.#reachedTopics, (topic) => `topic:${topic}`),
-      ...(this.#ids.length === 0 ? [] : fileSinksOf(".", this.#startMs, this.#ids)),
-      ...stdoutSinksOf(this.#stdout, this.#ids),
-    ];
+  #readLine(text: string, stream: string): void {
+    if (stream === "stdout" && fedIdsIn(text).length > 0) this.#stdout.push(text);
+    if (this.#views.traffic.isActive && reportsFailure(text)) this.#failureLineCount += 1;
+    const port = LOCAL_BROKER.exec(text)?.[1];
+    if (port !== undefined) this.#loggedBrokerPort ??= Number(port);
   }
 
-  read(event: RunEvent): void {
-    if (event.kind === "output" && event.stream === "stdout" && /\d{14}/.test(event.text))
-      this.#stdout.push(event.text);
-    this.#dependencies.read(event);
-    if (event.kind !== "request") return;
-    for (const { topic } of event.request.topics) this.#namedTopics.add(topic);
-    this.#isTransactional ||= event.request.transactionalIds.length > 0;
+  #readCall(call: DependencyCallEvent): void {
+    if (call.inputs.length === 0 || READS.has(call.operation) || call.effect === "none") return;
+    if (!this.#firstWrites.has(call.endpoint)) this.#firstWrites.set(call.endpoint, call);
   }
 
-  /** Starts the application, and resolves when it has ended or shows nothing new. */
-  async watch(
-    cluster: TrialCluster,
-    { application, tracker, monitor, announcer }: TrialParts,
-    interrupted: AbortSignal,
-  ): Promise<void> {
-    const [{ startTimeoutMs }, { stack }] = [cluster.config, cluster];
-    const ended = new AbortController();
-    const signal = AbortSignal.any([ended.signal, interrupted]);
-    void application.exited.then(() => ended.abort());
+  /** Starts the application, and resolves when it shows nothing new. */
+  async #watch({ cluster, parts, signal }: RunningTrial): Promise<void> {
+    const { application, tracker, monitor, announcer, setup, saved } = parts;
+    const { startTimeoutMs } = cluster.config;
     announcer.enter("baseline");
-    this.#startMs = monitor.nowMs;
     const deadlineMs = monitor.nowMs + startTimeoutMs + QUIET_MS.started;
-    await application.start(startTimeoutMs, signal);
+    const problem = await application.start(startTimeoutMs, signal, () =>
+      setup.run({ signal, onWait: ignore, isUnderFaults: false }),
+    );
+    saved.endSetup();
+    if (problem !== null) monitor.append({ kind: "not-ready", problem });
+    if (this.hasStartFailed) return;
     if (!signal.aborted) tracker.startFeed();
     let [seen, seenMs] = ["", monitor.nowMs];
     while (!signal.aborted) {
       for (const port of await application.listeningPorts()) this.#ports.add(port);
-      const now = JSON.stringify([this.facts, this.addresses]);
+      const now = JSON.stringify(this.#activity);
       if (now !== seen) [seen, seenMs] = [now, monitor.nowMs];
       if (monitor.nowMs > Math.min(deadlineMs, seenMs + this.#quietMs(application.names))) break;
       await sleep(POLL_MS, signal);
     }
-    // Docker publishes a port whether or not anything listens, so these are no sign of a start.
-    for (const port of stack?.applicationPorts ?? []) this.#ports.add(port);
-    if (ended.signal.aborted) this.#exit = await application.exited;
-    await this.#searchTopics(clientOf(cluster, SUPERVISOR_CLIENT_ID), interrupted);
   }
 
-  /** It also reads open transactions, and closes the client. A topic that cannot be read counts as not reached. */
+  #quietMs(instances: readonly string[]): number {
+    const { read, hasConnected, loggedBrokerPort, ports } = this.#activity;
+    const [{ isActive, processes }, { source }] = [this.#views.traffic, this.#views.deliveries];
+    if (!hasConnected && loggedBrokerPort !== undefined) return QUIET_MS.started;
+    const hasStarted = source?.topic ? read.length > 0 : hasConnected || ports.length > 0;
+    if (!hasStarted) return Infinity;
+    const isIdle = source === null && isActive && processes.size >= instances.length;
+    return isIdle ? QUIET_MS.idle : QUIET_MS.started;
+  }
+
+  /** It also reads open transactions. A topic that cannot be read counts as not reached. */
   async #searchTopics(client: ClusterClient, signal: AbortSignal): Promise<void> {
-    const { fed, written } = this.facts;
-    for (const topic of written.filter(
-      (each) => fed !== undefined && each !== fed && !FAILURE.test(each),
-    )) {
+    const { ids, source } = this.#views.deliveries;
+    for (const topic of this.#activity.written) {
+      if (topic === source?.topic || FAILURE.test(topic)) continue;
       const visit = async (batch: ReadBatch): Promise<void> => {
         for (const { key, value, headers } of await recordsOf(batch)) {
           const fields = [key, value, ...headers.flatMap((each) => [each.key, each.value])];
-          if (
-            isResult(
-              fields.map((field) => field ?? ""),
-              this.#ids,
-            )
-          )
-            this.#reachedTopics.add(topic);
+          const present = fields.filter((field) => field !== null);
+          if (isResult(present, ids)) this.#found.add(`topic:${topic}`);
         }
       };
       const reader = new CommittedReader(client, topic);
@@ -226,37 +287,19 @@ class Observer implements EventReader {
         .then(() => reader.readUnstable(deadline, visit))
         .catch(ignore);
     }
-    client.close();
   }
 
-  #quietMs(instances: readonly string[]): number {
-    const { fed, read, written, hasConnected, ports } = this.facts;
-    const { isActive, processes } = this.#traffic;
-    const hasStarted = fed === undefined ? hasConnected || ports.length > 0 : read.includes(fed);
-    if (!hasStarted) return Infinity;
-    const earlier = this.#feeding?.idle.written;
-    const isWorking =
-      earlier === undefined ? isActive : written.some((topic) => !earlier.includes(topic));
-    return isWorking && processes.size >= instances.length ? QUIET_MS.working : QUIET_MS.started;
-  }
-}
-
-/** Resolves with the names of the variables whose URL or `HOST:PORT` leads to `address`, which has an IP address. */
-export async function variablesNaming(address: string, env: Environment): Promise<string[]> {
-  const server = parseAddress(address);
-  const names = Object.entries(env).map(async ([name, value = ""]) => {
-    const named = addressIn(value);
-    if (named === null || named.port !== server?.port) return [];
-    const found = await lookup(named.host, { all: true }).catch(() => []);
-    return found.some((each) => each.address === server.host) ? [name] : [];
-  });
-  return (await Promise.all(names)).flat();
-}
-
-function addressIn(text: string): Address | null {
-  try {
-    return parseLocation(text).address;
-  } catch {
-    return null;
+  async #searchStores({ cluster: { config }, parts }: RunningTrial): Promise<void> {
+    for (const spec of config.dependencies) {
+      const call = this.#firstWrites.get(spec.name);
+      if (call === undefined) continue;
+      const id = this.#views.deliveries.ids[Math.min(...call.inputs)] ?? "";
+      const { sinks, ...failure } =
+        call.protocol === "postgresql"
+          ? await searchTables(spec, id, { ...config, routes: parts.dependencies })
+          : { sinks: [] };
+      for (const sink of sinks) this.#found.add(sink);
+      this.#stores.push({ name: spec.name, protocol: call.protocol, ...failure });
+    }
   }
 }

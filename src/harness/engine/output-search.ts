@@ -1,7 +1,8 @@
 // Finds the places that the input of `holdfast init` has reached. Each result is a value of the option `expect`.
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { fedIdsIn } from "../checks/evidence/fed-ids.ts";
+import { shellQuoted } from "../report/text.ts";
 
 /** The usual words for a record that could not be processed, in the name of a topic or file, or in an output. */
 export const FAILURE =
@@ -11,28 +12,50 @@ const FOREIGN_DIRECTORY = /^(\..*|node_modules|vendor|venv|site-packages|target|
 /** Enough for `module/src/main/resources/avro`. */
 const MAX_DEPTH = 5;
 const MAX_FILE_BYTES = 64 * 1024 ** 2;
+/** The patterns of an `{id}` and of a `{uuid}`. */
+const ID_FORMS = [String.raw`\d{14}`, String.raw`[\da-f]{8}-[\da-f-]{27}`];
+/** A number, date or hash in a path, which the next start or the next day may change. */
+const VARYING = /((?:[\da-f]{8}[\da-f-]*|\d+)(?:[-_.:T]?\d)*)/;
+/** A field of JSON that reports nothing, such as `"error":null` or `"retries":0`. */
+const EMPTY_FIELD = /"[\w.-]+": ?(?:null|false|0|""|\[\])(?=\s*[,}])/g;
+
+/** Whether a line or a field of a record reports a failure. */
+export function reportsFailure(text: string): boolean {
+  return FAILURE.test(text.replaceAll(EMPTY_FIELD, ""));
+}
 
 /** Whether a line or the fields of a record have one of the ids, and do not report a failure. */
 export function isResult(fields: readonly (string | Buffer)[], ids: readonly string[]): boolean {
   return (
     fields.flatMap(fedIdsIn).some((id) => ids.includes(id)) &&
-    !fields.some((field) => FAILURE.test(field.toString()))
+    !fields.some((field) => reportsFailure(field.toString()))
   );
 }
 
 /** The pattern has the two words before the id, so that other messages about an input do not match. */
 export function stdoutSinksOf(lines: readonly string[], ids: readonly string[]): string[] {
-  const sinks = lines.flatMap((line) => {
-    const id = ids.find((each) => line.includes(each));
-    if (id === undefined || FAILURE.test(line)) return [];
-    const [words = ""] = /(\b[a-z]+[^a-z\d]+){1,2}$/i.exec(line.slice(0, line.indexOf(id))) ?? [];
-    return String.raw`stdout:${words.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(\d{14})`;
-  });
+  const sinks = lines
+    .filter((line) => !reportsFailure(line))
+    .flatMap((line) =>
+      ID_FORMS.flatMap((form) => {
+        const match = [...line.matchAll(new RegExp(form, "g"))].find(([id]) => isResult([id], ids));
+        if (match === undefined) return [];
+        const [words = ""] = /(\b[a-z]+[^a-z\d]+){1,2}$/i.exec(line.slice(0, match.index)) ?? [];
+        return `stdout:${words.replaceAll(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(${form})`;
+      }),
+    );
   return [...new Set(sinks)];
 }
 
-/** Searches the text files that have been written since `sinceMs`. A database file has no lines. */
-export function fileSinksOf(directory: string, sinceMs: number, ids: readonly string[]): string[] {
+/** Searches the text files that have been written since `sinceMs`, and returns logs last. A database file has no lines. */
+export function fileSinksOf(
+  directory: string,
+  {
+    sinceMs,
+    ids,
+    fedPath = "",
+  }: { sinceMs: number; ids: readonly string[]; fedPath?: string | undefined },
+): string[] {
   const isOutput = (path: string): boolean => {
     try {
       const stats = statSync(path);
@@ -43,10 +66,23 @@ export function fileSinksOf(directory: string, sinceMs: number, ids: readonly st
       return false;
     }
   };
-  return filesIn(directory)
-    .filter(isOutput)
+  const paths = filesIn(directory)
+    .filter((path) => resolve(path) !== resolve(fedPath) && isOutput(path))
     .map((path) => relative(directory, path))
-    .flatMap((path) => (FAILURE.test(path) ? [] : `file:${path}`));
+    .filter((path) => !FAILURE.test(path))
+    .sort((a, b) => Number(a.endsWith(".log")) - Number(b.endsWith(".log")));
+  return [...new Set(paths.map(sinkOfFile))];
+}
+
+/** A path that varies becomes a pattern, which also matches the files of later starts. */
+function sinkOfFile(path: string): string {
+  const parts = path.split(VARYING);
+  if (parts.length === 1) return `file:${path}`;
+  const pattern = parts.map((part, index) => {
+    if (index % 2 === 0) return part && shellQuoted(part);
+    return /[a-f]/.test(part) ? "[0-9a-f]*" : "[0-9]*";
+  });
+  return `exec:cat ${pattern.join("")}`;
 }
 
 /** Returns the paths of the user's own files. */

@@ -4,7 +4,7 @@ import type { TimelineWriter } from "../timeline/writer.ts";
 import type { RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import type { RunOptions } from "./options.ts";
-import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/dependencies/location.ts";
+import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/location.ts";
 import type { AuditReport, Doubt } from "../report/types.ts";
 import { escapedInUrl } from "../application/delivery/common/request-step.ts";
 import type { Saved } from "../application/delivery/common/saved.ts";

@@ -12,7 +12,10 @@ test("init describes a pipeline and its database, and saves no password", async 
   folder,
   onTestFinished,
 }) => {
-  const server = createServer((socket) => socket.on("error", ignore)).listen(0, "127.0.0.1");
+  const server = createServer((socket) => socket.on("error", ignore).pipe(socket)).listen(
+    0,
+    "127.0.0.1",
+  );
   await once(server, "listening");
   onTestFinished(() => void server.close());
   const { port } = server.address() as AddressInfo;
@@ -23,7 +26,6 @@ test("init describes a pipeline and its database, and saves no password", async 
      connect(new URL(process.env.CACHE_URL).port, "127.0.0.1").on("error", () => {}).write("PING");
      await import(${JSON.stringify(pipeline)});`,
   );
-  writeFileSync(join(folder, "order.avsc"), "{}");
   const options = { folder, env: { CACHE_URL: `redis://app:open-sesame@localhost:${port}` } };
 
   const { code, stdout, stderr } = await holdfast(`init -- ${node} app.mjs`, options);
@@ -32,29 +34,23 @@ test("init describes a pipeline and its database, and saves no password", async 
   expect(parse(text)).toEqual({
     command: [node, "app.mjs"],
     feed: "topic:orders",
-    value: '{"id":{id}}',
     expect: "topic:invoices",
     dependency: ["CACHE_URL"],
   });
-  expect(text).toContain("Consumer groups: billing");
-  expect(text).toContain("# schema: order.avsc");
+  expect(stdout).toContain("Consumer groups: billing");
   expect(text).not.toContain("open-sesame");
-  expect(readdirSync(folder).sort()).toEqual(["app.mjs", "holdfast.yaml", "order.avsc"]);
+  expect(readdirSync(folder).sort()).toEqual(["app.mjs", "holdfast.yaml"]);
 });
 
-test("init leaves an existing file alone, and starts nothing", async ({ folder }) => {
-  writeFileSync(join(folder, "holdfast.yaml"), "mine");
-  const { code, stderr } = await holdfast("init -- touch started", { folder });
-  expect([code, stderr]).toEqual([2, expect.stringContaining("already exists")]);
-  expect(readdirSync(folder)).toEqual(["holdfast.yaml"]);
-  expect(readFileSync(join(folder, "holdfast.yaml"), "utf8")).toBe("mine");
-});
-
-test("init shows the output of an application that cannot start, and writes no file", async ({
+test("init continues from a draft, and shows the output of an application that cannot start", async ({
   folder,
 }) => {
-  const { code, stderr } = await holdfast(`init -- ${process.execPath} missing.mjs`, { folder });
+  const path = join(folder, "holdfast.yaml");
+  const own = `# Mine\ncommand: [${process.execPath}, missing.mjs]\nbase-port: 0\n`;
+  writeFileSync(path, own);
+  const { code, stdout, stderr } = await holdfast("init", { folder });
   expect(code, stderr).toBe(1);
-  expect(stderr).toMatch(/Cannot find module.*exited with code 1/s);
-  expect(readdirSync(folder)).toEqual([]);
+  expect(stderr).toContain("Cannot find module");
+  expect(stdout).toMatch(/exited with code 1.*init" again/s);
+  expect(readFileSync(path, "utf8")).toContain(own);
 });

@@ -15,6 +15,7 @@ import type { Cluster } from "../../control/client/cluster.ts";
 import { checkPortIsFree, LOOPBACK } from "../../targets/nodes/ports.ts";
 import type { Situation } from "../../faults/types.ts";
 import { advertiseOn } from "../../wire/kafka/advertise.ts";
+import { withAddress } from "../dependencies/dependencies.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import {
@@ -115,7 +116,8 @@ export class ComposeStack implements Deployment {
   /** Reads the Compose files, and creates nothing. Rejects with INVALID_ARGUMENT if the project cannot be run. */
   static async load(config: StackConfig): Promise<ComposeStack> {
     const { application, signal } = config;
-    const { processes, env } = application;
+    const { processes } = application;
+    const env = variablesOfFiles(config);
     const { files, roles, instances } = must(
       application.compose,
       "the application has a Compose project",
@@ -239,7 +241,10 @@ export class ComposeStack implements Deployment {
     await this.#openBootstrapPorts(forwarder);
     const file = (this.#file = join(directory, "compose.json"));
     const route = { networkName: network.name, address: forwarder.host };
-    const complete = await withFiles(project, directory, { ...process.env, ...application.env });
+    const complete = await withFiles(project, directory, {
+      ...process.env,
+      ...variablesOfFiles(this.#config),
+    });
     this.#secrets = await secretsOf(complete);
     const { dependencies, schemaRegistry } = await this.#createContainers(
       withKafkaAt(complete, kafka.hosts, route),
@@ -545,6 +550,16 @@ export class ComposeStack implements Deployment {
     const id = await this.#network?.containerAt(host);
     return this.#containers.find((each) => each.id === id)?.name ?? null;
   }
+}
+
+/** Returns the option `env` for the Compose files. They may publish `${DB_PORT}`, so they get the real addresses. */
+function variablesOfFiles({ application: { env }, dependencies }: StackConfig): Environment {
+  return dependencies
+    .filter((each) => each.kind === "placeholder")
+    .reduce(
+      (result, { name, text }) => withAddress({ command: [], env: result }, name, text).env,
+      env,
+    );
 }
 
 /** Lets Compose resolve the files: it knows `extends`, `include`, profiles, `.env` and the rules of interpolation. */

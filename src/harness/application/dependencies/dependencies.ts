@@ -12,8 +12,8 @@ import { type Dependency, DependencyRelays } from "../../wire/dependency/relays.
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import { isOwnClient } from "../execution/own-clients.ts";
 import type { Program, Routes } from "../processes/spec.ts";
-import { parseLocation } from "./location.ts";
-import { withPlaceholder } from "../dependency-option.ts";
+import { parseLocation } from "../location.ts";
+import { withAddresses } from "../address-placeholders.ts";
 import type { DependencySpec } from "./spec.ts";
 import { Webhook } from "./webhook.ts";
 
@@ -174,8 +174,9 @@ export function openRelay(
   });
 }
 
-export function withAddress({ command, env }: Program, name: string, value: string): Program {
-  const replace = (text: string): string => withPlaceholder(text, name, value);
+/** Replaces the placeholders of one server in a program. `address` is a URL or `HOST:PORT`. */
+export function withAddress({ command, env }: Program, name: string, address: string): Program {
+  const replace = (text: string): string => withAddresses(text, [{ name, address }]);
   return {
     command: command.map(replace),
     env: Object.fromEntries(Object.entries(env).map(([key, text]) => [key, text && replace(text)])),

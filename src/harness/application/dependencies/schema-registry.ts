@@ -10,7 +10,7 @@ import { DependencyRelays, type Entrance } from "../../wire/dependency/relays.ts
 import type { DeliverySpec } from "../delivery/spec.ts";
 import type { Environment, Program, Routes } from "../processes/spec.ts";
 import { bystandersAt, checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
-import { type Location, parseLocation } from "./location.ts";
+import { type Location, parseLocation } from "../location.ts";
 import type { DependencySpec } from "./spec.ts";
 
 const PLACEHOLDER = "schema-registry";

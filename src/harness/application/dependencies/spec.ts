@@ -6,7 +6,7 @@ import type { Dependency } from "../../wire/dependency/relays.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import { type DependencyOptions, longFormOf } from "../dependency-option.ts";
 import { type ApplicationSpec, type Environment, targetsOf } from "../processes/spec.ts";
-import { type Location, parseLocation, requiresTls } from "./location.ts";
+import { type Location, parseLocation, requiresTls } from "../location.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
 

@@ -51,7 +51,7 @@ export const APPLICATION_OPTIONS = {
   dependencies: {
     type: values.dependencies,
     flag: "--dependency <server>",
-    help: "Also break a server that the application calls: the VARIABLE with its URL, or NAME=ADDRESS for {NAME}",
+    help: "Also break a server that the application calls: the VARIABLE with its URL, or NAME=ADDRESS for {NAME}, {NAME.host} and {NAME.port}",
     save: save.withoutLogins,
   },
   schemaRegistry: {

@@ -1,7 +1,7 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import { hasId } from "../../application/delivery/common/templates.ts";
-import { originOf } from "../../application/dependencies/location.ts";
+import { originOf } from "../../application/location.ts";
 import { longFormOf } from "../../application/dependency-option.ts";
 import type { Config } from "../../control/api/types.ts";
 import type { RunOptions } from "../options.ts";

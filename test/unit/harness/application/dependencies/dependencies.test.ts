@@ -56,6 +56,33 @@ describe("the addresses", () => {
     expect(dependencies.direct(program)).toEqual(at(real, real));
   });
 
+  test("have a host and a port, which lead only the application to the relay", async () => {
+    const port = await startServer();
+    const env = { PGHOST: "{db.host}", PGPORT: "{db.port}", OWN: "${app.port}" };
+    const options = { env, dependencies: [`db=postgres://app@localhost:${port}/shop`] };
+    const { dependencies } = await setUp(options);
+    const program = { command: ["--port={db.port}"], env };
+    const at = (PGHOST: string, PGPORT: string) => ({
+      command: [`--port=${PGPORT}`],
+      env: { ...env, PGHOST, PGPORT },
+    });
+    expect(dependencies.relayed(program)).toEqual(at("127.0.0.1", `${dependencies.relayPorts[0]}`));
+    expect(dependencies.direct(program)).toEqual(at("localhost", `${port}`));
+    const checked = {
+      ...options,
+      command: ["app"],
+      feed: "stdin",
+      check: "nc {db.host} {db.port}",
+    };
+    expect(configOf(checked).delivery.check).toBe(`nc localhost ${port}`);
+  });
+
+  test("of an unknown dependency are rejected", () => {
+    expect(() => configOf({ command: ["app"], env: { PGPORT: "{db.port}" } })).toThrow(
+      /Unknown placeholder \{db.port\} in env.*--dependency db=/,
+    );
+  });
+
   test.for([
     ["postgres://127.0.0.1", "require", "S"],
     ["127.0.0.1", "verify-full", "S"],

@@ -1,9 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { addressText } from "../../../../../src/base/address.ts";
-import {
-  originOf,
-  parseLocation,
-} from "../../../../../src/harness/application/dependencies/location.ts";
+import { originOf, parseLocation } from "../../../../../src/harness/application/location.ts";
 import {
   dependencySpecsOf,
   describeDependency,

@@ -1,7 +1,7 @@
 // Finds the address of a server in a connection string, and replaces it without touching the rest.
 import { unescape } from "node:querystring";
-import { type Address, addressText, parseAddress } from "../../../base/address.ts";
-import type { DependencyProtocol } from "../../faults/dependency.ts";
+import { type Address, addressText, parseAddress } from "../../base/address.ts";
+import type { DependencyProtocol } from "../faults/dependency.ts";
 
 /**
  * The text before the hosts, the scheme, the hosts, and the rest. `URL` cannot parse JDBC's nested schemes, and would
@@ -54,6 +54,11 @@ export function parseLocation(text: string): Location {
     protocol: protocol === "postgresql" && REQUIRES_TLS.test(after) ? "tcp" : protocol,
     at: (other) => before + addressText(other) + after,
   };
+}
+
+/** Returns the scheme that has this default port, such as "postgres" for 5432. */
+export function schemeAt(port: number): string | undefined {
+  return [...SCHEMES].find(([, [defaultPort]]) => defaultPort === port)?.[0];
 }
 
 /** Whether a process with these variables insists on TLS for PostgreSQL, which libpq and most drivers read from `PGSSLMODE`. */
