@@ -36,12 +36,12 @@ export type {
   FindingKind,
   Severity,
   Guarantee,
-  LastSeen,
   OffsetRange,
   PartitionChange,
   Timeline,
   Verdict,
 } from "./harness/checks/types.ts";
+export type { LastSeen } from "./harness/checks/fate.ts";
 export type { Doubt } from "./harness/report/types.ts";
 export type {
   Advice,

@@ -76,7 +76,7 @@ describe.for([
     const report = await run(`${flags} ${IMPATIENT}`, `pipeline.py ${format} lossy`);
     expect(report.verdict).toBe("failed");
     for (const { cause } of errorsIn(report))
-      expect(cause).toContain("committed past these records before their results were in a sink");
+      expect(cause).toContain("had already committed past them when the process ended");
     expect(countsIn(report)).toEqual(await truthOf(format));
   });
 

@@ -51,7 +51,7 @@ for (const variant of variants) {
   const result = resultOf(variant);
   if (result === undefined) continue;
   scores = withResult(scores, variant, result);
-  const regression = regressionOf(recorded.latest[variant.name], result);
+  const regression = regressionOf(recorded.latest[variant.name], result, variant.core);
   if (regression === null) continue;
   study.log(`WORSE: ${variant.name}: ${regression}`);
   process.exitCode ??= 1;

@@ -7,7 +7,7 @@ import {
 } from "../timeline/accept-entry.ts";
 import { programOf, type RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import type { Cause } from "./cause.ts";
+import { type Cause, stallsOf } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
 import { compareFindings, type TalliedFinding } from "./findings/findings.ts";
 import { ACCEPTABLE_KINDS, type FindingKind } from "./types.ts";
@@ -87,8 +87,8 @@ export class Acceptance implements EventReader {
 
   #processOf({ cause, group, clientId, topic }: TalliedFinding): string {
     const involved =
-      "stalls" in cause
-        ? new Set(cause.stalls.map(({ process }) => programOf(process)))
+      stallsOf(cause).length > 0
+        ? new Set(stallsOf(cause).map(({ process }) => programOf(process)))
         : this.#senders.get(group ?? clientKeyOf(clientId, topic));
     const names = [...this.#programs].filter(
       (name) => this.#programs.size === 1 || involved?.has(name) === true,
@@ -108,7 +108,10 @@ function matches(entry: AcceptEntry, signature: FindingSignature): boolean {
 
 /** The seed and the timing decide which of Kafka's retriable errors a request gets. */
 function errorOf(cause: Cause): string | undefined {
-  if (!("error" in cause)) return "variant" in cause ? cause.variant : undefined;
+  // Whether a write was in flight at an exit depends on the seed.
+  if ("ending" in cause && cause.ending === "exited") return undefined;
+  if (!("error" in cause) || cause.error === undefined)
+    return "variant" in cause ? cause.variant : undefined;
   const error = cause.error ?? "none";
   return isRetriable(errorNamed(error)) ? "retriable" : error;
 }

@@ -24,6 +24,16 @@ export function endOf({ abandonedMs, timeMs }: Call): number {
   return abandonedMs ?? timeMs;
 }
 
+/** The name of a call to a dependency. TCP has no `operation`. */
+export interface CallName {
+  readonly endpoint: string;
+  readonly operation: string | null;
+}
+
+export function nameOf({ endpoint, protocol, operation }: Call): CallName {
+  return { endpoint, operation: protocol === "tcp" ? null : operation };
+}
+
 /** Whether a fault has held the call or its response. */
 export function isDelayed({ fault }: Call): boolean {
   return fault === "stall" || fault === "delay-response";

@@ -1,3 +1,5 @@
+import type { CallName } from "./calls.ts";
+import type { FateCause } from "./fate.ts";
 import type { Block, Stall } from "./liveness/types.ts";
 import type { TopicDurability } from "../timeline/source.ts";
 import type { IrregularVariant } from "../timeline/variants.ts";
@@ -15,12 +17,6 @@ interface Retry {
 /** The scenarios, or else the kinds of the faults, since an output was last right. */
 interface Suspects {
   readonly suspects: readonly string[];
-}
-
-/** A call to a dependency. TCP has no `operation`. */
-export interface CallName {
-  readonly endpoint: string;
-  readonly operation: string | null;
 }
 
 /** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE. */
@@ -52,6 +48,7 @@ export type LossCause = { readonly acks: number } & Coded<{
  */
 export type Cause =
   | LossCause
+  | FateCause
   | Coded<{
       // lost, read-then-lost
       "unexplained-loss": object;
@@ -60,35 +57,16 @@ export type Cause =
       "commit-decision-lost": object;
       "reused-sequence": object;
       "dropped-without-ack": { nodeId: number; isSampled: boolean };
-      // missing
+      // missing, if the record's trail is unreliable or beside the point
       "ids-not-visible": object;
-      "unsent-without-fault": object;
-      "unsent-at-exit": object;
-      "unsent-at-interruption": object;
-      "unsent-during-fault": object;
       "id-reused": object;
-      "rejected-after-acceptance": Failure;
-      "dropped-too-large": object;
       "dual-write": object;
-      "log-not-found": object;
-      "transaction-not-repeated": object;
-      "started-at-end": object;
-      "never-fetched": { isCommitted: boolean };
-      "fetched-without-result": object;
-      "committed-before-interruption": object;
-      "dropped-after-restart": object;
-      "committed-without-result": object;
-      "call-abandoned": FailedCall & { isCommitted: boolean };
-      "dropped-while-dependency-failed": { isCommitted: boolean };
-      "dropped-without-schema": Pick<FailedCall, "error"> & { isCommitted: boolean };
-      "dropped-with-irregular": { variant: IrregularVariant };
+      "dropped-too-large": object;
       "unusual-passed-over": { variant: IrregularVariant };
       // wrong-output
-      "wrong-without-fault": Suspects;
+      "wrong-after-late-write": FailedCall;
       "wrong-after-restart": Suspects;
       "wrong-unexplained": Suspects;
-      // stalled
-      stall: { stalls: readonly Stall[] };
       // blocked
       blocked: Pick<Block, "variant" | "sign" | "isSkipped"> & {
         /** Whether the input is a tombstone on a compacted topic. */
@@ -100,13 +78,6 @@ export type Cause =
       "reset-to-end": { hadCommitted: boolean };
       // abandoned
       "first-batch-overtaken": Failure & { isSampled: boolean };
-      "not-retriable": Failure & { earlierError?: string | undefined };
-      "interrupted-before-retry": Failure;
-      "retried-for-minutes": Failure;
-      "deadline-passed": Failure;
-      "retry-omitted": Failure;
-      "out-of-retries": Failure;
-      "not-retried": Failure;
       // duplicated
       "retry-without-idempotence": Retry;
       "retry-to-other-partition": Retry;
@@ -142,6 +113,11 @@ export type Cause =
         wasDataLost: boolean;
       };
     }>;
+
+/** Returns the stalls of a `stalled` finding, and none for any other. */
+export function stallsOf(cause: Cause): readonly Stall[] {
+  return ("stalls" in cause ? cause.stalls : undefined) ?? [];
+}
 
 /** A change to a producer or a consumer, which each client library spells in its own way. */
 export type ClientChange =
@@ -179,17 +155,23 @@ export type GeneralChange =
   | "one-disk-at-a-time"
   | "report-bug"
   | "read-broker-logs"
-  | "read-trace"
+  | "drop-nothing"
+  | "all-outputs"
+  | "copy-records"
   | "replace-producer"
   | "wait-for-ack"
   | "keep-rejected"
   | "keep-until-ack"
   | "durable-ids"
   | "use-outbox"
-  | "wait-for-transaction"
-  | "flush-at-shutdown"
-  | "flush-at-revocation"
-  | "mark-after-ack"
+  | "repeat-transaction"
+  | "position-with-output"
+  | "repeatable-work"
+  | "durable-state"
+  | "keep-stored"
+  | "allow-late-rows"
+  | "allow-offset-gaps"
+  | "keep-across-rebalance"
   | "check-assignment"
   | "check-seeks"
   | "fixed-partition"
@@ -209,7 +191,8 @@ export type GeneralChange =
   | "handle-tombstones"
   | "spare-neighbours"
   | "report-rejected"
-  | "find-wait"
+  | "resume-or-exit"
+  | "end-futile-retries"
   | "follow-failover"
   | "replace-client"
   | "verify-transactions";

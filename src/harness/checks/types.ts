@@ -88,17 +88,6 @@ export interface ClientUse {
   readonly role: "producer" | "transactional-producer" | "group-member";
 }
 
-/** The points on a record's way through a topic, in their order. */
-export type LastSeen = (typeof LAST_SEEN)[number];
-export const LAST_SEEN = [
-  "never-sent",
-  "rejected",
-  "acknowledged",
-  "stored",
-  "fetched",
-  "committed",
-] as const;
-
 /** The offsets from `first` to `last`, both included. */
 export interface OffsetRange {
   readonly first: number;

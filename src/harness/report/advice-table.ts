@@ -25,7 +25,7 @@ type ConfigRow = Row & Record<Library, Recipe>;
 const FIVE_MINUTES_MS = "300000";
 const MAX_INT = "2147483647";
 const COMMIT_LATER =
-  "Commit only after the output is acknowledged, and only up to the lowest unfinished offset.";
+  "Commit only after the output is acknowledged, and only up to the lowest unfinished offset, also at a shutdown or a rebalance.";
 const WAIT_FOR_EACH = "Wait for each send to a partition before you start the next.";
 /** Older versions reject a config that they do not know. */
 const NEEDS_KAFKA_PYTHON_2_2 = "That needs kafka-python 2.2 or later.";
@@ -63,7 +63,7 @@ function noAutoCommit(name: string, value: string, text = COMMIT_LATER): Recipe 
 }
 
 const RETRY_OR_STOP =
-  "When a call fails, retry it until it succeeds, or stop the process. Commit or acknowledge the input only after the call has succeeded.";
+  "Check the result of each call. When one fails, retry it until it succeeds, or stop the process. Do not skip the record, not even after many attempts: a later commit would pass it.";
 const SKIPS_EVERY_ERROR =
   "That covers every error of the deserializer, so retry a transient one, such as an outage of the schema registry. " +
   "If your own code parses the record, catch the error there.";
@@ -102,11 +102,9 @@ const COMMIT_AFTER_PROCESSING = {
   streams: { text: "Finish the work on a record before its processor returns." },
   connect: { text: "Let the task's preCommit return only the offsets that it has written." },
   librdkafka: {
-    text: `${COMMIT_LATER} With enable.auto.offset.store=false, store an offset when the work is done.`,
+    text: `${COMMIT_LATER} Auto-commit, if it is on, passes a record once it is polled.`,
   },
-  "franz-go": {
-    text: `${COMMIT_LATER} With kgo.DisableAutoCommit and kgo.BlockRebalanceOnPoll, commit after each poll's work.`,
-  },
+  "franz-go": { text: COMMIT_LATER },
   kafkajs: { text: `${COMMIT_LATER} Await the work inside eachMessage or eachBatch.` },
   platformatic: {
     text: `${COMMIT_LATER} With autocommit: false, call message.commit() when the work is done.`,
@@ -193,7 +191,7 @@ export const CLIENT_CHANGES = {
   "check-results": {
     scope: "producer",
     unknown: {
-      text: "Check the result of every send. When one fails, stop, or keep the record somewhere else.",
+      text: "Check the result of every send. When one fails, send it again, or stop before its input is committed or acknowledged.",
     },
   },
 
@@ -254,7 +252,7 @@ export const CLIENT_CHANGES = {
   /** Replaces `commit-after-processing` for a consumer that commits on a timer. */
   "no-auto-commit": {
     ...COMMIT_AFTER_PROCESSING,
-    unknown: noAutoCommit("enable.auto.commit", "false"),
+    unknown: { text: COMMIT_LATER },
     java: noAutoCommit("enable.auto.commit", "false"),
     librdkafka: noAutoCommit("enable.auto.commit", "false"),
     "franz-go": {
@@ -372,9 +370,13 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "this is a bug in Holdfast: please report it with this report attached.",
   "read-broker-logs":
     "Search the brokers' logs for the truncation of this partition, and for an unclean leader election.",
-  "read-trace":
-    "Follow the trace in the application's output. If the application drops these records on purpose, " +
-    "supply input that it keeps (--value), or name the place where they go (--or-expect).",
+  "drop-nothing":
+    "Find the path on which the application discards a record, such as a filter, a full queue or a swallowed error, and wait or retry there. " +
+    "If it does so on purpose, supply input that it keeps (--value), or name the place where such records go (--or-expect).",
+  "all-outputs":
+    "Write all outputs of an input before you commit it. If an input may have fewer, say so with --outputs-per-input.",
+  "copy-records":
+    "Give each record its own buffer, array or object. One that is reused while it waits in a queue or a batch is overwritten by the next record.",
   "replace-producer":
     "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
     "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
@@ -390,14 +392,25 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Write each input to one place, and derive the other outputs from there: store the event in the same database transaction as the row, and let a relay publish it (a transactional outbox).",
   "durable-ids":
     "Respond only when the input and the counter of its id are both durable, and never assign an id twice.",
-  "wait-for-transaction":
-    "Accept an input only after its transaction has committed. After an abort, send the records again, " +
-    "or seek the consumer back to its committed offsets.",
-  "flush-at-shutdown": "At shutdown, flush the output and wait for it before the last commit.",
-  "flush-at-revocation":
-    "When partitions are revoked, flush the output and wait for it before you commit them.",
-  "mark-after-ack":
-    "If the application skips records that it has seen before, mark a record as seen only after its output is acknowledged.",
+  "repeat-transaction":
+    "Check the result of every statement and of the commit. Unless the commit has succeeded, repeat the whole transaction with all its records, " +
+    "or stop the process. Commit or acknowledge the input only with the transaction or after it.",
+  "position-with-output":
+    "Save the position in the same transaction as the output, on the same connection, or else only after the output is durable. Repeat a transaction that has not committed.",
+  "repeatable-work":
+    "Make the processing of a record repeatable. If its first step is already done (a duplicate key, or a mark that it was seen), still do " +
+    "the remaining steps, for example after ON CONFLICT DO NOTHING. Mark a record as done only with its last output or after it.",
+  "durable-state":
+    "Store a record that waits for another one durably, for example in a table, before you commit it, and keep it until the output is acknowledged.",
+  "keep-stored":
+    "Keep a stored record pending until its last output is acknowledged, and resume the pending records after a restart.",
+  "allow-late-rows":
+    "Rows do not become visible in the order of their ids or timestamps, so a reader that resumes behind the highest one misses a late row. Mark or delete each row once it is published, and select all others.",
+  "allow-offset-gaps":
+    "Do not expect consecutive offsets: transaction markers, aborted records and compaction leave gaps. Accept any offset at or above the " +
+    "expected one, and compare the log's end with the consumer's position, not with its last record.",
+  "keep-across-rebalance":
+    "Discard no record in a rebalance. Hold those that arrive before a partition is ready, and finish those of a revoked one, or else seek back to the first unprocessed offset.",
   "check-assignment":
     "Check that a consumer is assigned this partition after every rebalance, and that it starts at the committed offset, or else at the earliest.",
   "check-seeks":
@@ -436,9 +449,11 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Handle an error for each record, not for its whole batch. Commit a batch only after its other records have been processed.",
   "report-rejected":
     "Process such a record or, if the application does not support it, log it or keep it in a dead letter topic (--or-expect).",
-  "find-wait":
-    "Find what the process waits for after its last request, for example in a thread dump. After an error " +
-    "from which the client does not recover, replace the client or exit. If the process is only slow, raise --recovery-timeout.",
+  "resume-or-exit":
+    "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
+    "If the process is only slow, raise --recovery-timeout.",
+  "end-futile-retries":
+    "Repeating the same attempt does not help here. Reconnect or replace the client after an error that persists, and set aside a record that can never succeed (--or-expect).",
   "follow-failover":
     "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
     "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",

@@ -1,11 +1,15 @@
-import type { CallName, Cause, FlushPolicy } from "../checks/cause.ts";
-import type { Block, Stall } from "../checks/liveness/types.ts";
+import type { CallName } from "../checks/calls.ts";
+import type { Cause, FlushPolicy } from "../checks/cause.ts";
+import type { FateCause } from "../checks/fate.ts";
+import type { Block } from "../checks/liveness/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
-import { acksConfig, list, quote, wordsOf, type WordsByCode } from "./text.ts";
+import { describeError } from "./errors.ts";
+import { describeFate } from "./fate.ts";
+import { acksConfig, formatList, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
+const MAX_SUSPECTS = 5;
 const NOT_SAMPLED =
   "The cause is not known: the proxy only samples the leaders and the ISR, and cannot see an unclean election.";
-const WENT_ON = "The application went on with later records.";
 
 const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
   exits: "The process exited again after each restart.",
@@ -14,7 +18,7 @@ const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
 };
 
 /** The words for each cause. A code without them does not compile. */
-const WORDS: WordsByCode<Cause, string> = {
+const WORDS: WordsByCode<Exclude<Cause, FateCause>, string> = {
   "deposed-leader": ({ nodeId, successor, acks, isKafkaProfile }) =>
     `Node ${nodeId} had been replaced as the leader by node ${successor}, but did not know it yet. ` +
     `With ${acksConfig(acks)} it kept accepting records on its own, and truncated them when it rejoined as a follower. ` +
@@ -75,53 +79,13 @@ const WORDS: WordsByCode<Cause, string> = {
 
   "ids-not-visible": () =>
     "The cause is not known: the ledger is incomplete, or the ids were not found in the records.",
-  "unsent-without-fault": () =>
-    "The application accepted these records and never sent them. No fault was near, so the cause is not known.",
-  "unsent-at-exit": () =>
-    "These were the last records that the application accepted, and it exited without sending them.",
-  "unsent-at-interruption": () =>
-    "The application accepted these records, and was interrupted before it had sent them.",
-  "unsent-during-fault": () =>
-    "The application accepted these records around the time of the fault, and no broker received them. " +
-    "The application or its client discarded them, for example after a failed connection, a timeout or a full queue.",
   "id-reused": () =>
     "The application assigned the same id to several inputs and acknowledged each, but the sink has that id fewer times.",
-  "rejected-after-acceptance": (cause) =>
-    `The last request with these records ${failed(cause)}. The application had accepted them, and did not send them again.`,
   "dual-write": () =>
     "The application writes each input to several places, one after the other. It failed in between, and neither completed nor undid the earlier write.",
   "dropped-too-large": () =>
     "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
     "application did not send them again. That may be on purpose, because such a record never fits.",
-  "log-not-found": () =>
-    "The broker acknowledged these records, but the audit found no log with them. The cause is not known.",
-  "transaction-not-repeated": () =>
-    "These records were written in a transaction that did not commit, and the application did not write them again.",
-  "started-at-end": () =>
-    "No consumer fetched these records. A consumer without a committed offset started behind them, at the end of the log.",
-  "never-fetched": ({ isCommitted }) =>
-    isCommitted
-      ? "The group committed past these records without fetching them."
-      : "No consumer fetched these records, and no group has committed past them.",
-  "fetched-without-result": () =>
-    "A consumer fetched these records, but no result reached a broker or a sink, and no group has committed past them. The cause is not known.",
-  "committed-before-interruption": () =>
-    "The group committed past these records before their results were in a sink, and the application was then interrupted. The group resumed after them.",
-  "dropped-after-restart": () =>
-    "These records were not committed when the application was interrupted. After its restart, it committed past them " +
-    "without writing their output. It may have taken them for duplicates.",
-  "committed-without-result": () =>
-    "The group committed past these records, but no result reached a broker or a sink. The application " +
-    "dropped them, for example after an error. The brokers cannot see why.",
-  "call-abandoned": (cause) =>
-    `${describeCall(cause)} ${failed(cause)}, and no retry succeeded. ${describeGivingUp(cause)}`,
-  "dropped-without-schema": (cause) =>
-    `A call to the schema registry ${failed(cause)} while the application had these records, so their schema was unavailable. The records themselves are valid. ${describeGivingUp(cause)}`,
-  "dropped-while-dependency-failed": (cause) =>
-    `The application had these records while its dependency was failing, and did not complete them afterwards. ${describeGivingUp(cause)}`,
-  "dropped-with-irregular": ({ variant }) =>
-    `These records were valid, and came beside ${IRREGULAR_INPUTS[variant]}. The application moved past them ` +
-    "without their output, as when one record fails a whole batch that is then committed.",
   "unusual-passed-over": ({ variant }) =>
     `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application went on without a sign of having rejected it.`,
 
@@ -133,19 +97,12 @@ const WORDS: WordsByCode<Cause, string> = {
         : []),
     ].join(" "),
 
-  "wrong-without-fault": () =>
-    "The cause is not known: no fault was injected after the check had last passed.",
+  "wrong-after-late-write": (cause) =>
+    `${describeCall(cause)} ${failed(cause)}, and the application repeated it only after it had written later records of the same partition. An old value can overwrite a newer one in this way.`,
   "wrong-after-restart": ({ suspects }) =>
-    `The only faults since the check last passed were restarts (${suspects.join(", ")}). ` +
-    "That points at state that does not match the position in the input from which the application resumes.",
-  "wrong-unexplained": ({ suspects }) =>
-    `The cause is not known. The faults since the check last passed were ${list(suspects)}.` +
-    (suspects.length > 1
-      ? " To find the one that matters, use holdfast explore, or --faults with each."
-      : ""),
-
-  stall: ({ stalls }) =>
-    `${stalls.map(describeLastRequest).join(" ")} The brokers cannot see what the application waits for.`,
+    "The application was restarted since the check last passed. That points at state that does not match the position " +
+    `in the input from which it resumes. ${describeSuspects(suspects)}`,
+  "wrong-unexplained": ({ suspects }) => `The cause is not known. ${describeSuspects(suspects)}`,
 
   "offsets-reused": () =>
     "The group had read other records at these offsets. The log was then truncated and the " +
@@ -161,23 +118,6 @@ const WORDS: WordsByCode<Cause, string> = {
     `The idempotent producer's first request for the partition ${failed(cause)}. ` +
     `${cause.isSampled ? "The broker (KAFKA-15591)" : "Like Kafka (KAFKA-15591), the kafka profile"} ` +
     "then accepted the next batch without it, and librdkafka reports both as delivered.",
-  "not-retriable": (cause) =>
-    cause.earlierError === undefined
-      ? `The request ${failed(cause)}, which producers do not retry. ${WENT_ON}`
-      : `The producer's preceding batch for the partition failed with ${cause.earlierError}, which left a gap in the sequence numbers. ` +
-        `The request therefore ${failed(cause)}, and the producer did not send its records again. ${WENT_ON}`,
-  "interrupted-before-retry": (cause) =>
-    `The request ${failed(cause)}, and the application was interrupted before it had retried it.`,
-  "retried-for-minutes": (cause) =>
-    `The producer retried for minutes, and its last attempt ${failed(cause)}. ${WENT_ON}`,
-  "deadline-passed": (cause) =>
-    `The last attempt ${failed(cause)}. The producer does retry, so a deadline probably ended its attempts. ${WENT_ON}`,
-  "retry-omitted": (cause) =>
-    `The last attempt ${failed(cause)}. The producer has retried other records more often, and the requests do not show why it gave up on these. ${WENT_ON}`,
-  "out-of-retries": (cause) =>
-    `The producer ran out of retries or of time: its last attempt ${failed(cause)}. ${WENT_ON}`,
-  "not-retried": (cause) =>
-    `The request ${failed(cause)}, and the producer did not retry it. ${WENT_ON}`,
 
   "retry-without-idempotence": (cause) =>
     `${describeRetry(cause)} Without idempotence, the broker cannot recognize a retry.`,
@@ -244,35 +184,25 @@ const WORDS: WordsByCode<Cause, string> = {
 
 /** Says why a finding happened, in terms of the configuration. */
 export function describeCause(cause: Cause): string {
+  if ("ending" in cause) return describeFate(cause);
   const text = wordsOf(WORDS, cause);
   return "acks" in cause && cause.acks === -1
     ? `${text} This loss is the cluster's: no change to the application prevents it.`
     : text;
 }
 
-export function describeLastRequest({ process, lastRequest, failureCount }: Stall): string {
-  if (lastRequest === null) return `Process ${quote(process)} sent no request.`;
-  const { api, errors } = lastRequest;
-  if (failureCount !== undefined)
-    return `The last ${failureCount} ${api} requests of process ${quote(process)} failed, most recently with ${list(errors ?? [])}.`;
-  const failure =
-    errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
-  return `The last request of process ${quote(process)} was ${api}${failure}.`;
+function describeSuspects(suspects: readonly string[]): string {
+  if (suspects.length <= 1) return `Faults since the check last passed: ${suspects[0] ?? "none"}.`;
+  return `To find the fault that matters, use holdfast explore, or --faults with each of ${formatList(suspects, MAX_SUSPECTS)}.`;
 }
 
 /** Completes the sentence "The request …". */
 function failed({ error }: { readonly error: string | null }): string {
-  return error === null ? "got no response" : `failed with ${error}`;
+  return error === null ? "got no response" : `failed with ${describeError(error)}`;
 }
 
 function describeCall({ endpoint, operation }: CallName): string {
   return `The ${operation === null ? "" : `${operation} `}call to ${endpoint}`;
-}
-
-function describeGivingUp({ isCommitted }: { readonly isCommitted: boolean }): string {
-  return isCommitted
-    ? "The group committed past the records nevertheless."
-    : "The application had accepted the records nevertheless.";
 }
 
 function describeRetry({ after }: Extract<Cause, { after: unknown }>): string {

@@ -1,11 +1,13 @@
+import { stallsOf } from "../checks/cause.ts";
 import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { Stall } from "../checks/liveness/types.ts";
-import type { FindingKind, LastSeen } from "../checks/types.ts";
+import type { FindingKind } from "../checks/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
 import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
+import { describeError } from "./errors.ts";
 import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
 import { agree, countOf, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
@@ -19,16 +21,6 @@ interface KindWords {
 }
 
 type Facts = TalliedFinding["tally"]["incident"] & { readonly count: number };
-
-/** Completes "They were …", given a partition's name. */
-const WHEREABOUTS: Readonly<Record<LastSeen, (partition: string) => string>> = {
-  "never-sent": () => "not found in any request to a broker",
-  rejected: (partition) => `last seen in a failed request for ${partition}`,
-  acknowledged: (partition) => `last seen when the write to ${partition} was acknowledged`,
-  stored: (partition) => `stored in ${partition} and never fetched`,
-  fetched: (partition) => `fetched from ${partition} and not committed`,
-  committed: (partition) => `fetched from ${partition} and committed`,
-};
 
 /** Returns what some findings of one kind count. The input of a dual write was not accepted. */
 export function nounOf(
@@ -45,17 +37,11 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     fate: "missing",
-    message: (
-      { count, missingFrom = [], isPartial, lastSeen = "never-sent", unnamedTopic, explanation },
-      place,
-    ) =>
+    message: ({ count, missingFrom = [], isPartial, unnamedTopic, explanation }) =>
       (explanation.cause.code === "dual-write"
         ? `${records(count, "unaccepted")} reached a sink, but`
         : records(count, "accepted")) +
-      ` ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(missingFrom)}. ` +
-      (explanation.cause.code === "id-reused"
-        ? `${agree(count, "Its id was", "Their ids were")} assigned more than once.`
-        : `${agree(count, "It was", "They were")} ${WHEREABOUTS[lastSeen](place)}.`) +
+      ` ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(missingFrom)}.` +
       (unnamedTopic === undefined
         ? ""
         : ` ${agree(count, "Its id was", "Their ids were")} written to ${unnamedTopic}, which the description does not name. ` +
@@ -171,7 +157,7 @@ export function describeFinding(
 }
 
 function describeStall({ count, explanation: { cause } }: Facts): string {
-  const stalls = cause.code === "stall" ? cause.stalls : [];
+  const stalls = stallsOf(cause);
   const { topic = null, downNode } = stalls[0] ?? {};
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const durationMs = Math.max(...stalls.map(({ endMs }) => endMs)) - lastProgressMs;
@@ -225,7 +211,9 @@ function describeLikelyLoss({
       : `Input ${id} is at offset ${position.offset} of ${position.topic}-${position.partition}`,
     ...(failedCall === null
       ? []
-      : [`its call to ${failedCall.endpoint} got ${failedCall.status ?? "no response"}`]),
+      : [
+          `its call to ${failedCall.endpoint} got ${describeError(failedCall.status ?? "no response")}`,
+        ]),
     ...(isCommitted ? ["its group has committed past it"] : []),
   ];
   return `${trace.join(", ")}, and later input has arrived. In case it is only late, the run will wait ${Math.round(timeoutMs / 1000)} s for it (--recovery-timeout shortens that).`;

@@ -1,7 +1,7 @@
 // The bugs of client libraries that a finding can match. A match changes its cause and its advice, never the verdict.
 import { groupBy } from "../../base/group-by.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
-import type { ClientChange, Library } from "../checks/cause.ts";
+import { type ClientChange, type Library, stallsOf } from "../checks/cause.ts";
 import { getOrCreate } from "../checks/evidence/collections.ts";
 import type { Evidence } from "../checks/evidence/evidence.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
@@ -95,7 +95,7 @@ const KNOWN_BUGS: readonly KnownBug[] = [
       "If a leader moves during a send() to several partitions, the retry can leave out the partition that has failed, and the send() resolves.",
     workaround: ["one-partition-per-send", "check-results"],
     matches: ({ cause }) =>
-      cause.code === "retry-omitted" && cause.error === "NOT_LEADER_OR_FOLLOWER",
+      "retries" in cause && cause.retries === "omitted" && cause.error === "NOT_LEADER_OR_FOLLOWER",
   },
 ];
 
@@ -151,8 +151,8 @@ function mayAffect({ since, fixedIn }: KnownBug, version: readonly number[] | un
 
 /** Returns the client of a finding or, for a stall, each client that has its work, with its last requests. */
 function suspectsOf({ source }: Evidence, { cause, clientId }: CodedFinding) {
-  if (cause.code !== "stall") return clientId === null ? [] : [{ clientId, requests: [] }];
-  return cause.stalls.flatMap((stall) =>
+  if (stallsOf(cause).length === 0) return clientId === null ? [] : [{ clientId, requests: [] }];
+  return stallsOf(cause).flatMap((stall) =>
     [...lastRequestsOf(source.runEvents(), stall)]
       .filter(([process, requests]) => hasWorkOf(stall, process, requests))
       .flatMap(([, requests]) =>

@@ -257,7 +257,7 @@ function tracesOf({ trace, fault, originMs }: Finding): Line[][] {
 }
 
 /**
- * Chooses the steps of a short trace: both ends, the finding's fault, and the record's own steps on either side of
+ * Chooses the steps of a short trace: both ends, the decisive steps, the finding's fault, and the record's own steps on either side of
  * that. The fault has hit one of those two, because a call is recorded at its end, and a request at its arrival.
  */
 function keptIndexesOf(
@@ -268,6 +268,7 @@ function keptIndexesOf(
   const at = steps.findIndex(({ kind, timeMs }) => kind === "fault" && timeMs === fault?.startMs);
   const isOwn = ({ kind }: TraceStep): boolean => !["fault", "election"].includes(kind);
   const decisive = [
+    ...steps.flatMap(({ isDecisive }, index) => (isDecisive ? index : [])),
     steps.findLastIndex((step, index) => index < at && isOwn(step)),
     at,
     steps.findIndex((step, index) => index > at && isOwn(step)),

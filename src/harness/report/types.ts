@@ -92,6 +92,8 @@ export interface TraceStep {
   readonly timeMs: number;
   /** A sentence. Escape it for display. */
   readonly text: string;
+  /** Set if the cause follows from this step. A shortened trace keeps it. */
+  readonly isDecisive?: true | undefined;
 }
 export const TRACE_STEP_KINDS = [
   "accepted",
@@ -102,6 +104,8 @@ export const TRACE_STEP_KINDS = [
   "fetch",
   "call",
   "commit",
+  "exit",
+  "rebalance",
   "stall",
   "check",
 ] as const;

@@ -32,19 +32,12 @@ export interface ShownGroup extends FindingGroup {
   readonly trial?: Part | DistinctFailure;
 }
 
-/**
- * The causes that the requests only suggest (1), or that merely say when a record vanished (2). One mistake often shows
- * under several causes, and then the fix of a cause that the requests prove is the most likely to remove them all.
- */
-const VAGUENESS: Partial<Record<Finding["causeCode"], 1 | 2>> = {
-  "committed-before-interruption": 1,
-  "interrupted-before-retry": 1,
-  "committed-without-result": 2,
-  "dropped-after-restart": 2,
-  "dropped-while-dependency-failed": 2,
-  "rejected-after-acceptance": 2,
-  "unsent-during-fault": 2,
-};
+/** A loss without a fault comes first, because it also happens in production every day. One that nothing explains comes last. */
+function rankOfCause({ causeCode }: Finding): number {
+  return (
+    Number(causeCode.endsWith("-without-output")) - Number(causeCode.endsWith("-without-fault"))
+  );
+}
 
 /** Returns the findings that fail a run. */
 export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
@@ -138,7 +131,7 @@ function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]):
     difference(({ severity }) => SEVERITIES.indexOf(severity)) ||
     difference(({ fix }) => Number(fix.changes.length === 0)) ||
     difference(({ kind }) => FINDING_KINDS.indexOf(kind)) ||
-    difference(({ causeCode }) => VAGUENESS[causeCode] ?? 0) ||
+    difference(rankOfCause) ||
     totalOf(b) - totalOf(a)
   );
 }

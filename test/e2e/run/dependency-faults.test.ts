@@ -24,7 +24,7 @@ test("a consumer that ignores a 503 loses that id, and one lost response repeats
     {
       kind: "missing",
       count: 1,
-      causeCode: "call-abandoned",
+      causeCode: "committed-after-error",
       fault: { scenario: "dependency-flaky" },
     },
     {
@@ -34,7 +34,7 @@ test("a consumer that ignores a 503 loses that id, and one lost response repeats
       fault: { kind: "dependency-lost-response" },
     },
   ]);
-  expect(report.findings[0]?.trace.outcome).toContain(
-    "POST at PAYMENT_URL failed with 503; the group committed past it",
+  expect(report.findings[0]?.cause).toContain(
+    "POST call to PAYMENT_URL with these records failed with 503",
   );
 });

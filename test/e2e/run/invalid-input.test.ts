@@ -29,6 +29,6 @@ describe.concurrent("an invalid record", () => {
     const command = [...PIPELINE_WORDS, "--on-invalid", "drop-batch"];
     const report = await run({ ...PIPELINE, command });
     expect([report.verdict, kindsOf(report)]).toEqual(["failed", ["missing"]]);
-    expect(report.findings[0]?.causeCode).toBe("dropped-with-irregular");
+    expect(report.findings[0]?.causeCode).toBe("committed-beside-irregular-input");
   });
 });

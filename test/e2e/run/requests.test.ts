@@ -31,7 +31,7 @@ function runShop(folder: string, dropped: number, idAt?: string[]) {
 test.concurrent.for([
   { dropped: 0, verdict: "passed", findings: [] },
   // Each record has a quantity of 8, and that of order 7 has cart 8.
-  { dropped: 8, verdict: "failed", findings: [{ sampleIds: ["8"], lastSeen: "never-sent" }] },
+  { dropped: 8, verdict: "failed", findings: [{ sampleIds: ["8"], lastSeen: "accepted" }] },
 ])("a feed of requests follows the serial ids of a shop: $verdict", async (each, { folder }) => {
   const report = await runShop(folder, each.dropped, ["/order_id"]);
   expect(report.verdict).toBe(each.verdict);

@@ -21,7 +21,7 @@ test.concurrent("a consumer that skips the records whose schema it cannot fetch 
   for (const finding of report.findings) {
     expect(finding).toMatchObject({
       kind: "missing",
-      causeCode: "dropped-without-schema",
+      causeCode: "committed-after-error",
       fault: { kind: "dependency-error", scenario: "schema-registry-error" },
       fix: { changes: ["retry-schema-lookup"] },
     });

@@ -56,7 +56,7 @@ describe.concurrent("a described service", () => {
     const report = await run({ ...PIPELINE, command, faults, recoveryTimeoutMs: 3_000 });
     expect(report.run.scenarios[0]?.steps[0]).toMatch(/^A commit passed offset \d+ of orders-/);
     expect(new Set(report.findings.map(({ causeCode }) => causeCode))).toEqual(
-      new Set(["committed-before-interruption"]),
+      new Set(["exited-after-commit"]),
     );
   });
 

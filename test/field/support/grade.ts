@@ -83,8 +83,16 @@ export function flawOf(variant: Variant, { outcome, hasRightCause }: Grade): str
   return hasRightCause === false ? `wrong cause: ${right}` : undefined;
 }
 
-/** Returns how a grade is worse than the recorded one, or null. Without a record, the outcome and the counts must be right. */
-export function regressionOf(recorded: Grade | undefined, now: Grade): string | null {
+/**
+ * Returns how a grade is worse than the recorded one, or null. Without a record, the outcome and the counts must be right.
+ * In the core, the cause must always be.
+ */
+export function regressionOf(
+  recorded: Grade | undefined,
+  now: Grade,
+  isCore = false,
+): string | null {
+  if (isCore && now.hasRightCause === false) return `the cause is wrong: ${now.errors.join(", ")}`;
   if (recorded === undefined) {
     if (!isRight(now.outcome)) return `${now.outcome}, and no result is recorded`;
     return now.hasTrueCounts === false ? "the counts do not equal the truth" : null;

@@ -71,8 +71,8 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: an absent id is not reported unless the application has stalled",
     file: "harness/checks/findings/missing.ts",
-    from: "else missing.add(index, sighting.lastSeen, place, failOn);",
-    to: "",
+    from: "missing.push(placed);",
+    to: "continue;",
   },
   {
     name: "miss: every input is taken for a probe, which need not arrive",
@@ -95,7 +95,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "false finding: the inputs that wait in a stuck partition count as missing",
     file: "harness/checks/findings/missing.ts",
-    from: " || sightings.isAwaitingCommit(journey)",
+    from: " || trails.isAwaitingCommit(journey)",
     to: "",
   },
   {

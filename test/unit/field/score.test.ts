@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { readRunFile } from "../../../src/cli/run/run-file.ts";
+import { ENDINGS, EVENTS } from "../../../src/harness/checks/fate.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
 import { gradeOf, regressionOf, type Result } from "../../field/support/grade.ts";
@@ -26,7 +27,7 @@ const CLEAN: Truth = {
   idleMs: 0,
   isStalled: false,
 };
-const LOSS = "missing call-abandoned";
+const LOSS = "missing committed-after-error";
 
 /** A run whose report counts one missing input. Each error is "KIND CAUSE", or "KIND CAUSE TOPIC". */
 function runOf(
@@ -67,7 +68,13 @@ describe("the corpus", () => {
   test("names only cause codes that exist", () => {
     const source = readFileSync("src/harness/checks/cause.ts", "utf8");
     const codes = ALL.flatMap((each) => (each.verdict === "failed" ? each.causeCodes : []));
-    expect(codes.filter((code) => !new RegExp(` "?${code}"?:`).test(source))).toEqual([]);
+    const fates = ENDINGS.flatMap((ending) =>
+      (ending === "exited" ? ["after-commit", "after-acceptance"] : Object.values(EVENTS)).map(
+        (event) => `${ending}-${event}`,
+      ),
+    );
+    const named = codes.filter((code) => !fates.includes(code));
+    expect(named.filter((code) => !new RegExp(` "?${code}"?:`).test(source))).toEqual([]);
   });
 
   test("has a result for the whole core, and the page that the results generate", () => {
@@ -120,7 +127,7 @@ describe("a grade", () => {
 
   test("has the right cause only if every error has it, and true counts only if they are exact", () => {
     expect(FOUND).toMatchObject({ hasRightCause: true, hasTrueCounts: true });
-    const run = runOf("failed", [LOSS, "missing never-fetched"], { missing: 1 });
+    const run = runOf("failed", [LOSS, "missing sought-past"], { missing: 1 });
     expect(gradeOf(FAULTY, run, {})).toMatchObject({ hasRightCause: false, hasTrueCounts: false });
   });
 
@@ -142,6 +149,11 @@ describe("a grade", () => {
     [MISSED, { ...FOUND, hasRightCause: false }, false],
   ])("is compared with the recorded one (%#)", (recorded, now, isWorse) => {
     expect(regressionOf(recorded, now) !== null).toBe(isWorse);
+  });
+
+  test("of the core needs the right cause, whatever is recorded", () => {
+    const wrong = { ...FOUND, hasRightCause: false };
+    expect(regressionOf(wrong, wrong, true)).toContain("the cause is wrong");
   });
 });
 

@@ -1,13 +1,13 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { DeleteRecordsEvent, LedgerEvent, OffsetFetchEvent } from "../../timeline/events.ts";
 import type { AuditSource } from "../../timeline/source.ts";
+import { Activity } from "./activity.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
-import { FailedCalls } from "./failed-calls.ts";
 import { RepeatedCalls } from "./repeated-calls.ts";
-import { Frameworks } from "./frameworks.ts";
+import { Fetches } from "./fetches.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -24,7 +24,6 @@ export class Evidence {
   readonly cluster: ClusterHistory;
   readonly logs: LogIndexes;
   readonly clients = new Clients();
-  #frameworks: Frameworks | undefined;
   readonly producers = new Producers();
   readonly overwrites: Overwrites;
   readonly consumers: Consumers;
@@ -42,7 +41,8 @@ export class Evidence {
   /** For a sampled history, the arrival of the first stored send of each leader epoch. */
   readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
   readonly #sends: SendReader;
-  #failedCalls: FailedCalls | undefined;
+  #activity: Activity | undefined;
+  #fetches: Fetches | undefined;
   #repeatedCalls: RepeatedCalls | undefined;
 
   constructor(source: AuditSource) {
@@ -57,8 +57,8 @@ export class Evidence {
   }
 
   /** It takes a pass over the run's events, which an audit without findings never makes. */
-  get failedCalls(): FailedCalls {
-    return (this.#failedCalls ??= new FailedCalls(this.source.runEvents()));
+  get activity(): Activity {
+    return (this.#activity ??= new Activity(this.source.runEvents()));
   }
 
   /** It takes a pass over the run's events, and is built on first use. */
@@ -108,9 +108,9 @@ export class Evidence {
     );
   }
 
-  /** It takes a pass over the run's events, which only the advice for a consumer needs. */
-  get frameworks(): Frameworks {
-    return (this.#frameworks ??= new Frameworks(this.source.runEvents()));
+  /** It is built on first use too. */
+  get fetches(): Fetches {
+    return (this.#fetches ??= new Fetches(this.source.events(), this.logs));
   }
 
   #read(event: LedgerEvent): void {

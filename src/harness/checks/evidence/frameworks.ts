@@ -37,16 +37,14 @@ export class Frameworks {
   readonly #byProcess = new Map<string, Set<Framework>>();
   readonly #processesByClientId = new Map<string | null, Set<string>>();
 
-  constructor(events: Iterable<RunEvent>) {
-    for (const event of events) {
-      if (event.kind === "request")
-        getOrCreate(this.#processesByClientId, event.request.clientId, () => new Set<string>()).add(
-          event.process,
-        );
-      if (event.kind !== "output") continue;
-      for (const framework of namedIn(event.text))
-        getOrCreate(this.#byProcess, event.process, () => new Set<Framework>()).add(framework);
-    }
+  read(event: RunEvent): void {
+    if (event.kind === "request")
+      getOrCreate(this.#processesByClientId, event.request.clientId, () => new Set<string>()).add(
+        event.process,
+      );
+    if (event.kind !== "output") return;
+    for (const framework of namedIn(event.text))
+      getOrCreate(this.#byProcess, event.process, () => new Set<Framework>()).add(framework);
   }
 
   /** Returns undefined unless exactly one framework fits. */

@@ -12,7 +12,10 @@ import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
 import { clientFix } from "./fix.ts";
 import { mainFaultOf } from "./nearby-fault.ts";
-import type { ClientChange, Cause, Library } from "../cause.ts";
+import { fixOf } from "./principles.ts";
+import { sightingOfSend } from "./writes.ts";
+import type { Library } from "../cause.ts";
+import { causeOf, type Fate } from "../fate.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
@@ -149,29 +152,35 @@ function explain(
   maxAttempts: number,
 ): Explanation {
   const fault = faultBehindFailure(evidence, last);
-  const { error } = last;
-  const because = (cause: Cause, ...changes: ClientChange[]): Explanation => ({
-    fault,
-    cause,
-    fix: clientFix(evidence, last.clientId, [...changes, "check-results"]),
-  });
-  const earlierError = evidence.producers.errorBehindGap(last);
-  if (!isRetriable(last)) return because({ code: "not-retriable", error, earlierError });
-  const exit = interruptionOf(evidence, last, fault);
-  if (exit !== null)
-    return {
-      ...because({ code: "interrupted-before-retry", error }, "flush-on-exit"),
-      fault: exit,
-    };
-  if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs)
-    return because({ code: "retried-for-minutes", error });
-  if (
-    sends.length > MAX_LIMITED_ATTEMPTS ||
-    (sends.length < maxAttempts && mayHaveTimedOut(evidence, sends, fault))
-  )
-    return because({ code: "deadline-passed", error }, "delivery-timeout");
-  if (sends.length < maxAttempts) return because({ code: "retry-omitted", error });
-  return because({ code: sends.length > 1 ? "out-of-retries" : "not-retried", error }, "retries");
+  const exit = isRetriable(last) ? interruptionOf(evidence, last, fault) : null;
+  const fate: Fate = {
+    ...sightingOfSend(evidence, last).facts,
+    // A gap in the sequence numbers is only the effect of the preceding batch's error.
+    error: evidence.producers.errorBehindGap(last) ?? last.error,
+    releasedBy: "acceptance",
+    ...(exit === null
+      ? { ending: "dropped", retries: retriesOf(evidence, last, sends, maxAttempts) }
+      : { ending: "exited" }),
+  };
+  const fix = fixOf(evidence, fate, { producer: last.clientId });
+  return { fault: exit ?? fault, cause: causeOf(fate), fix };
+}
+
+function retriesOf(
+  evidence: Evidence,
+  last: Send,
+  sends: readonly Send[],
+  maxAttempts: number,
+): Fate["retries"] {
+  if (!isRetriable(last)) return "not-retriable";
+  // No config is to blame if a producer has retried for minutes.
+  if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs) return undefined;
+  if (sends.length > MAX_LIMITED_ATTEMPTS) return "timed-out";
+  if (sends.length < maxAttempts)
+    return mayHaveTimedOut(evidence, sends, faultBehindFailure(evidence, last))
+      ? "timed-out"
+      : "omitted";
+  return sends.length > 1 ? "used-up" : "none";
 }
 
 /** Returns the fault on the application that began before a send's retry was due, or during which the send failed. */

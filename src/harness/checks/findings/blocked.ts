@@ -1,7 +1,6 @@
 // The findings about invalid and unusual inputs.
 import { type IrregularVariant, isInvalid } from "../../timeline/variants.ts";
 import type { Fix } from "../cause.ts";
-import type { Deliveries } from "../deliveries.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { journeysOf } from "../evidence/journeys.ts";
@@ -9,9 +8,9 @@ import type { LogIndex } from "../evidence/log-index.ts";
 import { isComplaint, messagesIn } from "../output/messages.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import type { Explanation, Findings } from "./findings.ts";
+import type { Findings } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import { Sightings } from "./last-seen.ts";
+import { Trails } from "../evidence/trails.ts";
 
 /** Reports the blocks that the liveness check has found. Every reader of a compacted topic must expect tombstones. */
 export function findBlocked(
@@ -72,7 +71,7 @@ export function findPassedOver(
       log: evidence.logs.ofInput(deliveries, input),
       clientId: null,
       group: null,
-      lastSeen: deliveries.irregular.isCommitted(input) === true ? "committed" : undefined,
+      lastSeen: deliveries.irregular.isCommitted(input) === true ? "fetched" : undefined,
       missingFrom: arrivals.sinksLacking(input).map(({ name }) => name),
       explanation: {
         fault: null,
@@ -85,19 +84,6 @@ export function findPassedOver(
   }
 }
 
-/** Blames a missing input on an irregular one of the same step, unless a fault has followed that. */
-export function explainNeighbour(
-  { irregular, acceptedMs }: Deliveries,
-  input: number,
-  otherwise: Explanation,
-): Explanation {
-  const neighbour = irregular.neighbourOf(input);
-  if (neighbour === undefined || otherwise.cause.code === "started-at-end") return otherwise;
-  if ((otherwise.fault?.startMs ?? 0) > (acceptedMs[neighbour.step.first] ?? 0)) return otherwise;
-  const cause = { code: "dropped-with-irregular", variant: neighbour.variant } as const;
-  return { fault: null, cause, fix: generalFix("spare-neighbours") };
-}
-
 /** Whether the application has complained about an input, or has written it to a topic such as one for dead letters. */
 function isRejected(evidence: Evidence, arrivals: Arrivals, input: number): boolean {
   const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
@@ -108,8 +94,8 @@ function isRejected(evidence: Evidence, arrivals: Arrivals, input: number): bool
     if (isNear && isComplaint(message)) return true;
     if (arrivals.matcher.find(message.lines.join("\n")).includes(input)) return true;
   }
-  const sightings = new Sightings(evidence, arrivals);
+  const trails = new Trails(evidence, arrivals);
   return [...journeysOf(evidence, arrivals, [input])].some(
-    ([, journey]) => sightings.unnamedTopicOf(journey) !== undefined,
+    ([, journey]) => trails.unnamedTopicOf(journey) !== undefined,
   );
 }

@@ -1,6 +1,11 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { WrongOutput } from "../aggregate.ts";
+import type { Call } from "../calls.ts";
+import type { Exit } from "../evidence/activity.ts";
+import type { Copy } from "../evidence/histories.ts";
+import type { LastSeen } from "../fate.ts";
+import type { IrregularInput } from "../irregular-inputs.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
@@ -8,7 +13,6 @@ import { toFaultEvent } from "../evidence/timeline.ts";
 import type { Cause, Fix } from "../cause.ts";
 import {
   type FaultEvent,
-  type LastSeen,
   FINDING_KINDS,
   type FindingKind,
   type OffsetRange,
@@ -58,7 +62,18 @@ export interface Explanation {
   readonly fault: LedgerFault | null;
   readonly cause: Cause;
   readonly fix: Fix;
+  /** The input from whose trail the cause was read. The finding's trace follows it, and always shows the clues. */
+  readonly proof?: { readonly input: number; readonly clues: readonly Clue[] };
 }
+
+/** An event that has decided a cause. A bare time stands for a request that every trace has. */
+export type Clue =
+  | { readonly timeMs: number; readonly afterGap?: Copy }
+  | { readonly call: Call }
+  | { readonly otherCall: Call }
+  | { readonly exit: Exit }
+  | { readonly rebalanceMs: number }
+  | { readonly neighbour: IrregularInput };
 
 /** A record that a leader had, and that the final log lacks. */
 export interface Loss {

@@ -1,8 +1,6 @@
 import type { ClientChange, Fix, GeneralChange, Library } from "../cause.ts";
-import { getOrCreate } from "../evidence/collections.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import type { LogIndex } from "../evidence/log-index.ts";
 
 /** No common auto-commit interval is shorter: sarama's default is one second. */
 const MIN_AUTO_COMMIT_MS = 900;
@@ -10,7 +8,6 @@ const MIN_AUTO_COMMIT_MS = 900;
 const STEADY = { minShare: 0.25, maxRatio: 1.05 };
 /** The libraries whose auto-commit can commit a record that the application is still working on. */
 const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
-  "unknown",
   "java",
   "librdkafka",
   "franz-go",
@@ -26,6 +23,9 @@ const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "retry-schema-lookup",
   "set-aside-invalid",
 ] as const);
+
+/** The results of `commitsOnTimer`, which each missing record needs. */
+const timers = new WeakMap<GroupProgress, boolean>();
 
 /** Returns a fix that is the same for every client. */
 export function generalFix(...changes: GeneralChange[]): Fix {
@@ -46,32 +46,18 @@ export function clientFix(
   );
   const fix = { changes: [...open, ...general], library: open.length > 0 ? library : null };
   if (clientId === null || !open.some((change) => FRAMEWORK_CHANGES.has(change))) return fix;
-  const framework = evidence.frameworks.of(clientId, library);
+  const framework = evidence.activity.frameworks.of(clientId, library);
   return framework === undefined ? fix : { ...fix, framework };
 }
 
 /** Returns the fix for a group that has committed records before it had processed them. */
 export function commitFix(evidence: Evidence, progress: GroupProgress): Fix {
   const clientId = consumerOf(progress);
-  const isEager = EAGER_COMMITTERS.has(libraryOf(evidence, clientId)) && commitsOnTimer(progress);
+  const hasTimer = timers.get(progress) ?? commitsOnTimer(progress);
+  timers.set(progress, hasTimer);
+  const isEager = hasTimer && EAGER_COMMITTERS.has(libraryOf(evidence, clientId));
   const change = isEager ? "no-auto-commit" : "commit-after-processing";
   return clientFix(evidence, clientId, [change]);
-}
-
-/** The results of `groupFix`, which is called for each missing record. */
-const groupFixes = new WeakMap<LogIndex, Map<string | null, Fix>>();
-
-/** Like `commitFix`, for a group that is known by its name. */
-export function groupFix(evidence: Evidence, log: LogIndex, group: string | null): Fix {
-  const byGroup = groupFixes.get(log) ?? new Map<string | null, Fix>();
-  groupFixes.set(log, byGroup);
-  return getOrCreate(byGroup, group, () => {
-    const all = evidence.consumers.progressOn(log, evidence.transactions);
-    const progress = all.find((each) => each.group === group);
-    return progress === undefined
-      ? clientFix(evidence, null, ["commit-after-processing"])
-      : commitFix(evidence, progress);
-  });
 }
 
 function libraryOf({ clients }: Evidence, clientId: string | null): Library {

@@ -1,127 +1,131 @@
-import type { Evidence } from "../evidence/evidence.ts";
-import type { Send } from "../evidence/sends.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
-import { clientFix, generalFix, groupFix, typicalProducer } from "./fix.ts";
-import type { Fix } from "../cause.ts";
-import { faultBehindFailure } from "./failure-cause.ts";
-import type { Explanation } from "./findings.ts";
-import type { StoredSighting } from "./last-seen.ts";
-import {
-  faultNear,
-  handoverAt,
-  hasExitedBetween,
-  interruptionAfter,
-  isInterruption,
-  mainFaultOf,
-  restartBetween,
-} from "./nearby-fault.ts";
+// Explains the missing records together, so that one mistake gives one error.
+import { groupBy } from "../../../base/group-by.ts";
+import { partitionPoint } from "../evidence/collections.ts";
+import type { Trail, Trails } from "../evidence/trails.ts";
+import { causeOf, type Fate } from "../fate.ts";
+import { explainTooLarge } from "./failure-cause.ts";
+import type { Reading } from "./fate.ts";
+import type { Explanation, Tally } from "./findings.ts";
+import { clientFix, generalFix } from "./fix.ts";
+import { fixOf } from "./principles.ts";
 
-// The causes of missing records that no finding at the brokers explains.
-
-const READ_TRACE = generalFix("read-trace");
+/** An input that has not arrived. */
+export interface Absentee extends Reading {
+  readonly trail: Trail;
+  /** The finding at the brokers that has the same record. */
+  readonly known: Tally | undefined;
+}
 
 /**
- * `areIdsVisible` tells whether the ledger would show an id if it had been sent, and `isAmongLast` that no
- * later id has arrived.
+ * Returns a function that explains each of these records. A record whose own trail proves nothing shares the fate of one
+ * in the same unbroken series of losses whose trail does, or else of one that has vanished without any fault.
  */
-export function explainUnsent(
-  evidence: Evidence,
-  fault: LedgerFault | null,
-  {
-    areIdsVisible,
-    isAmongLast,
-  }: { readonly areIdsVisible: boolean; readonly isAmongLast: boolean },
-): Explanation {
-  if (!areIdsVisible) return { fault, cause: { code: "ids-not-visible" }, fix: READ_TRACE };
-  if (fault === null && !isAmongLast)
-    return { fault, cause: { code: "unsent-without-fault" }, fix: READ_TRACE };
-  const clientId = typicalProducer(evidence);
-  if (fault !== null && !isInterruption(fault))
-    return { fault, cause: { code: "unsent-during-fault" }, fix: waitingFix(evidence, clientId) };
-  return {
-    fault,
-    cause: { code: fault === null ? "unsent-at-exit" : "unsent-at-interruption" },
-    fix: clientFix(evidence, clientId, ["flush-on-exit"], "keep-until-ack"),
+export function explainerOf(
+  trails: Trails,
+  all: readonly Absentee[],
+): (absentee: Absentee) => Explanation {
+  const { deliveries } = trails.arrivals;
+  const seriesOf = ({ trail }: Absentee) => `${deliveries.partitionOf(trail.input)} ${trail.next}`;
+  const series = [...groupBy(all, seriesOf)];
+  const quiet = series
+    .filter(([, members]) => !members.some((each) => isProven(each) || hasExited(each)))
+    .map(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
+  const unprovoked = groupBy(quiet.flat(), ({ fate }) => fate.lastSeen);
+  const instead = areReplaced(trails, quiet.flat()) ? "next-record" : undefined;
+  // An exit is no coincidence if it has cost more records in a row than vanish without a fault.
+  const maxQuiet = quiet.reduce((max, { length }) => Math.max(max, length), 0);
+  const models = new Map(
+    series.map(([key, members]) => [
+      key,
+      // The loss of a record by the cluster says nothing about what the application did with its neighbours.
+      members.find((each) => isProven(each) && each.known?.incident.kind !== "lost") ??
+        (members.length > maxQuiet ? members.find(hasExited) : undefined),
+    ]),
+  );
+
+  return (absentee) => {
+    if (isProven(absentee)) return explainByItself(trails, absentee) ?? explain(trails, absentee);
+    const [model, other] = [
+      models.get(seriesOf(absentee)),
+      unprovoked.get(absentee.fate.lastSeen)?.[0],
+    ];
+    if (model !== undefined || other === undefined) return explain(trails, model ?? absentee);
+    return explain(trails, absentee.fate.event === "no-fault" ? absentee : other, instead);
   };
 }
 
-/** `acceptedMs` has the times of all inputs with the id. */
-export function explainReusedId(evidence: Evidence, acceptedMs: readonly number[]): Explanation {
-  const [firstMs = 0, lastMs = 0] = [acceptedMs[0], acceptedMs.at(-1)];
-  const fault = evidence.cluster.applicationFault(firstMs, lastMs) ?? faultNear(evidence, lastMs);
-  return { fault, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
+function isProven({ isCircumstantial, known }: Absentee): boolean {
+  return !isCircumstantial || known !== undefined;
 }
 
-/** The application has reported the failure, so no retry or flush closes the gap between its two writes. */
-export function asDualWrite({ fault }: Explanation): Explanation {
-  return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
+function hasExited({ fate }: Absentee): boolean {
+  return fate.ending === "exited";
 }
 
-/** Under acks=0, there is no acknowledgement to wait for. */
-function waitingFix(evidence: Evidence, clientId: string | null): Fix {
-  const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));
-  return clientFix(evidence, clientId, lacksAcks ? ["acks-all"] : [], "wait-for-ack");
+/** Whether most of these records have a neighbour that has arrived more than once. */
+function areReplaced({ arrivals }: Trails, absentees: readonly Absentee[]): boolean {
+  const repeated = arrivals.sinks
+    .flatMap(({ repeats }) => [...repeats.keys()])
+    .sort((a, b) => a - b);
+  const replaced = absentees.filter(
+    ({ trail: { input, previous = input, next = input } }) =>
+      (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next,
+  );
+  return replaced.length > absentees.length / 2;
 }
 
-export function explainRejected(evidence: Evidence, send: Send): Explanation {
-  return {
-    fault: mainFaultOf(evidence, faultBehindFailure(evidence, send)),
-    cause: { code: "rejected-after-acceptance", error: send.error },
-    fix: waitingFix(evidence, send.clientId),
+/** An oversized record may be dropped on purpose. That does not excuse its neighbours. */
+function explainByItself({ evidence }: Trails, { trail: { write } }: Absentee): Explanation | null {
+  return write === undefined ? null : explainTooLarge(evidence, write.send);
+}
+
+function explain(trails: Trails, absentee: Absentee, instead?: Fate["instead"]): Explanation {
+  const [{ evidence, arrivals }, { trail, known, fault, clues }] = [trails, absentee];
+  const { input, source, write } = trail;
+  const atBrokers = known?.incident.explanation ?? explainLateStart(trails, absentee);
+  if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;
+  const isPartial = arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
+  const fate: Fate = {
+    ...absentee.fate,
+    retries: atBrokers && "retries" in atBrokers.cause ? atBrokers.cause.retries : undefined,
+    instead: isPartial ? "fewer-outputs" : instead,
   };
+  const fix = fixOf(evidence, fate, {
+    consumer: source?.clientId,
+    progress: source?.progress,
+    producer: write?.send.clientId,
+  });
+  return { fault, cause: causeOf(fate), fix, proof: { input, clues } };
 }
 
-export function explainUnreadable(evidence: Evidence, send: Send): Explanation {
-  const fault = faultNear(evidence, send.resultMs);
-  if (send.transactionalId === null)
-    return { fault, cause: { code: "log-not-found" }, fix: READ_TRACE };
-  const fix = generalFix("wait-for-transaction");
-  return { fault, cause: { code: "transaction-not-repeated" }, fix };
+/** A group that has not committed yet has no `skipped` finding. */
+function explainLateStart(
+  { evidence }: Trails,
+  { trail: { source } }: Absentee,
+): Explanation | undefined {
+  if (source?.fetchesMs.length !== 0) return undefined;
+  const clientId = evidence.consumers.clientThatJumpedPast(source.log, source.offset);
+  if (clientId === undefined) return undefined;
+  const fix = clientFix(evidence, clientId, ["earliest"]);
+  return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
 }
 
-/** Begins a fix with the flush that a handover lacked. A framework makes that commit itself. */
-function withFlush(fix: Fix, handover: "shutdown" | "revocation" | null): Fix {
-  if (handover === null || fix.framework !== undefined) return fix;
-  return { ...fix, changes: [`flush-at-${handover}`, ...fix.changes] };
-}
-
-export function explainUnconsumed(
-  evidence: Evidence,
-  { lastSeen, commit, nextCommit, log, offset, group }: StoredSighting,
-  acceptedMs: number,
-): Explanation {
-  const fault = faultNear(evidence, acceptedMs);
-  if (lastSeen === "stored") {
-    const jumper = evidence.consumers.clientThatJumpedPast(log, offset);
-    if (jumper !== undefined) {
-      const fix = clientFix(evidence, jumper, ["earliest"]);
-      return { fault, cause: { code: "started-at-end" }, fix };
-    }
-    const fix = generalFix("check-assignment");
-    return { fault, cause: { code: "never-fetched", isCommitted: commit !== undefined }, fix };
+/** Returns the explanation of a record whose trail cannot be trusted or is beside the point, and otherwise undefined. */
+export function explainWithoutTrail(
+  { evidence, arrivals }: Trails,
+  { trail: { input }, fate, fault, known }: Absentee,
+  areIdsVisible: boolean,
+): Explanation | undefined {
+  const { deliveries } = arrivals;
+  // The application has reported the failure, so no retry or flush closes the gap between its two writes.
+  if (arrivals.statusOf(input).reason === "dual-write" && known?.incident.kind !== "lost")
+    return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
+  const timesMs = deliveries.withSameId(input).map((each) => deliveries.acceptedMs[each] ?? 0);
+  if (timesMs.length > 1) {
+    const restart = evidence.cluster.applicationFault(timesMs[0] ?? 0, timesMs.at(-1) ?? 0);
+    return { fault: restart, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
   }
-  if (commit === undefined)
-    return { fault, cause: { code: "fetched-without-result" }, fix: READ_TRACE };
-  // A process that has exited before its next commit may still have been working on the record, rather than skipping it.
-  const hasExited = hasExitedBetween(evidence, commit.timeMs, nextCommit?.timeMs ?? Infinity);
-  const restart = hasExited ? null : restartBetween(evidence, acceptedMs, commit.timeMs);
-  if (restart !== null)
-    return {
-      fault: restart,
-      cause: { code: "dropped-after-restart" },
-      fix: generalFix("mark-after-ack"),
-    };
-  const fix = groupFix(evidence, log, group);
-  const interruption = interruptionAfter(evidence, commit.timeMs);
-  if (interruption !== null)
-    return {
-      fault: interruption,
-      cause: { code: "committed-before-interruption" },
-      fix: withFlush(fix, handoverAt(evidence, commit.timeMs, interruption)),
-    };
-  return {
-    fault,
-    cause: { code: "committed-without-result" },
-    fix: fault === null && !hasExited ? READ_TRACE : fix,
-  };
+  const isUneventful = fate.ending === "dropped" && ["nothing", "no-fault"].includes(fate.event);
+  if (areIdsVisible || fate.lastSeen !== "accepted" || !isUneventful) return undefined;
+  return { fault, cause: { code: "ids-not-visible" }, fix: generalFix() };
 }

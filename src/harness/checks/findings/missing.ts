@@ -1,48 +1,32 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { Send } from "../evidence/sends.ts";
-import type { FindingKind, LastSeen } from "../types.ts";
-import { endOf } from "../calls.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
+import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import {
-  type IdentifiedAttempt,
-  isReadable,
-  type Journey,
-  journeysOf,
-} from "../evidence/journeys.ts";
+import type { Attempt } from "../evidence/histories.ts";
+import { emptyJourney, isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
-import { explainNeighbour, findPassedOver } from "./blocked.ts";
-import { explainFailedCall } from "./call-cause.ts";
+import { type Trail, Trails } from "../evidence/trails.ts";
+import type { Stall } from "../liveness/types.ts";
+import { findPassedOver } from "./blocked.ts";
 import type { RunEvidence } from "./check.ts";
 import { explainTooLarge } from "./failure-cause.ts";
+import { readFate } from "./fate.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
-import { type Sighting, Sightings } from "./last-seen.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
-import {
-  asDualWrite,
-  explainRejected,
-  explainReusedId,
-  explainUnconsumed,
-  explainUnreadable,
-  explainUnsent,
-} from "./missing-cause.ts";
-import { faultNear, isInterruption } from "./nearby-fault.ts";
+import { type Absentee, explainerOf, explainWithoutTrail } from "./missing-cause.ts";
 import { tallyOfStall } from "./stalled.ts";
 
 /** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
 const SAMPLE_COUNT = 20;
 
-/** The place at which an id was last seen, in the terms of a finding. */
-interface Place extends Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
+/** An absent input, and the place at which it was lost in the terms of a finding. */
+interface Placed extends Absentee, Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
   readonly timeMs: number;
-  /** The finding at the brokers that has the same record. */
-  readonly known: Tally | undefined;
-  readonly explain: () => Explanation;
+  /** Whether that is a record which a group has fetched and committed. */
+  readonly isCommitted: boolean;
 }
-
-const NOWHERE = { log: null, clientId: null, group: null, offset: null, known: undefined };
 
 /**
  * Accounts for each required or excused id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
@@ -90,202 +74,175 @@ function withoutArrived(arrivals: Arrivals, journey: Journey): Journey {
 
 function addAbsentIds(
   evidence: Evidence,
-  { stalls, lagStalls, failOn }: RunEvidence,
+  run: RunEvidence,
   arrivals: Arrivals,
   findings: Findings,
 ): void {
-  const { deliveries, newestArrived, uncertain, isFinal, timedOut } = arrivals;
+  const { deliveries, uncertain, isFinal, timedOut } = arrivals;
   const certain = [...arrivals.absent, ...arrivals.excused]
-    .filter((index) => (isFinal || timedOut.has(index)) && !uncertain.has(index))
+    .filter((input) => (isFinal || timedOut.has(input)) && !uncertain.has(input))
     .sort((a, b) => a - b);
   if (certain.length === 0) return;
-  const isReused = (index: number): boolean => deliveries.withSameId(index).length > 1;
-  const absent = certain.filter((index) => !isReused(index));
-  const sightings = new Sightings(evidence, arrivals);
-  const missing = new MissingRecords(evidence, arrivals, findings);
-  for (const index of certain.filter(isReused)) missing.addReused(index);
-  const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
-  const stall = onHealthyCluster.find(({ resumedAt }) => resumedAt === undefined);
-  const stallOf = (index: number, journey: Journey, { known, group }: Place): Tally | null => {
-    if (known?.incident.kind === "lost") return null;
-    // The restart of a stalled process loses the input that was waiting in its memory.
-    const ended = onHealthyCluster.find(
-      ({ firstWaiting = Infinity, resumedAt = 0 }) => firstWaiting <= index && index < resumedAt,
-    );
-    if (ended !== undefined) return tallyOfStall(evidence, stalls, ended, findings);
-    if (stall !== undefined) {
-      const isPending = index > newestArrived || sightings.isAwaitingCommit(journey);
-      return isPending ? tallyOfStall(evidence, stalls, stall, findings) : null;
-    }
-    const lagStall = lagStalls.find((each) => each.group === group);
-    return lagStall !== undefined && sightings.isAwaitingCommit(journey)
-      ? tallyOfStall(evidence, [lagStall], lagStall, findings)
-      : null;
-  };
-  const sample = arrivals.sinks.flatMap(({ inputs }) => inputs.slice(0, SAMPLE_COUNT));
-  missing.areIdsVisible =
-    !evidence.source.hasMissingEvents &&
-    [...journeysOf(evidence, arrivals, sample)].some(([, { attempts }]) => attempts.length > 0);
-  for (const [index, whole] of journeysOf(evidence, arrivals, absent)) {
-    missing.areIdsVisible ||= whole.attempts.length > 0 && !evidence.source.hasMissingEvents;
-    const isPartial = deliveries.sinks.some((sink) => sink.finalCount(index) > 0);
+  const trails = new Trails(evidence, arrivals);
+  const stallTallies = new Map<Stall, Tally>();
+  // The records with a reused id may be those of another input, so they show nothing about this one.
+  const isReused = (input: number): boolean => deliveries.withSameId(input).length > 1;
+  const missing = certain
+    .filter(isReused)
+    .map((input) => place(trails, input, emptyJourney(), findings));
+  for (const [input, whole] of journeysOf(
+    evidence,
+    arrivals,
+    certain.filter((each) => !isReused(each)),
+  )) {
+    const isPartial = deliveries.sinks.some((sink) => sink.finalCount(input) > 0);
     const journey = isPartial ? withoutArrived(arrivals, whole) : whole;
-    const sighting = sightings.of(journey);
-    if (sighting.lastSeen === "acknowledged" && missing.addIfLostInput(index, sighting.attempt))
-      continue;
-    const place = {
-      ...missing.placeOf(index, sighting),
-      unnamedTopic: sightings.unnamedTopicOf(journey),
-    };
-    const pending = stallOf(index, journey, place);
-    if (pending !== null) pending.addId(deliveries.ids[index], null, place.timeMs);
-    else missing.add(index, sighting.lastSeen, place, failOn);
+    const placed = place(trails, input, journey, findings);
+    if (addIfLostInput(trails, placed.trail, findings)) continue;
+    const stall = stallOf(trails, run, placed, journey);
+    if (stall === undefined) missing.push(placed);
+    else {
+      const tally = getOrCreate(stallTallies, stall, () =>
+        tallyOfStall(evidence, run, stall, findings),
+      );
+      tally.addId(deliveries.ids[input], null, placed.timeMs);
+    }
+  }
+  const [explain, isVisible] = [explainerOf(trails, missing), areIdsVisible(trails, certain)];
+  for (const each of missing) {
+    const explanation = explainWithoutTrail(trails, each, isVisible) ?? explain(each);
+    addMissing(arrivals, run, { ...each, explanation }, findings);
   }
 }
 
-/** Adds absent ids to their findings. */
-class MissingRecords {
-  /** Whether the ledger has shown any id, so that its silence about another means something. */
-  areIdsVisible = false;
-  readonly #evidence: Evidence;
-  readonly #arrivals: Arrivals;
-  readonly #findings: Findings;
-  /** The last id so far that was never sent. Ids are added in the order of their acceptance. */
-  #lastUnsent: { readonly index: number; readonly fault: LedgerFault | null } | undefined;
+/** Whether requests or calls have shown any id, so that their silence about another means something. */
+function areIdsVisible({ evidence, arrivals }: Trails, absent: readonly number[]): boolean {
+  const sample = [absent, ...arrivals.sinks.map(({ inputs }) => inputs)].flatMap((inputs) =>
+    inputs.slice(0, SAMPLE_COUNT),
+  );
+  return (
+    !evidence.source.hasMissingEvents &&
+    [...journeysOf(evidence, arrivals, sample)].some(
+      ([input, { attempts }]) => attempts.length + evidence.activity.callsOf(input).length > 0,
+    )
+  );
+}
 
-  constructor(evidence: Evidence, arrivals: Arrivals, findings: Findings) {
-    this.#evidence = evidence;
-    this.#arrivals = arrivals;
-    this.#findings = findings;
+/** Returns the stall in which an absent input is pending, if it is. */
+function stallOf(
+  trails: Trails,
+  { stalls, lagStalls }: RunEvidence,
+  { trail: { input }, known, group }: Placed,
+  journey: Journey,
+): Stall | undefined {
+  if (known?.incident.kind === "lost") return undefined;
+  const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
+  // The restart of a stalled process loses the input that was waiting in its memory.
+  const ended = onHealthyCluster.find(
+    ({ firstWaiting = Infinity, resumedAt = 0 }) => firstWaiting <= input && input < resumedAt,
+  );
+  if (ended !== undefined) return ended;
+  const lasting = onHealthyCluster.find(({ resumedAt }) => resumedAt === undefined);
+  if (lasting !== undefined) {
+    const isPending = input > trails.arrivals.newestArrived || trails.isAwaitingCommit(journey);
+    return isPending ? lasting : undefined;
   }
+  return lagStalls.find((each) => each.group === group && trails.isAwaitingCommit(journey));
+}
 
-  /** Adds an input that the cluster has lost after it had acknowledged the feed's write. */
-  addIfLostInput(index: number, { send, index: position, isMissing }: IdentifiedAttempt): boolean {
-    const log = this.#evidence.logs.of(send);
-    if (send.clientId !== FEED_CLIENT_ID || !isMissing || log === undefined) return false;
-    const offset = send.baseOffset + position;
-    const tally = tallyOfLostInput(this.#evidence, this.#findings, { log, send, offset });
-    tally.addId(this.#arrivals.deliveries.ids[index], offset, send.arrivalMs);
-    return true;
-  }
+function place(trails: Trails, input: number, journey: Journey, findings: Findings): Placed {
+  const trail = trails.of(input, journey);
+  const reading = readFate(trails, trail);
+  const [{ source, write }, { ending, event }] = [trail, reading.fate];
+  const nowhere: Placed = {
+    ...reading,
+    trail,
+    timeMs: trail.acceptedMs,
+    unnamedTopic: trails.unnamedTopicOf(journey),
+    log: null,
+    offset: null,
+    clientId: null,
+    group: null,
+    known: undefined,
+    isCommitted: false,
+  };
+  const isCommitted = source?.commitMs !== undefined && source.fetchesMs.length > 0;
+  const isInterrupted =
+    reading.fault !== null && (ending === "exited" || event === "second-attempt");
+  // A write that an interruption has cut off did not lose the record: the commit of its input did.
+  if (write !== undefined && !(isCommitted && isInterrupted && lacksResponse(write.send)))
+    return { ...nowhere, ...placeOfWrite(trails.evidence, write, findings) };
+  if (source === undefined) return nowhere;
+  const { log, offset, clientId, progress } = source;
+  const known = findings.tallyAt(log, "skipped", offset);
+  return { ...nowhere, log, offset, clientId, group: progress?.group ?? null, known, isCommitted };
+}
 
-  /** The records with a reused id may be those of another input, so they show nothing about this one. */
-  addReused(index: number): void {
-    const { deliveries } = this.#arrivals;
-    const timesMs = deliveries.withSameId(index).map((each) => deliveries.acceptedMs[each] ?? 0);
-    const timeMs = deliveries.acceptedMs[index] ?? 0;
-    const explain = () => explainReusedId(this.#evidence, timesMs);
-    this.add(index, "never-sent", { ...NOWHERE, timeMs, explain }, []);
-  }
+function lacksResponse({ outcome, error }: Send): boolean {
+  return outcome !== "acknowledged" && error === null;
+}
 
-  placeOf(index: number, sighting: Sighting): Place {
-    const evidence = this.#evidence;
-    const timeMs = this.#arrivals.deliveries.acceptedMs[index] ?? 0;
-    if (sighting.lastSeen === "never-sent") {
-      const fault = this.#faultBehindUnsent(index, timeMs);
-      const explain = () =>
-        explainFailedCall(evidence, index, timeMs, null) ??
-        explainUnsent(evidence, fault, {
-          areIdsVisible: this.areIdsVisible,
-          isAmongLast: index > this.#arrivals.newestArrived,
-        });
-      return { ...NOWHERE, timeMs, explain };
-    }
-    if ("attempt" in sighting) return this.#placeOfAttempt(sighting.attempt);
-    const { log, offset, clientId, group } = sighting;
-    const known = this.#findings.tallyAt(log, "skipped", offset);
-    const explain = () =>
-      (sighting.lastSeen === "committed"
-        ? explainFailedCall(evidence, index, timeMs, sighting)
-        : undefined) ?? explainUnconsumed(evidence, sighting, timeMs);
-    return { log, clientId, group, offset, timeMs, known, explain };
-  }
+function placeOfWrite(evidence: Evidence, { send, index, isMissing }: Attempt, findings: Findings) {
+  const [{ clientId, arrivalMs: timeMs }, log] = [send, evidence.logs.of(send) ?? null];
+  const isAcknowledged = send.outcome === "acknowledged";
+  const hasFinding = isAcknowledged ? isMissing : explainTooLarge(evidence, send) === null;
+  // Under acks=0, a record that the broker has rejected counts as lost.
+  const known = findings
+    .talliesOf(log, isAcknowledged || send.acks === 0 ? "lost" : "abandoned")
+    .find(
+      ({ incident, startMs, endMs }) =>
+        hasFinding && incident.clientId === clientId && startMs <= timeMs && timeMs <= endMs,
+    );
+  const offset = isAcknowledged && send.baseOffset >= 0 ? send.baseOffset + index : null;
+  return { log, offset, clientId, timeMs, known };
+}
 
-  add(index: number, lastSeen: LastSeen, place: Place, failOn: readonly FindingKind[]): void {
-    const { log, clientId, group, offset, timeMs, unnamedTopic } = place;
-    const { ids } = this.#arrivals.deliveries;
-    const lacking = this.#arrivals.sinksLacking(index);
-    const { status, reason } = this.#arrivals.statusOf(index);
-    const { known, explanation } = this.#explain(index, place, reason === "dual-write");
-    // Only the ledger shows that an input had left the memory for a topic on the way, where a group has committed past it.
-    const wasInKafka = reason === "in-memory" && lastSeen === "committed";
-    const severity = status === "required" || wasInKafka ? "error" : "warning";
-    const tally = this.#findings.tally({
-      kind: "missing",
-      severity,
-      isEndToEnd: true,
-      lastSeen,
-      sameRecordsAs: known?.incident.kind,
-      log,
-      clientId,
-      group,
-      explanation,
-      missingFrom: lacking.map(({ name }) => name),
-      isPartial: lacking.some((sink) => sink.finalCount(index) > 0),
-      unnamedTopic,
-    });
-    tally.addId(ids[index], offset, timeMs);
-    if (known?.incident.kind !== "abandoned" || failOn.includes("abandoned")) return;
-    this.#findings
-      .tally({ ...known.incident, severity, isEndToEnd: true })
-      .addId(ids[index], null, timeMs);
-  }
+function addMissing(
+  arrivals: Arrivals,
+  { failOn }: RunEvidence,
+  placed: Placed & { readonly explanation: Explanation },
+  findings: Findings,
+): void {
+  const { trail, fate, log, clientId, group, offset, timeMs, unnamedTopic, explanation } = placed;
+  const [id, lacking] = [arrivals.deliveries.ids[trail.input], arrivals.sinksLacking(trail.input)];
+  const { status, reason } = arrivals.statusOf(trail.input);
+  // An application may give up the write of an input that it does not accept. The harm of a dual write is the other write.
+  const known = explanation.cause.code === "dual-write" ? undefined : placed.known?.incident;
+  // Only the ledger shows that an input had left the memory for a topic on the way, where a group has committed past it.
+  const wasInKafka = reason === "in-memory" && placed.isCommitted;
+  const severity = status === "required" || wasInKafka ? "error" : "warning";
+  const tally = findings.tally({
+    kind: "missing",
+    severity,
+    isEndToEnd: true,
+    lastSeen: fate.lastSeen,
+    sameRecordsAs: known?.kind,
+    log,
+    clientId,
+    group,
+    explanation,
+    missingFrom: lacking.map(({ name }) => name),
+    isPartial: lacking.some((sink) => sink.finalCount(trail.input) > 0),
+    unnamedTopic,
+  });
+  tally.addId(id, offset, timeMs);
+  if (known?.kind !== "abandoned" || failOn.includes("abandoned")) return;
+  findings.tally({ ...known, severity, explanation, isEndToEnd: true }).addId(id, null, timeMs);
+}
 
-  /** An application may give up the write of an input that it does not accept. The harm of a dual write is the other write. */
-  #explain(index: number, { known, explain }: Place, isDualWrite: boolean) {
-    const explanation =
-      known?.incident.explanation ?? explainNeighbour(this.#arrivals.deliveries, index, explain());
-    return isDualWrite && known?.incident.kind !== "lost"
-      ? { known: undefined, explanation: asDualWrite(explanation) }
-      : { known, explanation };
-  }
-
-  /** An application may discard its input long after a fault, so consecutive ids keep the fault of the first. */
-  #faultBehindUnsent(index: number, acceptedMs: number): LedgerFault | null {
-    // The application still had the input when its last call ended.
-    const call = this.#evidence.failedCalls.abandoned(index);
-    const near = faultNear(this.#evidence, call === undefined ? acceptedMs : endOf(call));
-    const earlier = this.#lastUnsent?.index === index - 1 ? this.#lastUnsent.fault : null;
-    const fault = near !== null && isInterruption(near) ? near : (earlier ?? near);
-    this.#lastUnsent = { index, fault };
-    return fault;
-  }
-
-  #placeOfAttempt({ send, index, isMissing }: IdentifiedAttempt): Place {
-    const evidence = this.#evidence;
-    const { clientId, arrivalMs: timeMs } = send;
-    const log = evidence.logs.of(send) ?? null;
-    if (send.outcome === "acknowledged") {
-      const offset = send.baseOffset < 0 ? null : send.baseOffset + index;
-      const known = isMissing ? this.#sentBy("lost", log, clientId, timeMs) : undefined;
-      const explain = () => explainUnreadable(evidence, send);
-      return { log, clientId, group: null, offset, timeMs, known, explain };
-    }
-    const tooLarge = explainTooLarge(evidence, send);
-    if (tooLarge !== null) {
-      const explain = () => tooLarge;
-      return { log, clientId, group: null, offset: null, timeMs, known: undefined, explain };
-    }
-    // Under acks=0, a record that the broker has rejected counts as lost.
-    const known = this.#sentBy(send.acks === 0 ? "lost" : "abandoned", log, clientId, timeMs);
-    const explain = () => explainRejected(evidence, send);
-    return { log, clientId, group: null, offset: null, timeMs, known, explain };
-  }
-
-  /** Returns the finding at the brokers about the records that a client sent at that time. */
-  #sentBy(
-    kind: FindingKind,
-    log: LogIndex | null,
-    clientId: string,
-    timeMs: number,
-  ): Tally | undefined {
-    return this.#findings
-      .talliesOf(log, kind)
-      .find(
-        ({ incident, startMs, endMs }) =>
-          incident.clientId === clientId && startMs <= timeMs && timeMs <= endMs,
-      );
-  }
+/** Adds an input that the cluster has lost after it had acknowledged the feed's write. */
+function addIfLostInput(
+  { evidence, arrivals }: Trails,
+  { input, write }: Trail,
+  findings: Findings,
+): boolean {
+  const log = write && evidence.logs.of(write.send);
+  if (write?.send.clientId !== FEED_CLIENT_ID || !write.isMissing || log === undefined)
+    return false;
+  const [{ send }, offset] = [write, write.send.baseOffset + write.index];
+  const tally = tallyOfLostInput(evidence, findings, { log, send, offset });
+  tally.addId(arrivals.deliveries.ids[input], offset, send.arrivalMs);
+  return true;
 }
 
 /** Returns the finding for an input that the cluster has lost after it had acknowledged the feed's write. */

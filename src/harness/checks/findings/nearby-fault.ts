@@ -1,3 +1,7 @@
+import { isDependencyFault } from "../../faults/plan.ts";
+import { type Call, isDelayed } from "../calls.ts";
+import type { Exit } from "../evidence/activity.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
@@ -7,6 +11,14 @@ import { TIMES } from "../times.ts";
 
 /** A fault on a single request has no duration. The fault that it prepares follows within this time. */
 const PREPARATION_MS = 1000;
+
+/** The kinds of fault that concern a single partition or topic. */
+const LOCAL_FAULTS: ReadonlySet<string> = new Set([
+  "reassign",
+  "move-leader",
+  "elect-unclean",
+  "configure-topic",
+]);
 
 /** Whether a fault makes the application drop the work that it holds in memory. */
 export function isInterruption(fault: LedgerFault): boolean {
@@ -28,38 +40,47 @@ export function interruptionAfter({ cluster }: Evidence, timeMs: number): Ledger
   return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
 }
 
-/** Tells why the application was giving up its partitions at `timeMs`, if the scenario of `interruption` made it. */
-export function handoverAt(
+/**
+ * Returns the faults that were in force between two times, except those on other partitions than `log`. The others hit
+ * the application's process, its requests, or a server to which it is connected.
+ */
+export function faultsTouching(
   { cluster }: Evidence,
-  timeMs: number,
-  interruption: LedgerFault,
-): "shutdown" | "revocation" | null {
-  const last = cluster.faults.findLast((fault) => fault.startMs <= timeMs && isInterruption(fault));
-  if (last?.scenario !== interruption.scenario) return null;
-  if (last.kind === "application-restart") return last === interruption ? "shutdown" : null;
-  return last.kind === "rebalance" && timeMs <= last.startMs + TIMES.faultReachMs
-    ? "revocation"
-    : null;
-}
-
-/** Returns the first kill or shutdown of the application that began after `fromMs`, and was over by `toMs`. */
-export function restartBetween(
-  { cluster }: Evidence,
+  log: LogIndex | undefined,
   fromMs: number,
   toMs: number,
-): LedgerFault | null {
-  const isBetween = ({ kind, startMs, endMs }: LedgerFault): boolean =>
-    (kind === "application-crash" || kind === "application-restart") &&
-    fromMs < startMs &&
-    (endMs ?? Infinity) <= toMs;
-  return cluster.faults.find(isBetween) ?? null;
+): LedgerFault[] {
+  const hasChanged =
+    log === undefined ||
+    cluster.statesOf(log).some(({ timeMs }) => fromMs <= timeMs && timeMs <= toMs);
+  return cluster.faults.filter(
+    ({ kind, startMs, endMs }) =>
+      startMs <= toMs && fromMs <= (endMs ?? Infinity) && (hasChanged || !LOCAL_FAULTS.has(kind)),
+  );
 }
 
-/** Whether a process of the application has exited by itself between these times. */
-export function hasExitedBetween({ failedCalls }: Evidence, fromMs: number, toMs: number): boolean {
-  return failedCalls.exits.some(
-    ({ ownCode, timeMs }) => ownCode !== undefined && fromMs < timeMs && timeMs < toMs,
+/** Returns the kill or the shutdown that has ended a process. */
+export function faultBehindExit({ cluster }: Evidence, { timeMs }: Exit): LedgerFault | null {
+  return (
+    cluster.faults.findLast((fault) => isOnApplication(fault) && overlaps(fault, timeMs, timeMs)) ??
+    null
   );
+}
+
+/** Returns the fault that a call has got. A step that holds a call until another fault records only that other one. */
+export function faultBehindCall({ cluster }: Evidence, call: Call): LedgerFault | null {
+  if (call.fault === null) return null;
+  const fits = (fault: LedgerFault): boolean =>
+    isDependencyFault(fault) && !(isDelayed(call) && fault.kind === "dependency-error");
+  return (
+    cluster.faults.find((fault) => fits(fault) && overlaps(fault, call.startMs, call.timeMs)) ??
+    null
+  );
+}
+
+/** A fault is recorded just after its first effect. */
+function overlaps({ startMs, endMs }: LedgerFault, fromMs: number, toMs: number): boolean {
+  return startMs <= toMs + TIMES.recordingLagMs && fromMs <= (endMs ?? Infinity);
 }
 
 /** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */

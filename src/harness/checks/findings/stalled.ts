@@ -1,22 +1,26 @@
-import type { Stall } from "../liveness/types.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
+import { hasFailed } from "../calls.ts";
+import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import { journeysOf } from "../evidence/journeys.ts";
+import { type Trail, Trails } from "../evidence/trails.ts";
+import { causeOf, type Fate, isConflict } from "../fate.ts";
+import type { Stall } from "../liveness/types.ts";
+import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import type { Findings, Tally } from "./findings.ts";
-import { faultNear } from "./nearby-fault.ts";
-import { generalFix } from "./fix.ts";
+import { flightOf, lastSeenOf } from "./fate.ts";
+import type { Explanation, Findings, Tally } from "./findings.ts";
+import { faultsTouching, mainFaultOf } from "./nearby-fault.ts";
+import { fixOf } from "./principles.ts";
+import { failedWriteOf, secondAttemptOf, type Sighting } from "./writes.ts";
 
 /** Reports the stalls that the liveness check has found. With final arrivals, `findMissing` counts the pending ids. */
-export function findStalled(
-  evidence: Evidence,
-  { stalls, arrivals }: RunEvidence,
-  findings: Findings,
-): void {
-  for (const stall of stalls) {
-    const tally = tallyOfStall(evidence, stalls, stall, findings);
+export function findStalled(evidence: Evidence, run: RunEvidence, findings: Findings): void {
+  for (const stall of run.stalls) {
+    const tally = tallyOfStall(evidence, run, stall, findings);
     // Work that has waited for a node is no longer pending once the node is back.
     const isCounted =
-      arrivals?.isFinal === true && stall.resumedAt === undefined && tally.count > 0;
+      run.arrivals?.isFinal === true && stall.resumedAt === undefined && tally.count > 0;
     if (!isCounted && stall.downNode === undefined)
       tally.count = Math.max(tally.count, stall.count);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
@@ -26,20 +30,19 @@ export function findStalled(
 /** Returns the finding of a stall. Processes that wait with the same work share one, so that it is counted once. */
 export function tallyOfStall(
   evidence: Evidence,
-  all: readonly Stall[],
-  { pending, topic, group, downNode, endMs }: Stall,
+  run: RunEvidence,
+  stall: Stall,
   findings: Findings,
 ): Tally {
-  const stalls = all.filter(
+  const { pending, topic, group, endMs } = stall;
+  const stalls = (run.stalls.includes(stall) ? run.stalls : [stall]).filter(
     (each) =>
       each.pending === pending &&
       each.topic === topic &&
       each.group === group &&
       each.endMs === endMs,
   );
-  const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const clientIds = new Set(stalls.map(({ lastRequest }) => lastRequest?.clientId ?? null));
-  const fault = faultBefore(evidence, lastProgressMs, endMs);
   return findings.tally({
     kind: "stalled",
     severity: "error",
@@ -47,17 +50,106 @@ export function tallyOfStall(
     log: null,
     clientId: clientIds.size === 1 ? ([...clientIds][0] ?? null) : null,
     group,
-    explanation: {
-      fault,
-      cause: { code: "stall", stalls },
-      fix: generalFix(downNode === undefined ? "find-wait" : "follow-failover"),
-    },
+    explanation: explain(evidence, run.arrivals, stalls[0] ?? stall, stalls),
   });
 }
 
-/** The run goes on after a stall, so a nearby fault may have begun only after its end. */
-function faultBefore(evidence: Evidence, timeMs: number, endMs: number): LedgerFault | null {
-  const near = faultNear(evidence, timeMs);
-  if (near !== null && near.startMs < endMs) return near;
-  return evidence.cluster.faults.findLast(({ startMs }) => startMs <= timeMs) ?? null;
+/** A stall has the fate of the first record that waits in it. */
+function explain(
+  evidence: Evidence,
+  arrivals: Arrivals | null,
+  stall: Stall,
+  stalls: readonly Stall[],
+): Explanation {
+  const trails = arrivals && new Trails(evidence, arrivals);
+  const trail = trails && firstWaitingOf(trails, stall);
+  const { facts, fault, clues } =
+    trails && trail ? sightingOf(trails, trail, stall) : sightingOfProcess(evidence, stall);
+  const fate = { ...facts, ending: endingOf(evidence, stall, trail), stalls };
+  return {
+    fault: mainFaultOf(evidence, fault),
+    cause: causeOf(fate),
+    fix: fixOf(evidence, fate),
+    ...(trail && { proof: { input: trail.input, clues } }),
+  };
+}
+
+/** Returns its trail up to the end of the stall. A pending input that a later one has passed is lost, not waiting. */
+function firstWaitingOf(trails: Trails, { inputs = [], endMs }: Stall): Trail | null {
+  const all = Array.from(journeysOf(trails.evidence, trails.arrivals, inputs), ([input, whole]) => {
+    const attempts = whole.attempts.filter(({ send }) => send.arrivalMs <= endMs);
+    const copies = whole.copies.filter(({ log }) => !trails.arrivals.isSinkTopic(log.topic));
+    return trails.of(input, { ...whole, attempts, copies });
+  });
+  const trail = all.find(({ passedMs }) => passedMs > endMs) ?? all[0];
+  if (trail === undefined) return null;
+  const { source, calls } = trail;
+  return {
+    ...trail,
+    source: source && { ...source, fetchesMs: source.fetchesMs.filter((each) => each <= endMs) },
+    calls: calls.filter(({ timeMs }) => timeMs <= endMs),
+  };
+}
+
+function sightingOf(trails: Trails, trail: Trail, stall: Stall): Sighting {
+  const { evidence } = trails;
+  const failure = failedWriteOf(evidence, trail);
+  const conflict = isConflict(failure?.facts.error)
+    ? secondAttemptOf(evidence, trail, failure)
+    : undefined;
+  const sighting = conflict ?? failure ?? sightingOfWait(evidence, trail, stall);
+  // A consumer that a fault has stopped still finishes the records that it has.
+  const sinceMs = flightOf(trails, trail)[0] - TIMES.likelyLossMs;
+  const untilMs = sighting.facts.event === "offset-gap" ? sighting.timeMs : stall.endMs;
+  const faults = faultsTouching(evidence, trail.source?.log, sinceMs, untilMs);
+  return { ...sighting, fault: sighting.fault ?? closestTo(sighting.timeMs, faults) };
+}
+
+/** For a record without a failed write. */
+function sightingOfWait(evidence: Evidence, trail: Trail, stall: Stall): Sighting {
+  const [{ source, acceptedMs }, lastSeen] = [trail, lastSeenOf(trail)];
+  const [{ facts }, timeMs] = [
+    sightingOfProcess(evidence, stall),
+    source?.fetchesMs[0] ?? acceptedMs,
+  ];
+  // A transactional application leaves gaps all the time, so only one in the feed's topic stands out.
+  const isFed = source !== undefined && source.log.topic === stall.topic && source.offset > 0;
+  if (facts.event !== "nothing" || !isFed || source.log.slotAt(source.offset - 1) === "committed")
+    return { facts: { ...facts, lastSeen }, timeMs, fault: null, clues: [{ timeMs }] };
+  const clues = [{ afterGap: source, timeMs: acceptedMs }, { timeMs }];
+  return { facts: { lastSeen, event: "offset-gap" }, timeMs, fault: null, clues };
+}
+
+function closestTo(timeMs: number, faults: readonly LedgerFault[]): LedgerFault | null {
+  return (
+    faults.findLast(({ startMs }) => startMs <= timeMs + TIMES.recordingLagMs) ?? faults[0] ?? null
+  );
+}
+
+/** Without ids, only the last request of the process shows what has happened. */
+function sightingOfProcess(evidence: Evidence, stall: Stall): Sighting {
+  const { lastRequest, pending, lastProgressMs: timeMs } = stall;
+  const [lastSeen, error] = [
+    pending === "write" ? "write" : "topic",
+    lastRequest?.errors?.[0],
+  ] as const;
+  const faults = faultsTouching(evidence, undefined, timeMs - TIMES.faultReachMs, stall.endMs);
+  return {
+    facts: { lastSeen, event: error === undefined ? "nothing" : "error", error },
+    timeMs,
+    fault: closestTo(timeMs, faults),
+    clues: [],
+  };
+}
+
+function endingOf({ activity }: Evidence, stall: Stall, trail: Trail | null): Fate["ending"] {
+  const recurs = (events: readonly { readonly timeMs: number }[] = []): boolean =>
+    events.filter(({ timeMs }) => stall.lastProgressMs < timeMs && timeMs <= stall.endMs).length >
+    1;
+  if (recurs(activity.exits.filter(({ ownCode }) => ownCode !== undefined))) return "crashing";
+  const isLooping =
+    stall.failureCount !== undefined ||
+    recurs(trail?.calls.filter(hasFailed)) ||
+    recurs(trail?.source?.fetchesMs.map((timeMs) => ({ timeMs })));
+  return isLooping ? "looping" : "silent";
 }

@@ -1,26 +1,25 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
-import type { Cause } from "../cause.ts";
+import { type Call, hasFailed, nameOf } from "../calls.ts";
+import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { readSends } from "../evidence/sends.ts";
 import type { RunEvidence } from "./check.ts";
-import type { Findings } from "./findings.ts";
+import type { Explanation, Findings } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 import { tallyOfLostInput } from "./missing.ts";
-import { mainFaultOf } from "./nearby-fault.ts";
+import { faultBehindCall, mainFaultOf } from "./nearby-fault.ts";
+import { storingCallOf } from "./writes.ts";
 
 /** Reports that the option `check` no longer passes, or else the inputs whose loss by the cluster explains that. */
 export function findWrongOutput(
   evidence: Evidence,
-  { wrongOutput }: RunEvidence,
+  { wrongOutput, deliveries }: RunEvidence,
   findings: Findings,
 ): void {
   if (wrongOutput === undefined || addLostInputs(evidence, findings)) return;
   const { lastPassMs, result } = wrongOutput;
   const since = evidence.cluster.faults.filter(({ endMs }) => (endMs ?? Infinity) > lastPassMs);
-  const faults = [...new Set(since.flatMap((fault) => mainFaultOf(evidence, fault) ?? []))];
-  const suspects = [...new Set(faults.map(({ scenario, kind }) => scenario ?? kind))];
-  const code = causeOf(faults);
   const tally = findings.tally({
     kind: "wrong-output",
     severity: "error",
@@ -29,20 +28,55 @@ export function findWrongOutput(
     clientId: null,
     group: null,
     wrongOutput,
-    explanation: {
-      fault: suspects.length === 1 ? (faults[0] ?? null) : null,
-      cause: { code, suspects },
-      fix: generalFix(code === "wrong-without-fault" ? "compare-with-check" : "state-with-offsets"),
-    },
+    explanation:
+      explainLateWrite(evidence, deliveries, lastPassMs) ?? explainByFaults(evidence, since),
   });
   tally.addRanges([], since[0]?.startMs ?? lastPassMs, result.timeMs);
 }
 
-function causeOf(faults: readonly LedgerFault[]): Extract<Cause, { suspects: unknown }>["code"] {
-  if (faults.length === 0) return "wrong-without-fault";
-  return faults.every(({ kind }) => kind === "application-crash" || kind === "application-restart")
-    ? "wrong-after-restart"
-    : "wrong-unexplained";
+/** Looks for an input whose failed write has succeeded only after that of the next input of its partition. */
+function explainLateWrite(
+  evidence: Evidence,
+  deliveries: Deliveries,
+  sinceMs: number,
+): Explanation | undefined {
+  const nextWrites = new Map<number, Call | undefined>();
+  for (const input of [...deliveries.offsets.keys()].reverse()) {
+    const [calls, partition] = [evidence.activity.callsOf(input), deliveries.partitionOf(input)];
+    const [failed, call, overtaker] = [
+      calls.find(hasFailed),
+      storingCallOf({ calls }),
+      nextWrites.get(partition),
+    ];
+    nextWrites.set(partition, call);
+    if (!failed || !call || !overtaker || call.startMs < Math.max(sinceMs, overtaker.timeMs))
+      continue;
+    return {
+      fault: faultBehindCall(evidence, failed),
+      cause: { code: "wrong-after-late-write", ...nameOf(failed), error: failed.status },
+      fix: generalFix("keep-order"),
+      proof: { input, clues: [{ call: failed }, { otherCall: overtaker }, { call }] },
+    };
+  }
+  return undefined;
+}
+
+/** An aggregate has no ids, so only the faults since it was last right are known. */
+function explainByFaults(evidence: Evidence, since: readonly LedgerFault[]): Explanation {
+  const faults = [...new Set(since.flatMap((fault) => mainFaultOf(evidence, fault) ?? []))];
+  const suspects = [...new Set(faults.map(({ scenario, kind }) => scenario ?? kind))];
+  const fault = suspects.length === 1 ? (faults[0] ?? null) : null;
+  return faults.some(({ kind }) => kind === "application-crash" || kind === "application-restart")
+    ? {
+        fault,
+        cause: { code: "wrong-after-restart", suspects },
+        fix: generalFix("state-with-offsets"),
+      }
+    : {
+        fault,
+        cause: { code: "wrong-unexplained", suspects },
+        fix: generalFix("compare-with-check"),
+      };
 }
 
 /** Returns whether the cluster has lost an input that it had acknowledged. */

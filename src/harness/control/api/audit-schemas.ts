@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { FINDING_KINDS, LAST_SEEN, SEVERITIES, VERDICTS } from "../../checks/types.ts";
+import { FINDING_KINDS, SEVERITIES, VERDICTS } from "../../checks/types.ts";
 import {
   type Advice,
   type AuditReport,
@@ -8,6 +8,7 @@ import {
   type Warning,
   TRACE_STEP_KINDS,
 } from "../../report/types.ts";
+import { LAST_SEEN } from "../../checks/fate.ts";
 import { faultKind } from "../../faults/table.ts";
 import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 
@@ -76,7 +77,14 @@ const finding = z.object({
   originMs: z.number(),
   trace: z.object({
     record: z.string(),
-    steps: z.array(z.object({ kind: z.enum(TRACE_STEP_KINDS), timeMs, text: z.string() })),
+    steps: z.array(
+      z.object({
+        kind: z.enum(TRACE_STEP_KINDS),
+        timeMs,
+        text: z.string(),
+        isDecisive: z.literal(true).optional(),
+      }),
+    ),
     outcome: z.string(),
   }),
   quotes: quotes.optional(),

@@ -36,7 +36,9 @@ export function findSubjects(
     finding,
     tally: finding.tally,
     offset: finding.offsets[0]?.first,
-    id: finding.sampleIds?.[0],
+    id:
+      arrivals?.deliveries.ids[finding.tally.incident.explanation.proof?.input ?? -1] ??
+      finding.sampleIds?.[0],
     key: null,
     attempt: undefined,
     journey: emptyJourney(),

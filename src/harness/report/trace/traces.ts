@@ -1,13 +1,13 @@
 import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
-import { IRREGULAR_INPUTS } from "../../faults/scenarios/irregular-input.ts";
-import { describeLastRequest } from "../causes.ts";
+import { stallsOf } from "../../checks/cause.ts";
+import { describeLastRequest } from "../fate.ts";
 import { list, quote } from "../text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
-import { describeCommitAfter, readCallSteps, registryStepsOf } from "./call-steps.ts";
+import { withCallsAndClues } from "./clue-steps.ts";
 import { nameOf, readLedgerSteps } from "./ledger-steps.ts";
 import { findSubjects, type Subject } from "./subjects.ts";
 
@@ -38,29 +38,25 @@ export function traceFindings(
   const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
   const inputOf = ({ id }: Subject) =>
     id === undefined ? undefined : arrivals?.matcher.indexOf(id);
-  const callSteps = readCallSteps(evidence, new Set(subjects.map(inputOf)));
   return subjects.map((subject) => {
     const index = inputOf(subject);
-    const own = [
-      ...acceptanceOf(deliveries, index),
-      ...(ledgerSteps.get(subject.journey) ?? []),
-      ...(callSteps.get(index) ?? []),
-      ...stallSteps(subject.tally),
-      ...checkSteps(subject.tally),
-      ...neighbourSteps(subject.tally, deliveries, index),
-    ].sort(byTime);
-    const { code } = subject.tally.incident.explanation.cause;
+    const own = withCallsAndClues(
+      evidence,
+      deliveries,
+      { ...subject.tally.incident.explanation, input: index },
+      [
+        ...acceptanceOf(deliveries, index),
+        ...(ledgerSteps.get(subject.journey) ?? []),
+        ...stallSteps(subject.tally),
+        ...checkSteps(subject.tally),
+      ],
+    ).sort(byTime);
     const steps = [
       ...own,
-      ...(code === "dropped-without-schema" ? registryStepsOf(evidence, own) : []),
       ...faultSteps(evidence, subject, own),
       ...leaderSteps(evidence, subject),
     ];
-    const isAbandoned = code === "call-abandoned";
-    const outcome = [
-      ...(isAbandoned ? describeCommitAfter(evidence.failedCalls.abandoned(index ?? -1), own) : []),
-      outcomeOf(evidence, subject, deliveries, index),
-    ].join(" ");
+    const outcome = outcomeOf(evidence, subject, deliveries, index);
     const trace = { record: labelOf(subject), steps: steps.sort(byTime), outcome };
     return { finding: subject.finding, id: subject.id, trace };
   });
@@ -72,7 +68,7 @@ function stallSteps({ incident, endMs }: Tally): TraceStep[] {
     const text = "Holdfast stopped the blocked application, and moved its group past this record.";
     return [{ kind: "stall", timeMs: endMs, text }];
   }
-  return (cause.code === "stall" ? cause.stalls : []).flatMap((stall): TraceStep[] => {
+  return stallsOf(cause).flatMap((stall): TraceStep[] => {
     const { process, lastRequest, lastProgressMs } = stall;
     const text = `Process ${quote(process)} made progress for the last time.`;
     const progress = { kind: "stall", timeMs: lastProgressMs, text } as const;
@@ -91,25 +87,6 @@ function checkSteps({ incident: { wrongOutput } }: Tally): TraceStep[] {
     { kind: "check", timeMs: lastPassMs, text: "The check passed for the last time." },
     { kind: "check", timeMs: result.timeMs, text: `The check still ${result.status}.` },
   ];
-}
-
-/** Names the invalid or unusual input that has cost a record. */
-function neighbourSteps(
-  { incident }: Tally,
-  deliveries: Deliveries | null,
-  index = -1,
-): TraceStep[] {
-  const neighbour = deliveries?.irregular.neighbourOf(index);
-  if (deliveries === null || neighbour === undefined) return [];
-  if (incident.explanation.cause.code !== "dropped-with-irregular") return [];
-  const { source, acceptedMs, partitions, offsets } = deliveries;
-  const { input, variant } = neighbour;
-  const place =
-    offsets[input] === undefined
-      ? ""
-      : ` to offset ${offsets[input]} of ${source?.topic}-${partitions[input]}`;
-  const text = `The feed sent ${IRREGULAR_INPUTS[variant]}${place}.`;
-  return [{ kind: "fault", timeMs: acceptedMs[input] ?? 0, text }];
 }
 
 function byTime(a: TraceStep, b: TraceStep): number {
@@ -196,15 +173,13 @@ function outcomeOf(
   index: number | undefined,
 ): string {
   const { omittedCount } = subject.journey;
-  const { kind, explanation } = subject.tally.incident;
+  const { kind } = subject.tally.incident;
   const sentences = describeLogs(evidence, subject);
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
   if (deliveries !== null && index !== undefined)
     sentences.push(describeArrivals(deliveries, index));
-  if (explanation.cause.code === "stall" || kind === "wrong-output")
+  if (kind === "stalled" || kind === "wrong-output")
     sentences.push("The run stopped waiting for progress.");
-  if (explanation.cause.code === "committed-before-interruption")
-    sentences.push("The commit had passed it before its output was acknowledged.");
   if (kind === "reordered") sentences.push("A later record is ahead of it.");
   return [...new Set(sentences)].join(" ");
 }

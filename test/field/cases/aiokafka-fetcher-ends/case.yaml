@@ -9,7 +9,7 @@ variants:
     exploration: found
     harm: [stalled]
     cause: The assignment changes while a task is pending, and cancelling that task ends the fetcher's own.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output]
     note: >-
       The consumer handled nothing for the remaining 43 s. The twin handled every record. The bug is
       a race, so a replay may miss it.

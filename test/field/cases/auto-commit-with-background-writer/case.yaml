@@ -11,7 +11,7 @@ variants:
     exploration: found
     harm: [missing]
     cause: The process crashes right after an automatic commit. The committed records are still in the queue of the writer.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
   fixed:
     verdict: passed
     note: It stores each offset after the work.

@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A record whose schema cannot be fetched is skipped as invalid.
-    causeCodes: [dropped-without-schema]
+    causeCodes: [committed-after-error]
     files:
       billing.json: lossy.json

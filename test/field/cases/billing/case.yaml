@@ -11,14 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed while the send is in flight, and a failed send is only logged.
-    causeCodes:
-      - committed-before-interruption
-      - interrupted-before-retry
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
+    causeCodes: [exited-after-commit, committed-after-error]
     edits:
       billing.cjs:
         "await bill(order);": "bill(order).catch(console.error);"
@@ -26,7 +19,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The batch is committed while its sends are in flight.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       billing.cjs:
         "for (const order of batch.messages) {": "batch.messages.forEach(async (order) => {"

@@ -14,5 +14,5 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The order is marked as sent before the call, so the next attempt takes it for a duplicate.
-    causeCodes: [dropped-after-restart]
+    causeCodes: [committed-at-second-attempt]
     note: The kill loses an order only if it falls between the mark and the call, which depends on timing.

@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Camel logs a failed exchange, goes on with the next record, and commits both.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     files:
       application.properties: lossy.properties

@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Celery acknowledges a task before it runs.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     files:
       config.json: lossy.json

@@ -8,7 +8,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Records that do not fit into the buffer are dropped, and a later commit passes them.
-    causeCodes: [committed-without-result]
+    causeCodes: [committed-without-fault, committed-without-output]
     note: Reproduced by hand with 2,000 waiting records in one partition.
   fixed:
     verdict: passed

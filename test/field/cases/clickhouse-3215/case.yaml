@@ -11,7 +11,8 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: After an exception between claiming the only consumer and the first read, the consumer is never returned to its pool.
-    causeCodes: [stall]
+    causeCodes:
+      [silent-without-output, silent-after-error, looping-after-error, looping-without-output]
     note: "Reproduced by hand: the database rejects new connections for seven seconds."
   fixed:
     verdict: passed

@@ -13,7 +13,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The task commits records that are only in the queue of its writer thread, and the process then ends.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     note: "Reproduced by hand: SIGTERM four seconds after the start."
   fixed:
     verdict: passed

@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed request is logged, and its batch is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed

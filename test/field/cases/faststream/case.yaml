@@ -13,6 +13,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The default policy is aiokafka's auto-commit, which also commits the record in the handler.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     files:
       subscriber.json: lossy.json

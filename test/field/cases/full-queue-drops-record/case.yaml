@@ -8,7 +8,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A record that meets a full queue is not produced again, and is committed.
-    causeCodes: [committed-without-result]
+    causeCodes: [committed-without-fault, committed-without-output]
     note: Reproduced by hand with 250,000 waiting records in one partition.
   fixed:
     verdict: passed

@@ -10,7 +10,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Auto-commit passes a command whose forwarded record has not been acknowledged, and the process then ends.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     note: "Reproduced by hand: the internal topic rejects records for six seconds, and the process is killed."
   fixed:
     verdict: passed

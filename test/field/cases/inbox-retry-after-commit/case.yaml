@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed while the insert waits for a retry, which may never succeed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed, committed-before-interruption]
+    causeCodes: [committed-after-error, exited-after-commit]
   fixed:
     verdict: passed

@@ -11,12 +11,12 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The consumer gives up after 15 s of retries, and commits the record.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     note: trigger.json exposes it.
   commit:
     core: true
     verdict: failed
     harm: [missing]
     cause: The error of COMMIT is ignored, so a transaction that never committed is not repeated.
-    causeCodes: [call-abandoned]
+    causeCodes: [committed-after-error]
     note: No default fault aims to fail a COMMIT, so a run finds it only by chance.

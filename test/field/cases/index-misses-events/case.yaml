@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An event is acknowledged on receipt, so it is committed even if storing it fails.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed, committed-before-interruption]
+    causeCodes: [committed-after-error, exited-after-commit]
     note: "Reproduced by hand: inserts fail for two seconds."
   fixed:
     verdict: passed

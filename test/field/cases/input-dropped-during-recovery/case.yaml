@@ -8,7 +8,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: After a rebalance, a partition that the instance keeps gets input while its table is still loading, and discards it.
-    causeCodes: [committed-without-result]
+    causeCodes: [committed-after-rebalance]
     note: "Reproduced by hand: a second instance joins while input flows."
   fixed:
     verdict: passed

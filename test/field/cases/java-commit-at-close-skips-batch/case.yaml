@@ -11,7 +11,7 @@ variants:
     exploration: found
     harm: [missing]
     cause: The application is shut down in the middle of a batch. Its last commit covers the whole batch.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     note: With trigger.json, the buggy twin lost 27 of 134 records. The fixed twin lost none.
   fixed:
     verdict: passed

@@ -13,7 +13,7 @@ variants:
     cause: >-
       The source commits automatically, and resets to the log end. A job that restarts without a checkpoint
       skips the records that were read but had not reached the sink.
-    causeCodes: [committed-before-interruption, interrupted-before-retry, reset-to-end]
+    causeCodes: [exited-after-commit, reset-to-end]
     note: "Reproduced by hand: the job is stopped while the service is unreachable."
   fixed:
     verdict: passed

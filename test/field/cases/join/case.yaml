@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: One half is committed, and is only in memory when the process exits.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     description:
       dependency: null

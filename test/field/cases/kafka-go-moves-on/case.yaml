@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: After a failed insert, the next fetch returns the next record, whose commit passes both.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed

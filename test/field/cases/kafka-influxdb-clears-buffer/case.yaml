@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Buffered records are committed, and the buffer is cleared after a failed write.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed, committed-before-interruption]
+    causeCodes: [committed-after-error, exited-after-commit]
   fixed:
     verdict: passed

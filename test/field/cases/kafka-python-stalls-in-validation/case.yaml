@@ -11,7 +11,7 @@ variants:
     cause: >-
       The metadata has a newer leader epoch than the last fetched record, so the partition awaits
       offset validation. That never ends.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output]
     note: 25 records were still pending after 60 s without progress. The twin handled every record.
   fixed:
     verdict: passed

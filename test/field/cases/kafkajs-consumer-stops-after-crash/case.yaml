@@ -9,7 +9,7 @@ variants:
     exploration: found
     harm: [stalled]
     cause: The consumer stops at an error that kafkajs does not retry, such as UNKNOWN_SERVER_ERROR for an OffsetCommit.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output, silent-after-error]
   fixed:
     verdict: passed
     note: It starts a new consumer after a crash that kafkajs does not restart.

@@ -13,12 +13,7 @@ variants:
     cause: >-
       The publish fails after the database commit, as when the broker is down. The error is logged
       and the caller is told of success.
-    causeCodes:
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
+    causeCodes: [dropped-after-error, dropped-without-output]
     note: 2 of 565 committed users had no event. The twin lost none. It keeps the order only within a key.
   fixed:
     verdict: passed

@@ -8,7 +8,7 @@ variants:
     verdict: failed
     harm: [stalled]
     cause: The position does not advance past a fetch that has only aborted records.
-    causeCodes: [stall]
+    causeCodes: [silent-after-offset-gap, looping-after-offset-gap]
     note: Reproduced by hand with an aborted transaction of five records of 500 kB.
   fixed:
     verdict: passed

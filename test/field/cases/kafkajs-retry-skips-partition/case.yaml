@@ -13,7 +13,7 @@ variants:
     cause: >-
       During a send() that spans partitions, a leader moves to a broker that has already responded.
       The retry leaves out that partition.
-    causeCodes: [retry-omitted]
+    causeCodes: [dropped-after-error]
   fixed:
     verdict: passed
     note: Each send() has records for one partition only.

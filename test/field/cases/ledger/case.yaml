@@ -12,7 +12,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An outage outlasts three attempts, and the record is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       ledger.cjs:
         "{ heartbeat }": "{ heartbeat, attempts: 3 }"
@@ -20,7 +20,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed transaction is logged, and its record is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       ledger.cjs:
         "throw error;": "console.error(error.message);"
@@ -28,7 +28,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed while the insert is in flight.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     edits:
       ledger.cjs:
         "await retry(": "void retry("
@@ -36,7 +36,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The inbox row is stored without the order, so the next attempt takes the order for a duplicate.
-    causeCodes: [dropped-after-restart, call-abandoned]
+    causeCodes: [committed-at-second-attempt]
     edits:
       ledger.cjs:
         'await database.query("begin");': ""
@@ -52,7 +52,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A query that has timed out counts as a slow success.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     note: Only a hang of the database exposes it.
     edits:
       ledger.cjs:

@@ -13,7 +13,7 @@ variants:
     cause: >-
       A partition is absent from the metadata for a while, and returns with the same leader and
       leader epoch. The client never assigns it to that leader again.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output]
     note: >-
       All partitions stayed on the internal broker for the remaining 60 s, and the twin recovered.
       The report names producers and consumers. A producer, which was tried first, did not stall: it

@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A record whose listener has thrown an exception is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed

@@ -12,7 +12,7 @@ variants:
     cause: >-
       A restarted server is ready once its data is under ten seconds old or it has reached the log's
       end. On an idle topic that ends with a transaction marker, neither happens.
-    causeCodes: []
+    causeCodes: [silent-after-offset-gap]
     note: "Reproduced by hand: the input ends with a transaction, and the application restarts after twelve idle seconds."
   fixed:
     verdict: passed

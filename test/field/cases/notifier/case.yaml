@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The default policy commits a record whose handler is running or has raised an exception.
-    causeCodes: [committed-before-interruption, call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [exited-after-commit, committed-after-error]
     files:
       subscriber.json: lossy.json

@@ -12,4 +12,4 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is stored outside the transaction. The transaction never commits, and is not repeated.
-    causeCodes: [call-abandoned]
+    causeCodes: [dropped-after-error]

@@ -10,7 +10,7 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: An error from a poll ends the reader thread, and the operator lives on without input.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output, silent-after-error]
     note: "Reproduced by hand: records are deleted beyond the reader's position."
   fixed:
     verdict: passed

@@ -12,14 +12,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The relay deletes events without waiting for their delivery reports, so an event that is never delivered is gone.
-    causeCodes:
-      [
-        unsent-at-interruption,
-        interrupted-before-retry,
-        unsent-at-exit,
-        unsent-during-fault,
-        retry-omitted,
-      ]
+    causeCodes: [exited-after-acceptance, dropped-after-error, dropped-without-output]
     note: "Reproduced by hand: orders arrive while the broker is down, and the relay is killed before it returns."
   fixed:
     verdict: passed

@@ -14,7 +14,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A row that commits late is overtaken by the cursor, and never published.
-    causeCodes: []
+    causeCodes: [dropped-after-late-write]
   dual:
     core: true
     verdict: failed

@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The row is deleted while its record is only in the producer's buffer.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       outbox.py:
         "producer.flush()": "producer.poll(0)"
@@ -19,7 +19,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The row is deleted before its record is sent.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       outbox.py:
         "select id, invoice from outbox order by id": "delete from outbox returning id, invoice"

@@ -14,7 +14,7 @@ variants:
     cause: >-
       A rebalance while the control thread registers a batch leaves stale work at some offsets. The
       records that are fetched again are dropped in its favor, and wait for the next rebalance.
-    causeCodes: [fetched-without-result]
+    causeCodes: [dropped-without-output]
     note: >-
       The original failed about once a month in production, and no delay widens the race here.
       Reproduced by hand only with a pause added to the loop, and a rebalance during that pause.

@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An error status counts as a success.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       payments.cjs:
         "!response.ok": "false"
@@ -19,7 +19,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed connection counts as a success.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       payments.cjs:
         "() => charge(order)": "() => charge(order).catch((error) => { if (!(error instanceof TypeError)) throw error; })"
@@ -27,7 +27,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An outage outlasts three attempts, and the record is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       payments.cjs:
         "{ heartbeat }": "{ heartbeat, attempts: 3 }"

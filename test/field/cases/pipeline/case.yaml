@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed before the output is acknowledged.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       pipeline.py:
         "producer.flush()\n    shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n    producer.flush()"
@@ -19,7 +19,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The commit does not wait for the acknowledgement.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       pipeline.py:
         "producer.flush()": "producer.poll(0)"
@@ -27,7 +27,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed after a flush that has timed out.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       pipeline.py:
         "producer.flush()": "producer.flush(1)"
@@ -35,7 +35,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Auto-commit passes records whose output is not acknowledged.
-    causeCodes: [committed-before-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-commit]
     edits:
       pipeline.py:
         '{"enable.auto.commit": False}': "{}"
@@ -43,12 +43,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A send that has timed out is logged, and its input is committed.
-    causeCodes:
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
+    causeCodes: [committed-after-error]
     edits:
       pipeline.py:
         "True}": 'True, "delivery.timeout.ms": 3000}'

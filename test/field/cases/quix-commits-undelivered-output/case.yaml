@@ -9,12 +9,7 @@ variants:
     exploration: found
     harm: [missing]
     cause: An output record is not delivered. The library does not check delivery reports, and commits offsets automatically.
-    causeCodes:
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
+    causeCodes: [committed-after-error]
     note: 1 of 168 orders had no invoice. The twin lost none, and repeated 16.
   fixed:
     verdict: passed

@@ -13,7 +13,7 @@ variants:
     cause: >-
       Each invalid record is marked as consumed, but also ends the group session. With many of them, the receiver
       spends its time joining the group and falls ever further behind.
-    causeCodes: [blocked, stall]
+    causeCodes: [blocked, looping-without-output]
     note: "Reproduced by hand: every second record of 200 is invalid."
   fixed:
     verdict: passed

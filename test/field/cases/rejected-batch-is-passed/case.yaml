@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A batch that gets 401 or 403 is neither retried nor committed, and the next commit passes it.
-    causeCodes: [call-abandoned]
+    causeCodes: [committed-after-error]
     note: "Reproduced by hand: the service answers 401 for three seconds."
   fixed:
     verdict: passed

@@ -11,10 +11,5 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The call fails, the write to the retry topic fails too, and the record is committed.
-    causeCodes:
-      - not-retried
-      - not-retriable
-      - out-of-retries
-      - deadline-passed
-      - rejected-after-acceptance
+    causeCodes: [committed-after-error]
     note: trigger.json exposes it.

@@ -9,7 +9,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: One array served for every row that was queued for the next step, so later rows overwrote earlier ones.
-    causeCodes: [committed-without-result]
+    causeCodes: [committed-without-fault]
     note: "Reproduced by hand: many records come in one fetch."
   fixed:
     verdict: passed

@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: During an outage, rsyslog discards the lines before librdkafka sees them.
-    causeCodes: [unsent-during-fault]
+    causeCodes: [dropped-without-output]
     files:
       rsyslog.conf: lossy.conf

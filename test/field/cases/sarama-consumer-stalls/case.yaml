@@ -13,7 +13,7 @@ variants:
     cause: >-
       The partition consumers stop after a broker reboot, a leadership change with NOT_COORDINATOR,
       or a brief disconnection from all brokers.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output, silent-after-error]
     note: The consumer handled nothing for the remaining 43 s. The twin handled every record.
   fixed:
     verdict: passed

@@ -11,7 +11,7 @@ variants:
     exploration: found
     harm: [stalled]
     cause: The connection closes while several Produce requests are in flight. The producer then deadlocks.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output, silent-after-error]
   fixed:
     verdict: passed
     note: sarama 1.33.0.

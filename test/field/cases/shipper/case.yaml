@@ -12,7 +12,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Committed orders are only in memory when the process exits.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     edits:
       shipper.py:
         "buffer.db": ":memory:"
@@ -20,7 +20,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed before the buffer is.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]
     edits:
       shipper.py:
         "buffer.commit()\n    shop.commit": "shop.commit"
@@ -28,7 +28,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An order leaves the buffer although its request has failed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       shipper.py:
         "if not post(body):\n            break": "post(body)"
@@ -36,7 +36,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: An order leaves the buffer after an error status.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       shipper.py:
         "return False": 'return hasattr(error, "status")'

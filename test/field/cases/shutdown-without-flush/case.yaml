@@ -12,7 +12,7 @@ variants:
     exploration: found
     harm: [missing]
     cause: At SIGTERM, the application exits while records linger in the producer.
-    causeCodes: [unsent-at-exit, unsent-at-interruption, interrupted-before-retry]
+    causeCodes: [exited-after-acceptance]
     note: If a later record of another partition is still sent at the last exit, Holdfast wrongly calls the cause unknown.
   fixed:
     core: true

@@ -13,7 +13,7 @@ variants:
     cause: >-
       The group rebalances while records are in flight, and the consumer gets the same partitions
       back. Their late acknowledgements keep the container paused.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output]
     note: With trigger.json, the buggy twin stalled with 207 of 419 records pending. The fixed twin handled every record.
   fixed:
     verdict: passed

@@ -11,7 +11,7 @@ variants:
     cause: >-
       The group rebalances while the error handler is retrying a failed batch. The consumer is no
       longer paused, and what it polls is discarded.
-    causeCodes: [committed-without-result]
+    causeCodes: [committed-after-rebalance]
     note: >-
       With trigger.json, the buggy twin did not forward 58 of 88 records. The fixed twin forwarded
       all. Two plans in which the rebalance ended outside the retries lost nothing.

@@ -9,6 +9,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The database transaction is rolled back, and the offset is committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
   fixed:
     verdict: passed

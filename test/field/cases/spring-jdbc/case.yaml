@@ -12,6 +12,6 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The default error handler tries a record ten times without a pause, and commits it.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     files:
       application.properties: lossy.properties

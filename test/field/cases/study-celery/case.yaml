@@ -8,4 +8,4 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The commit of a finished task passes a task that is still running.
-    causeCodes: [committed-before-interruption]
+    causeCodes: [exited-after-commit]

@@ -8,4 +8,4 @@ variants:
     verdict: failed
     harm: [stalled]
     cause: aiokafka repeats ListOffsets at a former leader, or raises an old Heartbeat error at every poll.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output, silent-after-error, looping-after-error]

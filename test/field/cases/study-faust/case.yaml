@@ -8,9 +8,10 @@ variants:
     harm: [missing, duplicated]
     cause: Output is sent outside the transaction. findings.yaml has three more bugs.
     causeCodes:
-      - committed-before-interruption
-      - interrupted-before-retry
-      - processed-again
-      - resent-after-interruption
-      - resent-after-redelivery
-      - not-retriable
+      [
+        exited-after-commit,
+        processed-again,
+        resent-after-interruption,
+        resent-after-redelivery,
+        committed-after-error,
+      ]

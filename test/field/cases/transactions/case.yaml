@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: After an abort, the consumer goes on behind the aborted batch.
-    causeCodes: [transaction-not-repeated]
+    causeCodes: [committed-after-error]
     edits:
       transactions.py:
         "raise SystemExit(error)": "continue"
@@ -28,7 +28,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offsets are committed although the transaction is not.
-    causeCodes: [committed-before-interruption, transaction-not-repeated]
+    causeCodes: [exited-after-commit, committed-after-error]
     edits:
       transactions.py:
         "producer.begin_transaction()": "shop.commit(consumer, orders)\n    producer.begin_transaction()"

@@ -13,7 +13,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The relay notifies only the listeners in its own process, and marks the row as published. No event reaches Kafka.
-    causeCodes: [unsent-without-fault]
+    causeCodes: [dropped-without-fault]
     note: "Reproduced by hand: any order, without a fault."
   fixed:
     verdict: passed

@@ -13,7 +13,7 @@ variants:
     cause: >-
       A record that fails in the pipeline stays uncompleted, so no commit passes it. With more than 3000 of them
       in a partition, the consumer reads one record every five seconds, also after a restart.
-    causeCodes: [blocked, stall]
+    causeCodes: [blocked, silent-without-output]
     note: "Reproduced by hand: one partition gets 4500 invalid records."
   fixed:
     verdict: passed

@@ -13,5 +13,5 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed write is repeated after a later one of its key, and overwrites it.
-    causeCodes: []
+    causeCodes: [wrong-after-late-write]
     note: A later input of the key would repair the row, so the keys retire. Repeated single failures expose it.

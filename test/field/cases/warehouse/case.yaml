@@ -12,7 +12,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed before the row is.
-    causeCodes: [committed-before-interruption, call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [exited-after-commit, committed-after-error]
     edits:
       warehouse.py:
         "store(orders)\n        shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n        store(orders)"
@@ -20,7 +20,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed batch is logged and committed.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       warehouse.py:
         "  store(orders)": "  try: store(orders)\n        except psycopg.Error as error: shop.log(error)"
@@ -28,7 +28,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The next commit passes a failed batch.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       warehouse.py:
         "  store(orders)": "  try: store(orders)\n        except psycopg.Error: continue"
@@ -36,7 +36,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A deadlock rolls back the whole batch, and only one statement is repeated.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed]
+    causeCodes: [committed-after-error]
     edits:
       warehouse.py:
         "orders:\n            database": "orders:\n            insert = lambda: database"
@@ -45,7 +45,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: A failed batch is committed on the way out.
-    causeCodes: [call-abandoned, dropped-while-dependency-failed, dropped-with-irregular]
+    causeCodes: [committed-after-error, committed-beside-irregular-input]
     edits:
       warehouse.py:
         "store(orders)\n        shop.commit": "try: store(orders)\n        finally: shop.commit"
@@ -53,11 +53,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: Auto-commit passes a batch that is not stored.
-    causeCodes:
-      - committed-before-interruption
-      - call-abandoned
-      - dropped-while-dependency-failed
-      - dropped-with-irregular
+    causeCodes: [exited-after-commit, committed-after-error, committed-beside-irregular-input]
     edits:
       warehouse.py:
         '{"enable.auto.commit": False}': "{}"

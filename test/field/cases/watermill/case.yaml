@@ -12,11 +12,6 @@ variants:
     harm: [missing]
     cause: The defaults are acks=1, and the log end for a partition without a committed offset.
     causeCodes:
-      - unreplicated-tail
-      - deposed-leader
-      - leader-lost-power
-      - only-copy-failed
-      - started-at-end
-      - reset-to-end
+      [unreplicated-tail, deposed-leader, leader-lost-power, only-copy-failed, reset-to-end]
     files:
       sarama.json: lossy.json

@@ -11,7 +11,7 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: A worker whose first metadata request took over a second exited and was never replaced, while the server lived on.
-    causeCodes: [stall]
+    causeCodes: [silent-without-output]
     note: "Reproduced by hand: the application starts five seconds before the broker."
   fixed:
     verdict: passed

@@ -141,18 +141,20 @@ describe("what the requests show", () => {
   );
 
   test.each([
-    ["librdkafka", 5_000, "deadline-passed"],
-    ["librdkafka", 100, "retry-omitted"],
-    ["sarama", 5_000, "retry-omitted"],
+    ["librdkafka", 5_000, "a deadline"],
+    ["librdkafka", 100, "gave up sooner"],
+    ["sarama", 5_000, "gave up sooner"],
   ])(
-    "a record that %s gave up early, in a fault of %d ms, is %s",
-    async (name, durationMs, code) => {
+    "a record that %s gave up early, in a fault of %d ms, has the words %j",
+    async (name, durationMs, words) => {
       const script = new Script();
       script.connect("app", name);
       script.fault("kill", [1], { durationMs });
       for (const key of ["a", "b", "b"]) script.send([key], REJECTED);
       script.send(["b"]);
-      expect((await script.audit()).findings.map(({ causeCode }) => causeCode)).toEqual([code]);
+      expect((await script.audit()).findings.map(({ cause }) => cause)).toEqual([
+        expect.stringContaining(words),
+      ]);
     },
   );
 
@@ -189,7 +191,7 @@ describe("what the requests show", () => {
     const [progress] = evidence.consumers.progressOn(evidence.logs.all[0]!, evidence.transactions);
     const advice = describeFix(commitFix(evidence, progress!));
     expect(configsOf(advice)).toEqual(configs);
-    expect(advice.text).toMatch(/^Commit only after .* lowest unfinished offset\./);
+    expect(advice.text).toMatch(/^Commit only after .* lowest unfinished offset/);
     for (const config of configs)
       expect(advice.text).toContain(`If auto-commit is on, set ${config}`);
   });

@@ -73,9 +73,7 @@ describe("the option check", () => {
   test("a check that fails after the recovery is a finding with its last lines", async () => {
     const { report, codes } = await new CheckedRun().recover(WRONG).audit({ afterStop: [127] });
     expect(codes).toEqual(["wrong-output"]);
-    expect(report.findings).toMatchObject([
-      { severity: "error", causeCode: "wrong-without-fault" },
-    ]);
+    expect(report.findings).toMatchObject([{ severity: "error", causeCode: "wrong-unexplained" }]);
     expect(report.findings[0]?.message).toContain("expected 2, found 1");
   });
 

@@ -316,7 +316,12 @@ describe("input behind a block", () => {
     run.waitForInput(undefined, 1);
     const { findings } = await run.audit();
     expect(findings).toMatchObject([
-      { kind: "missing", severity: "error", count: 1, causeCode: "dropped-with-irregular" },
+      {
+        kind: "missing",
+        severity: "error",
+        count: 1,
+        causeCode: "dropped-beside-irregular-input",
+      },
     ]);
     expect(findings[0]?.trace.steps.map(({ text }) => text)).toContain(
       "The feed sent an input with a truncated value to offset 3 of orders-0.",

@@ -37,21 +37,22 @@ describe("a missing id", () => {
   test("is blamed on its failed call, and not on a later kill", async () => {
     const { causeCode, fault, fix, trace } = await findingOf([SHUTDOWN]);
     expect([causeCode, fault?.kind, fix.changes]).toEqual([
-      "call-abandoned",
+      "committed-after-error",
       "dependency-down",
       ["retry-or-stop"],
     ]);
-    expect(trace.outcome).toMatch(
-      /^INSERT at db failed with 57P01; the group committed past it \d+ ms later\./,
-    );
+    expect(trace.steps.filter(({ isDecisive }) => isDecisive).map(({ kind }) => kind)).toEqual([
+      "fetch",
+      "call",
+      "commit",
+    ]);
   });
 
   test.for<[string, Partial<Call>[]]>([
     ["that was repeated with success", [SHUTDOWN, {}]],
-    ["that has only waited", [{ status: null, fault: "stall", effect: "none" }]],
     ["that has found nothing", [{ protocol: "http", operation: "GET", status: "404" }]],
   ])("is not blamed on a call %s", async ([, calls]) => {
-    expect((await findingOf(calls)).causeCode).not.toBe("call-abandoned");
+    expect((await findingOf(calls)).causeCode).not.toBe("committed-after-error");
   });
 
   test("that no broker has seen is blamed on the kill that ended its call, and not on an earlier one", async () => {
@@ -63,17 +64,46 @@ describe("a missing id", () => {
     const timeMs = script.nowMs;
     const call: Call = {
       ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: "INSERT" },
-      ...{ inputs: [1], clientPort: 1, startMs: timeMs - 8_000, timeMs },
+      ...{ inputs: [1], clientPort: 1, startMs: timeMs - 7_000, timeMs },
       ...{ status: null, fault: "stall", effect: "none" },
     };
     const { findings } = await script.audit({
       runEvents: [...delivered([0, 2, 3]).runEvents, call],
     });
-    expect(findings).toMatchObject([{ lastSeen: "never-sent", fault: { startMs: timeMs } }]);
+    expect(findings).toMatchObject([{ lastSeen: "write", fault: { startMs: timeMs } }]);
   });
 
-  test("is blamed on the dependency's fault if no call shows it", async () => {
-    expect((await findingOf([])).causeCode).toBe("dropped-while-dependency-failed");
+  test("is blamed on a rejected connection, which carries no id", async () => {
+    const { causeCode, trace } = await findingOf([
+      { ...SHUTDOWN, operation: "connect", inputs: [] },
+    ]);
+    expect(causeCode).toBe("committed-after-error");
+    expect(trace.steps.map(({ text }) => text)).toContain(
+      "connect at db failed with server shutdown (57P01).",
+    );
+  });
+
+  test("is not blamed on another input's call if its own has succeeded", async () => {
+    expect((await findingOf([{}, { ...SHUTDOWN, inputs: [2] }])).cause).not.toContain("57P01");
+  });
+
+  test.for<[string, Partial<Call>[]]>([
+    ["its COMMIT has failed", [{ ...SHUTDOWN, operation: "COMMIT" }]],
+    ["no COMMIT has followed", []],
+  ])("was in a transaction that never committed if %s", async ([, ending]) => {
+    expect(await findingOf([{ effect: "uncommitted" }, ...ending])).toMatchObject({
+      lastSeen: "transaction",
+      fix: { changes: ["repeat-transaction"] },
+    });
+  });
+
+  test("that meets its own row gets no advice to retry", async () => {
+    const { cause, fix } = await findingOf([
+      { status: null, fault: "drop-response" },
+      { status: "23505", effect: "none" },
+    ]);
+    expect(cause).toContain("duplicate key (23505)");
+    expect(fix.changes).toEqual(["repeatable-work"]);
   });
 
   test("has the call that got the fault in the trace, however many came before it", async () => {
@@ -81,7 +111,7 @@ describe("a missing id", () => {
     const { trace } = await findingOf([...reads, SHUTDOWN, ...reads]);
     const calls = trace.steps.filter(({ kind }) => kind === "call");
     expect(calls.slice(4).map(({ text }) => text)).toEqual([
-      "INSERT at db failed with 57P01, after 2 more of its calls.",
+      "INSERT at db failed with server shutdown (57P01), after 2 more of its calls.",
       "SELECT at db succeeded, after 5 more of its calls.",
     ]);
   });
@@ -89,14 +119,14 @@ describe("a missing id", () => {
   test("has its first calls and its last in the trace", async () => {
     const { trace } = await findingOf(Array.from({ length: 10 }, () => SHUTDOWN));
     expect(trace.steps.filter(({ kind }) => kind === "call").map(({ text }) => text)).toEqual([
-      ...Array.from({ length: 4 }, () => "INSERT at db failed with 57P01."),
-      "INSERT at db failed with 57P01, after 5 more of its calls.",
+      ...Array.from({ length: 4 }, () => "INSERT at db failed with server shutdown (57P01)."),
+      "INSERT at db failed with server shutdown (57P01), after 5 more of its calls.",
     ]);
   });
 });
 
 describe("a missing id whose client has disconnected from a hung call", () => {
-  /** The call hangs from 0 to 12 s. The process gets SIGTERM, or its group rebalances, from 1 to 6 s. */
+  /** The call hangs from 0 to 12 s. The process gets SIGTERM, or its group rebalances, from 1 to 6 s. A later commit follows a redelivery. */
   async function pairOf(
     meanwhile: "application-restart" | "rebalance",
     { abandonedMs, commitMs, exitMs }: { abandonedMs: number; commitMs: number; exitMs?: number },
@@ -111,6 +141,7 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     script.wait(1_000);
     script.fault(meanwhile, [], { scenario, durationMs: 5_000 });
     script.wait(startMs + commitMs - script.nowMs);
+    if (commitMs > 6_000) script.fetch(0, 3);
     script.commit(4);
     script.wait(12_000);
     const call: Call = {
@@ -131,11 +162,11 @@ describe("a missing id whose client has disconnected from a hung call", () => {
   }
 
   test.for([
-    ["call-abandoned", "dependency-hang", "application-restart", 3_000, 3_040],
-    ["call-abandoned", "dependency-hang", "rebalance", 3_000, 3_040],
-    ["call-abandoned", "dependency-hang", "rebalance", 3_000, 2_000],
-    ["committed-before-interruption", "application-restart", "application-restart", 3_000, 2_950],
-    ["dropped-after-restart", "application-restart", "application-restart", 3_000, 8_000],
+    ["committed-after-error", "dependency-hang", "application-restart", 3_000, 3_040],
+    ["committed-after-error", "dependency-hang", "rebalance", 3_000, 3_040],
+    ["committed-after-error", "dependency-hang", "rebalance", 3_000, 2_000],
+    ["exited-after-commit", "application-restart", "application-restart", 6_000, 5_900],
+    ["committed-at-second-attempt", "application-restart", "application-restart", 3_000, 8_000],
   ] as const)(
     "is %s by %s, with %s, the disconnect at %i ms and the commit at %i ms",
     async ([code, kind, meanwhile, abandonedMs, commitMs]) => {
@@ -148,22 +179,25 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     ["is not blamed on it if the process has exited by itself", 2_000, 3_010, false],
     ["is not blamed on it if the next process has committed", 8_000, 3_010, false],
     ["is blamed on it if the process has committed before its exit", 3_040, 3_100, true],
-    ["is blamed on it if the process has exited much later", 2_000, 5_000, true],
+    ["is blamed on it if the process has exited much later", 2_000, 9_000, true],
   ] as const)("%s", async ([, commitMs, exitMs, isBlamed]) => {
     const { causeCode } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs, exitMs });
-    expect(causeCode === "call-abandoned").toBe(isBlamed);
+    expect(causeCode === "committed-after-error").toBe(isBlamed);
   });
 
   test("has the time of the disconnect in its trace", async () => {
     const { trace } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs: 3_040 });
-    expect(trace.outcome).toMatch(
-      /^A call to db took effect, but got no response before the application disconnected; the group committed past it \d\d ms later\./,
-    );
+    expect(trace.steps.slice(-2)).toMatchObject([
+      {
+        text: "A call to db took effect, but got no response before the application disconnected.",
+      },
+      { kind: "commit" },
+    ]);
   });
 
   test("is not blamed on it if a retry has succeeded during the hang", async () => {
     const { causeCode } = await pairOf("rebalance", { abandonedMs: 3_000, commitMs: 3_040 }, [{}]);
-    expect(causeCode).not.toBe("call-abandoned");
+    expect(causeCode).not.toBe("committed-after-error");
   });
 });
 

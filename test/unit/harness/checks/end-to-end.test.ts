@@ -93,10 +93,7 @@ describe("a record that is too large", () => {
 
   test("makes the loss a warning, with or without a sink", async () => {
     const report = await auditOf(rejected("MESSAGE_TOO_LARGE", true), [0, 2, 3]);
-    expect([report.verdict, ...linesOf(report)]).toEqual([
-      "passed",
-      "warning missing rejected 1 102",
-    ]);
+    expect([report.verdict, ...linesOf(report)]).toEqual(["passed", "warning missing write 1 102"]);
     expect((await rejected("MESSAGE_TOO_LARGE", true).audit()).verdict).toBe("passed");
   });
 
@@ -148,9 +145,9 @@ describe("missing", () => {
   test("tells stored, fetched and committed inputs apart", async () => {
     const report = await pipeline().audit(delivered([0]));
     expect(linesOf(report)).toEqual([
-      "error missing committed 1 102",
+      "error missing fetched 1 102",
       "error missing fetched 1 103",
-      "error missing stored 1 104",
+      "error missing topic 1 104",
     ]);
   });
 
@@ -169,30 +166,39 @@ describe("missing", () => {
     },
   );
 
-  test.each([
-    [[0, 1, 2], "exited without sending them"],
-    [[0, 1, 3], "the cause is not known"],
-  ])("blames the exit only for the last unsent ids: %j have arrived", async (arrived, cause) => {
+  test("blames an unbroken series of unsent records on the fault at its start", async () => {
     const script = new Script();
-    script.send(arrived.map((index) => String(101 + index)));
-    expect((await script.audit(delivered(arrived))).findings[0]!.cause).toContain(cause);
+    script.send(["101"]);
+    script.fault("kill", [1]);
+    const acceptedMs = [1002, script.nowMs, script.wait(15_000), script.wait(15_000)];
+    script.fault("pause");
+    const { findings } = await script.audit(delivered([0], { input: { acceptedMs } }));
+    expect(findings).toMatchObject([{ count: 3, fault: { kind: "kill" } }]);
   });
 
-  test.each([
-    ["pause", ["3 kill"]],
-    ["application-crash", ["1 application-crash", "2 kill"]],
+  test.for([
+    [5_000, "exited-after-commit", "application-crash"],
+    [20_000, "committed-without-fault", undefined],
   ] as const)(
-    "blames an unbroken series of unsent records on the fault at its start, with a later %s",
-    async (kind, expected) => {
-      const script = new Script();
-      script.send(["101"]);
-      script.fault("kill", [1]);
-      const acceptedMs = [1002, script.nowMs, script.wait(15_000), script.wait(15_000)];
-      script.fault(kind);
-      const { findings } = await script.audit(delivered([0], { input: { acceptedMs } }));
-      expect(findings.map(({ count, fault }) => `${count} ${fault?.kind}`).sort()).toEqual(
-        expected,
+    "with a kill at %d ms, a record that a later one passed at 4 s is %s",
+    async ([killMs, code, kind]) => {
+      const script = pipeline();
+      script.wait(killMs - script.nowMs);
+      script.fault("application-crash");
+      const read = {
+        kind: "sink-read",
+        sink: "",
+        arrived: [2],
+        arrivalCount: 1,
+        error: null,
+        timeMs: 4_000,
+      } as const;
+      const { findings } = await script.audit(
+        delivered([0, 2, 3], { runEvents: [...eventsOfRun(), read] }),
       );
+      expect(findings.map(({ causeCode, fault }) => [causeCode, fault?.kind])).toEqual([
+        [code, kind],
+      ]);
     },
   );
 
@@ -206,9 +212,9 @@ describe("missing", () => {
     script.send(["1040", "x104"]);
     const report = await script.audit(delivered([0]));
     expect(linesOf(report)).toEqual([
-      "error missing never-sent 1 104",
-      "error missing rejected 1 102",
-      "error missing acknowledged 1 103",
+      "error missing accepted 1 104",
+      "error missing write 1 102",
+      "error missing topic 1 103",
       "error lost 2",
       "error abandoned 1 102",
     ]);
@@ -221,21 +227,6 @@ describe("missing", () => {
     });
   });
 
-  test.each([
-    ["application-crash", "application-crash", "unsent-at-interruption"],
-    ["lost-request", "blackhole", "unsent-during-fault"],
-  ])(
-    "after a request that %s ignored and a kill, names the fault %s",
-    async (scenario, kind, causeCode) => {
-      const script = new Script();
-      script.send(["101", "102", "103"]);
-      script.fault("blackhole", [1], { id: 1, durationMs: 0, scenario });
-      script.fault("application-crash", [], { scenario: "application-crash" });
-      const { findings } = await script.audit(delivered([0, 1, 2]));
-      expect(findings).toMatchObject([{ lastSeen: "never-sent", fault: { kind }, causeCode }]);
-    },
-  );
-
   test("blames a shutdown, and not the discarding of the write that it has not waited for", async () => {
     const [script, scenario] = [new Script(), "application-restart"];
     script.send(["101", "102"]);
@@ -246,86 +237,16 @@ describe("missing", () => {
     script.send(["without an id"], { connection: "second" });
     const { findings } = await script.audit(delivered([0, 1]));
     expect(findings.filter(({ kind }) => kind === "missing")).toMatchObject([
-      { fault: { kind: scenario }, causeCode: "unsent-at-interruption" },
-      { fault: { kind: scenario }, causeCode: "interrupted-before-retry" },
+      { fault: { kind: scenario }, causeCode: "exited-after-acceptance" },
+      { fault: { kind: scenario }, causeCode: "exited-after-acceptance" },
     ]);
-  });
-
-  test.each([
-    ["before", "committed-before-interruption", "Commit only after the output is acknowledged"],
-    ["after", "dropped-after-restart", "mark a record as seen only after"],
-  ])(
-    "blames the commit %s a kill, and not the write that the kill has cut off",
-    async (when, causeCode, fix) => {
-      const script = new Script();
-      script.send(IDS, FED);
-      script.join();
-      script.fetch(0, 3);
-      script.send(["102"], { partition: 1, result: "no-response", latencyMs: 1_000 });
-      if (when === "before") script.commit(4);
-      script.wait(1_000);
-      script.fault("application-crash");
-      script.wait(1_000);
-      script.commit(4);
-      const { findings } = await script.audit(delivered([0, 2, 3]));
-      expect(findings).toMatchObject([
-        { lastSeen: "committed", causeCode, fault: { kind: "application-crash" } },
-      ]);
-      expect(JSON.stringify(findings[0]?.fix)).toContain(fix);
-    },
-  );
-
-  test.for([
-    ["before", "committed-without-result", "Commit only after the output is acknowledged"],
-    ["after", "dropped-after-restart", "mark a record as seen only after"],
-  ] as const)(
-    "if a restarted process commits past a record, and exits by itself %s its next commit, the cause is %s",
-    async ([when, causeCode, fix]) => {
-      const script = new Script();
-      script.send(IDS, FED);
-      script.join();
-      script.fetch(0, 3);
-      script.wait(30_000);
-      script.fault("application-crash");
-      script.wait(1_000);
-      script.commit(2);
-      const beforeMs = script.wait(30_000);
-      script.wait(1_000);
-      script.commit(4);
-      const timeMs = when === "before" ? beforeMs : script.wait(1_000);
-      const exit = { kind: "process-exit", process: "app", ownCode: 1, timeMs } as const;
-      const runEvents = [...delivered([0, 2, 3]).runEvents, exit];
-      const { findings } = await script.audit({ runEvents });
-      expect(findings).toMatchObject([{ lastSeen: "committed", causeCode }]);
-      expect(JSON.stringify(findings[0]?.fix)).toContain(fix);
-    },
-  );
-
-  test.each([
-    ["application-restart", 100, /^At shutdown, flush/],
-    ["application-restart", 5_000, /^Commit only after/],
-    ["rebalance", 100, /^When partitions are revoked, flush/],
-    ["rebalance", 20_000, /^Commit only after/],
-  ] as const)("after %s, a commit %d ms later gets the fix %s", async (kind, delayMs, fix) => {
-    const script = new Script();
-    script.send(IDS, FED);
-    script.join();
-    script.fault(kind, [], { durationMs: 1_000 });
-    const acceptedMs = IDS.map(() => script.nowMs + 1);
-    script.wait(delayMs);
-    script.fetch(0, 3);
-    script.commit(4);
-    script.wait(2_000);
-    script.fault("application-crash");
-    const { findings } = await script.audit(delivered([0, 2, 3], { input: { acceptedMs } }));
-    expect(findings[0]?.fix.text).toMatch(fix);
   });
 
   test("finds a record that a request without a response has stored", async () => {
     const script = new Script();
     script.send(["104"], { result: "no-response", isStored: true });
     expect(linesOf(await script.audit(delivered([0, 1, 2])))).toEqual([
-      "error missing stored 1 104",
+      "error missing topic 1 104",
     ]);
   });
 
@@ -382,7 +303,7 @@ describe("stalled", () => {
     const report = await script.audit(
       delivered([1], { input: { isTopic: true }, runEvents: eventsOfRun({ isStalled: true }) }),
     );
-    expect(linesOf(report)).toEqual(["error missing committed 1 101", "error stalled 2 103 104"]);
+    expect(linesOf(report)).toEqual(["error missing fetched 1 101", "error stalled 2 103 104"]);
     const { message, cause, fault } = report.findings[1]!;
     expect(message).toContain('"worker#2" made no progress for 91 s');
     expect(cause).toContain("Heartbeat, which failed with NOT_COORDINATOR");
@@ -425,7 +346,7 @@ describe("stalled", () => {
 
   test.for<[string, number[], string[]]>([
     ["takes the ids that wait there", [0, 1, 3], ["error stalled 1 103"]],
-    ["leaves those that it has committed past", [0, 2, 3], ["error missing committed 1 102"]],
+    ["leaves those that it has committed past", [0, 2, 3], ["error missing fetched 1 102"]],
   ])("of a group behind an HTTP feed %s", async ([, arrived, lines]) => {
     const run = new ScriptedRun({ source: { name: "http://shop", topic: null } }, 1_100);
     run.send("Fetch", { process: "forwarder", group: "billing" });
@@ -536,12 +457,11 @@ describe("traces", () => {
       "Node 1 acknowledged it at offset 1.",
       'Client "reader" fetched it from orders-0 on node 1.',
       'Group "billing" committed offset 2 of orders-0, past this record.',
+      'Process "app" ended.',
       "application-crash (for 0.5 s).",
     ]);
     expect(findings[0]!.quotes).toMatchObject([{ text: "Cannot store [record value]" }]);
-    expect(outcome).toBe(
-      "orders-0 has it at offset 1. It did not arrive in file:out. The commit had passed it before its output was acknowledged.",
-    );
+    expect(outcome).toBe("orders-0 has it at offset 1. It did not arrive in file:out.");
   });
 
   test("quote nothing that the application wrote after it had resumed past the record", async () => {

@@ -49,7 +49,7 @@ describe("an exit at a fatal error", () => {
     for (const fact of [BEGIN, FATAL, CRASH]) run.append(fact);
     run.wait("end");
     const { findings } = await script.audit(delivered([0, 2, 3], { runEvents: run.events }));
-    expect(findings).toMatchObject([{ kind: "missing", severity: "error", lastSeen: "committed" }]);
+    expect(findings).toMatchObject([{ kind: "missing", severity: "error", lastSeen: "fetched" }]);
   });
 
   test("the write that has met the error is no error, although the restarted producer goes on", async () => {

@@ -185,9 +185,8 @@ describe("abandoned", () => {
     script.send(["b"], { sequence: 1, result: "MESSAGE_TOO_LARGE" });
     script.send(["c"], { sequence: 2, result: "OUT_OF_ORDER_SEQUENCE_NUMBER" });
     script.send(["d"], { sequence: 1 });
-    expect((await script.audit()).findings.map(({ cause }) => cause)).toContainEqual(
-      expect.stringContaining("preceding batch for the partition failed with MESSAGE_TOO_LARGE"),
-    );
+    const [{ count, cause } = {}] = (await script.audit()).findings;
+    expect([count, cause]).toEqual([2, expect.stringContaining("failed with MESSAGE_TOO_LARGE")]);
   });
 
   test.each([

@@ -2,6 +2,9 @@ import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { formatLines } from "../../../../src/harness/report/layout.ts";
+import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import { errorsIn, groupFindings } from "../../../../src/harness/report/verdict.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
 import { IS_FULL } from "../../../support/volume.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "../../../timelines/fixture.ts";
@@ -28,6 +31,25 @@ test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async
   const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `pitfall-${name}.br`)));
   expectPitfall(await auditCluster(source, request), name);
 });
+
+test.for([
+  ["core-breaker-dedup", "repeatable-work", 'Client "sarama" fetched it again'],
+  ["core-join-memory", "durable-state", "committed offset 35 of orders-1"],
+  ["core-offset-gap-looks-stale-buggy", "allow-offset-gaps", "Offset 248 of in-2, just before it"],
+  ["core-offsets-apart", "position-with-output", "COMMIT at DATABASE_URL hung"],
+  ["core-outbox-relay-cursor", "allow-late-rows", "succeeded for another record"],
+  ["redelivery-meets-its-own-row", "repeatable-work", "failed with duplicate key (23505)."],
+  ["too-few-outputs-for-every-input", "all-outputs", "past this record"],
+] as const)(
+  "%s has one error, the fix %s, and its deciding step in the shortest trace",
+  async ([name, change, step]) => {
+    const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
+    const report = await auditCluster(source, request);
+    expect(groupFindings(errorsIn(report)).map(({ fix }) => fix.changes)).toEqual([[change]]);
+    const forms = summaryOf(report).reasons[0]!.map((lines) => formatLines(lines));
+    expect(forms.findLast((form) => form.includes("Trace of"))).toContain(step);
+  },
+);
 
 test("a fixture keeps nothing of the machine that has recorded it", () => {
   const script = new Script();

@@ -24,7 +24,13 @@ const WORDY: Finding = {
   },
 };
 const OTHER_CAUSES = (
-  ["deposed-leader", "reset-to-end", "sought-past", "call-abandoned", "out-of-retries"] as const
+  [
+    "deposed-leader",
+    "reset-to-end",
+    "sought-past",
+    "committed-after-error",
+    "dropped-after-error",
+  ] as const
 ).map((causeCode) => ({ ...WORDY, causeCode, count: 1, cause: `Because of ${causeCode}.` }));
 
 function screenOf(findings: readonly Finding[], warnings: readonly string[] = []): string {
@@ -87,7 +93,7 @@ test("every cause is named once, and the warnings that do not fit are counted", 
 test("a cause that the requests prove precedes a more frequent one that they only suggest", () => {
   const vague = {
     ...LOST,
-    causeCode: "committed-without-result",
+    causeCode: "committed-without-output",
     cause: "Vague.",
     count: 99,
   } as const;

@@ -356,7 +356,19 @@ export class Script {
     runEvents = [],
     ...options
   }: AuditOptions & { runEvents?: readonly RunEvent[] } = {}): Promise<AuditReport> {
-    const source = { ...this.source(), runEvents: () => runEvents };
+    // A killed process ends at once, and one that shuts down takes the whole time of its fault.
+    const exits = this.#faults.flatMap(({ kind, startMs, endMs }): RunEvent[] =>
+      kind === "application-crash" || kind === "application-restart"
+        ? [
+            {
+              kind: "process-exit",
+              process: "app",
+              timeMs: kind === "application-crash" ? startMs : endMs!,
+            },
+          ]
+        : [],
+    );
+    const source = { ...this.source(), runEvents: () => [...runEvents, ...exits] };
     return auditCluster(source, options);
   }
 

@@ -121,15 +121,15 @@ describe("failures", () => {
 
   test("two are equal if the codes of their causes are, whatever their words", async () => {
     const harms: Record<string, Partial<Finding>> = {
-      "Produce drop-response": { causeCode: "never-fetched", cause: "One." },
-      "Produce drop-request": { causeCode: "never-fetched", cause: "Another." },
-      "Produce move-leader": { causeCode: "started-at-end", cause: "One." },
+      "Produce drop-response": { causeCode: "sought-past", cause: "One." },
+      "Produce drop-request": { causeCode: "sought-past", cause: "Another." },
+      "Produce move-leader": { causeCode: "reset-to-end", cause: "One." },
     };
     const harm: Model["harm"] = (history) => harms[history.at(-1) ?? ""] ?? null;
     const { report } = await exploreModel({ harm }, { faults: ["Produce"] });
     expect(
       report.exploration.failures.map(({ findings }) => findings[0]?.causeCode).sort(),
-    ).toEqual(["never-fetched", "started-at-end"]);
+    ).toEqual(["reset-to-end", "sought-past"]);
   });
 
   test("a duplicate, which only the audit shows, is blamed on its own point", async () => {

@@ -183,7 +183,7 @@ class World {
           severity: "error",
           count: 1,
           fault: null,
-          causeCode: "unsent-during-fault",
+          causeCode: "dropped-without-output",
           ...times,
           ...each,
         }) as Finding,

@@ -1,0 +1,100 @@
+import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
+import { type Call, endOf, hasFailed } from "../calls.ts";
+import { UNKNOWN_PROCESS } from "../traffic.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+import { Frameworks } from "./frameworks.ts";
+
+/** The end of a process, for any reason. */
+export interface Exit {
+  readonly process: string;
+  readonly timeMs: number;
+  /** Set unless the run has requested it. */
+  readonly ownCode?: number | undefined;
+  /** The beginning of the step that has caused it, which may have held the output since. Otherwise `timeMs`. */
+  readonly aimedMs: number;
+}
+
+/** A client's use of a partition. */
+interface Use {
+  readonly clientId: string | null;
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** What the application's processes did, from one pass over the run's events. Only explanations need it. */
+export class Activity {
+  readonly exits: Exit[] = [];
+  /** The calls that a dependency or a fault has made fail, oldest first. */
+  readonly failures: Call[] = [];
+  /** When each input was first seen in a sink. */
+  readonly arrivalsMs = new Map<number, number>();
+  readonly frameworks = new Frameworks();
+  readonly #calls = new Map<number, Call[]>();
+  /** By API, client id and partition, the processes that have sent such requests one after the other. */
+  readonly #users = new Map<string, { readonly timeMs: number; readonly process: string }[]>();
+  #stepBeginMs: number | undefined;
+
+  constructor(events: Iterable<RunEvent>) {
+    for (const event of events) this.#read(event);
+    for (const calls of this.#calls.values()) calls.sort((a, b) => endOf(a) - endOf(b));
+  }
+
+  /** Returns the calls that carry an input, in the order in which they ended for the application. */
+  callsOf(input: number): readonly Call[] {
+    return this.#calls.get(input) ?? [];
+  }
+
+  /** Returns the next exit of a process, or of any if that is not known. */
+  exitAfter(timeMs: number, process?: string): Exit | undefined {
+    return this.exits.find(
+      (exit) => exit.timeMs >= timeMs && exit.process === (process ?? exit.process),
+    );
+  }
+
+  /** Returns the process behind a client's last request for a partition by `timeMs`, if that is known. */
+  processOf(api: "Fetch" | "Produce", use: Use, timeMs: number): string | undefined {
+    const users = this.#users.get(keyOf(api, use)) ?? [];
+    const user = users[Math.max(0, partitionPoint(users, (each) => each.timeMs <= timeMs) - 1)];
+    return user?.process === UNKNOWN_PROCESS ? undefined : user?.process;
+  }
+
+  #read(event: RunEvent): void {
+    const { timeMs } = event;
+    this.frameworks.read(event);
+    if (event.kind === "request") this.#readRequest(event);
+    else if (event.kind === "dependency-call") this.#readCall(event);
+    else if (event.kind === "step-begin") this.#stepBeginMs = timeMs;
+    else if (event.kind === "step-end") this.#stepBeginMs = undefined;
+    else if (event.kind === "process-exit")
+      this.exits.push({ ...event, aimedMs: this.#stepBeginMs ?? timeMs });
+    else if (event.kind === "sink-read")
+      for (const input of event.arrived) getOrCreate(this.arrivalsMs, input, () => timeMs);
+  }
+
+  #readRequest({
+    process,
+    request: { api, clientId, topics, timestampMs, errors },
+  }: RequestEvent): void {
+    if (errors !== null) return;
+    for (const { topic, partitions } of topics) {
+      for (const partition of partitions) {
+        const users = getOrCreate(
+          this.#users,
+          keyOf(api, { clientId, topic, partition }),
+          () => [],
+        );
+        if (users.at(-1)?.process !== process) users.push({ timeMs: timestampMs, process });
+      }
+    }
+  }
+
+  #readCall(call: Call): void {
+    for (const input of call.inputs) getOrCreate(this.#calls, input, () => []).push(call);
+    // Without a status or a fault, the call has only ended with its process.
+    if (hasFailed(call) && (call.status ?? call.fault) !== null) this.failures.push(call);
+  }
+}
+
+function keyOf(api: string, { clientId, topic, partition }: Use): string {
+  return `${api} ${clientId ?? ""} ${topic}-${partition}`;
+}

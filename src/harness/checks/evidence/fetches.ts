@@ -1,0 +1,48 @@
+import type { FetchEvent, LedgerEvent } from "../../timeline/events.ts";
+import type { OffsetRange } from "../types.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+import type { LogIndex, LogIndexes } from "./log-index.ts";
+
+/** The offsets that one response has delivered from one partition. */
+export interface Fetch extends OffsetRange {
+  readonly timeMs: number;
+  readonly clientId: string;
+}
+
+/** When each record was fetched, and each partition assigned. It takes a pass over the ledger. */
+export class Fetches {
+  /** A consumer that goes back begins a new run of ascending offsets. */
+  readonly #runs = new Map<LogIndex | undefined, Fetch[][]>();
+  readonly #assignmentsMs = new Map<LogIndex | undefined, number[]>();
+
+  constructor(events: Iterable<LedgerEvent>, logs: LogIndexes) {
+    for (const event of events) {
+      if (event.kind === "fetch") this.#readFetch(event, logs);
+      if (event.kind !== "assignment") continue;
+      for (const partition of event.partitions)
+        getOrCreate(this.#assignmentsMs, logs.of(partition), () => []).push(event.timeMs);
+    }
+  }
+
+  /** Returns the fetches of a record, oldest first. */
+  of(log: LogIndex, offset: number): Fetch[] {
+    return (this.#runs.get(log) ?? [])
+      .flatMap((run) => run[partitionPoint(run, ({ last }) => last < offset)] ?? [])
+      .filter(({ first }) => first <= offset)
+      .sort((a, b) => a.timeMs - b.timeMs);
+  }
+
+  /** Returns when a partition was assigned to a member, apart from the first time. */
+  rebalancesMsOf(log: LogIndex): number[] {
+    return this.#assignmentsMs.get(log)?.slice(1) ?? [];
+  }
+
+  #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {
+    for (const fetched of partitions) {
+      const [first, last] = [fetched.fetchOffset, fetched.batches.at(-1)?.lastOffset ?? -1];
+      const runs = getOrCreate(this.#runs, logs.of(fetched), () => []);
+      const index = partitionPoint(runs, (run) => (run.at(-1)?.last ?? -1) >= first);
+      (runs[index] ??= []).push({ first, last, timeMs, clientId });
+    }
+  }
+}

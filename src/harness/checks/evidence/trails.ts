@@ -1,0 +1,173 @@
+import { groupBy } from "../../../base/group-by.ts";
+import { programOf } from "../../timeline/run-events.ts";
+import type { Call } from "../calls.ts";
+import type { Arrivals } from "./arrivals.ts";
+import { getOrCreate, partitionPoint } from "./collections.ts";
+import { commitPast, type GroupProgress } from "./consumers.ts";
+import type { Evidence } from "./evidence.ts";
+import { attemptBehind, type Copy } from "./histories.ts";
+import { type IdentifiedAttempt, isReadable, type Journey } from "./journeys.ts";
+import type { LogIndex } from "./log-index.ts";
+
+/** A readable record, and what its consumer has done with it. */
+export interface Consumption extends Copy {
+  readonly clientId: string | null;
+  readonly progress: GroupProgress | undefined;
+  /** Its fetches up to the commit. */
+  readonly fetchesMs: readonly number[];
+  /** When the group committed past it, even without a fetch. */
+  readonly commitMs: number | undefined;
+  readonly process: string | undefined;
+}
+
+/** The last stage of the application that an input has reached, and what that stage has done with it. */
+export interface Trail {
+  readonly input: number;
+  readonly acceptedMs: number;
+  /** The record that brought it to the stage. Undefined if the stage has accepted it from outside Kafka. */
+  readonly source: Consumption | undefined;
+  /** In a join, the record with the same id that the stage has committed before `source`. */
+  readonly firstHalf: Consumption | undefined;
+  /** The stage's last attempt to write it to a topic. No consumer can read that record. */
+  readonly write: IdentifiedAttempt | undefined;
+  readonly calls: readonly Call[];
+  /** The closest inputs of its partition that have arrived. */
+  readonly previous: number | undefined;
+  readonly next: number | undefined;
+  /** When `next` was seen in a sink, or else a part of its own output. Otherwise Infinity. */
+  readonly passedMs: number;
+}
+
+/** Makes trails from journeys. */
+export class Trails {
+  readonly evidence: Evidence;
+  readonly arrivals: Arrivals;
+  readonly #progress = new Map<LogIndex, GroupProgress[]>();
+  /** The inputs that have arrived, by partition. */
+  readonly #arrived: ReadonlyMap<number, readonly number[]>;
+  readonly #inputTopics: ReadonlySet<string | null | undefined>;
+
+  constructor(evidence: Evidence, arrivals: Arrivals) {
+    this.evidence = evidence;
+    this.arrivals = arrivals;
+    const { deliveries } = arrivals;
+    this.#arrived = groupBy(
+      [...deliveries.ids.keys()].filter((input) =>
+        deliveries.isComplete((sink) => sink.finalCount(input)),
+      ),
+      (input) => deliveries.partitionOf(input),
+    );
+    const read = evidence.logs.all.filter((log) => evidence.consumers.readersOf(log).length > 0);
+    this.#inputTopics = new Set([deliveries.source?.topic, ...read.map(({ topic }) => topic)]);
+  }
+
+  of(input: number, journey: Journey): Trail {
+    const [{ activity }, { deliveries }] = [this.evidence, this.arrivals];
+    const topic = this.#lastTopicOf(journey);
+    const stored = journey.copies.find((copy) => copy.log.topic === topic && isReadable(copy));
+    const [source, firstHalf] = this.#sourcesOf(journey, stored ?? this.#inputsOf(journey).at(-1));
+    const arrived = this.#arrived.get(deliveries.partitionOf(input)) ?? [];
+    const next = arrived[partitionPoint(arrived, (each) => each <= input)];
+    return {
+      input,
+      acceptedMs: deliveries.unaccepted.get(input)?.timeMs ?? deliveries.acceptedMs[input] ?? 0,
+      source,
+      firstHalf,
+      write: stored ? undefined : journey.attempts.findLast(({ send }) => send.topic === topic),
+      calls: this.#callsOf(input, source),
+      previous: arrived[partitionPoint(arrived, (each) => each < input) - 1],
+      next,
+      passedMs: activity.arrivalsMs.get(next ?? input) ?? Infinity,
+    };
+  }
+
+  /** Returns the record of an input that the feed has written to a topic. */
+  fedRecordOf(input: number): Consumption | undefined {
+    const { deliveries } = this.arrivals;
+    const [log, offset] = [
+      this.evidence.logs.ofInput(deliveries, input),
+      deliveries.offsets[input],
+    ];
+    return log === null || offset === undefined ? undefined : this.#consumptionOf({ log, offset });
+  }
+
+  /** Whether the id is in a topic from which the application can still receive it. */
+  isAwaitingCommit(journey: Journey): boolean {
+    return this.#inputsOf(journey).some((copy) => this.#consumptionOf(copy).commitMs === undefined);
+  }
+
+  /** Returns a topic that has the id, and that is neither a sink nor read by the application, as for dead letters. */
+  unnamedTopicOf({ copies }: Journey): string | undefined {
+    return copies
+      .filter(isReadable)
+      .map(({ log }) => log.topic)
+      .find(
+        (topic) =>
+          !topic.endsWith("-changelog") &&
+          !this.arrivals.isSinkTopic(topic) &&
+          !this.#inputTopics.has(topic),
+      );
+  }
+
+  /** Leaves out the calls of earlier stages. */
+  #callsOf(input: number, source: Consumption | undefined): readonly Call[] {
+    const calls = this.evidence.activity.callsOf(input);
+    if (source === undefined || source.log.topic === this.arrivals.deliveries.source?.topic)
+      return calls;
+    return calls.filter(({ timeMs }) => timeMs >= (source.fetchesMs[0] ?? Infinity));
+  }
+
+  #inputsOf({ copies }: Journey): Copy[] {
+    return copies.filter((copy) => this.#inputTopics.has(copy.log.topic) && isReadable(copy));
+  }
+
+  /** Returns the last topic on the way to a sink. One that has no consumer, such as a changelog, is not on it. */
+  #lastTopicOf({ attempts }: Journey): string | undefined {
+    const topics = [...new Set(attempts.map(({ send }) => send.topic))];
+    return (
+      topics.findLast((topic) => this.arrivals.isSinkTopic(topic)) ??
+      topics.findLast((topic) => this.#inputTopics.has(topic)) ??
+      topics.at(-1)
+    );
+  }
+
+  /** A group that reads an id from two topics joins them, unless it has written the second itself, as for a retry. */
+  #sourcesOf(journey: Journey, copy: Copy | undefined): Consumption[] {
+    if (copy === undefined) return [];
+    const [last, send] = [this.#consumptionOf(copy), attemptBehind(journey, copy)?.send];
+    const writer = send && this.evidence.activity.processOf("Produce", send, send.resultMs);
+    const isOwn = programOf(writer ?? "") === programOf(last.process ?? "");
+    if (last.commitMs === undefined || isOwn) return [last];
+    const halves = this.#inputsOf(journey)
+      .filter(({ log }) => log.topic !== copy.log.topic)
+      .map((each) => this.#consumptionOf(each))
+      .filter(
+        (each) => each.commitMs !== undefined && each.progress?.group === last.progress?.group,
+      );
+    return [last, ...halves].sort((a, b) => (b.commitMs ?? 0) - (a.commitMs ?? 0));
+  }
+
+  #consumptionOf({ log, offset }: Copy): Consumption {
+    const { consumers, transactions, fetches, activity } = this.evidence;
+    const groups = getOrCreate(this.#progress, log, () => consumers.progressOn(log, transactions));
+    const progress = groups.find((each) => commitPast(each, offset) !== undefined) ?? groups[0];
+    const commitMs = progress && commitPast(progress, offset)?.timeMs;
+    const own = fetches.of(log, offset).filter(({ timeMs }) => timeMs <= (commitMs ?? Infinity));
+    const last = own.at(-1);
+    return {
+      log,
+      offset,
+      progress,
+      commitMs,
+      clientId: last?.clientId ?? null,
+      fetchesMs: own.map(({ timeMs }) => timeMs),
+      process:
+        last &&
+        activity.processOf(
+          "Fetch",
+          { ...last, topic: log.topic, partition: log.partition },
+          last.timeMs,
+        ),
+    };
+  }
+}

@@ -1,0 +1,88 @@
+// The cause for a record that did not arrive is three facts about that record. findings/fate.ts reads them from its
+// trail, findings/principles.ts chooses the fix, and report/fate.ts has the words.
+import type { IrregularVariant } from "../timeline/variants.ts";
+import type { CallName } from "./calls.ts";
+import type { Stall } from "./liveness/types.ts";
+
+/** Where a record was last seen: accepted, in a topic, fetched, in a write or call, in an open transaction, or stored by a dependency. */
+export type LastSeen = (typeof LAST_SEEN)[number];
+export const LAST_SEEN = [
+  "accepted",
+  "topic",
+  "fetched",
+  "write",
+  "transaction",
+  "stored",
+] as const;
+
+/** What happened to a record where it was last seen, and the second half of the cause's code. */
+export const EVENTS = {
+  nothing: "without-output",
+  /** No fault was near either. */
+  "no-fault": "without-fault",
+  // The seed decides which of these three an unchecked write meets, so they share a code.
+  error: "after-error",
+  "no-response": "after-error",
+  rollback: "after-error",
+  /** A first attempt was interrupted, and the second one stopped at what the first had left behind. */
+  "second-attempt": "at-second-attempt",
+  /** A record that had begun later was stored first. */
+  overtaken: "after-late-write",
+  rebalance: "after-rebalance",
+  "offset-gap": "after-offset-gap",
+  "irregular-input": "beside-irregular-input",
+} as const;
+
+/**
+ * What made the loss final: the group `committed` past the record, the application `dropped` it and went on without such
+ * a commit, or its process `exited`. In a stall, nothing has yet: the process is `looping`, `crashing` or `silent`.
+ */
+type Ending = (typeof ENDINGS)[number];
+export const ENDINGS = ["committed", "dropped", "exited", "looping", "crashing", "silent"] as const;
+
+/** The three facts, and their details. Records with equal fates share a finding, so it has no times or ids. */
+export interface Fate {
+  readonly lastSeen: LastSeen;
+  readonly event: keyof typeof EVENTS;
+  readonly ending: Ending;
+  /** The call to a dependency in which it happened. */
+  readonly call?: CallName | undefined;
+  /** The API of the request to a broker in which it happened. */
+  readonly api?: string | undefined;
+  /** Kafka's name of the error, an HTTP status or an SQLSTATE. */
+  readonly error?: string | null | undefined;
+  /** Why a producer made no further attempt, as far as its requests show. */
+  readonly retries?: "not-retriable" | "none" | "used-up" | "timed-out" | "omitted" | undefined;
+  readonly variant?: IrregularVariant | undefined;
+  /** Set if the application had given up its means to get the record again before the failure or the exit. */
+  readonly releasedBy?: "commit" | "acceptance" | "own-position" | undefined;
+  /** Whether the id came in several records, and the exit or the rebalance fell between their commits. */
+  readonly isJoin?: boolean | undefined;
+  /** What the sink has instead: only some of the outputs, or the next record's more than once. */
+  readonly instead?: "fewer-outputs" | "next-record" | undefined;
+  readonly stalls?: readonly Stall[] | undefined;
+}
+
+/** A fate with its code, such as `committed-after-error`. */
+export interface FateCause extends Fate {
+  readonly code:
+    | `${Exclude<Ending, "exited">}-${(typeof EVENTS)[Fate["event"]]}`
+    | `exited-after-${"commit" | "acceptance"}`;
+}
+
+/** The code leaves out what depends on the timing of a run, such as how far a record had come at a kill. */
+export function causeOf(fate: Fate): FateCause {
+  const { ending, event, releasedBy } = fate;
+  if (ending !== "exited") return { ...fate, code: `${ending}-${EVENTS[event]}` };
+  return { ...fate, code: `exited-after-${releasedBy === "acceptance" ? "acceptance" : "commit"}` };
+}
+
+/** Whether a write with the record has failed. */
+export function isFailure({ event }: Pick<Fate, "event">): boolean {
+  return EVENTS[event] === "after-error";
+}
+
+/** Whether an SQLSTATE or an HTTP status says that the server already has the record. */
+export function isConflict(error: Fate["error"]): boolean {
+  return error === "23505" || error === "409";
+}

@@ -1,0 +1,156 @@
+// What happened to a record in its own calls and Produce requests.
+import type { LedgerFault } from "../../timeline/source.ts";
+import { type Call, endOf, hasFailed, nameOf } from "../calls.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { Send } from "../evidence/sends.ts";
+import type { Trail } from "../evidence/trails.ts";
+import { type Fate, isConflict } from "../fate.ts";
+import { faultBehindFailure } from "./failure-cause.ts";
+import type { Clue } from "./findings.ts";
+import { faultBehindCall } from "./nearby-fault.ts";
+
+/** The first two facts of a fate, with the time, the fault and the evidence of the event. */
+export interface Sighting {
+  readonly facts: Omit<Fate, "ending">;
+  readonly timeMs: number;
+  readonly fault: LedgerFault | null;
+  readonly clues: readonly Clue[];
+}
+
+const READS: ReadonlySet<string> = new Set(["SELECT", "GET", "HEAD"]);
+
+/** Returns the last write that has failed or was rolled back, and that the application has not repeated with success. */
+export function failedWriteOf(evidence: Evidence, { calls, write }: Trail): Sighting | undefined {
+  const failed = calls.findLast(
+    (call) =>
+      (hasFailed(call) || isConflict(call.status) || isRolledBack(call, calls)) &&
+      call === calls.findLast((later) => isSameOperation(call, later)),
+  );
+  const ofCall = failed && sightingOfCall(evidence, failed);
+  const ofSend = write && sightingOfSend(evidence, write.send);
+  return (ofCall?.timeMs ?? 0) > (ofSend?.timeMs ?? 0) ? ofCall : ofSend;
+}
+
+/** Recognizes a record that has met the traces of its own first attempt. `failure` is its failed write, if it has one. */
+export function secondAttemptOf(
+  evidence: Evidence,
+  { calls, source }: Trail,
+  failure: Sighting | undefined,
+): Sighting | undefined {
+  const fetchesMs = source?.fetchesMs ?? [];
+  const [firstMs, lastMs] = [Math.min(...fetchesMs), Math.max(...fetchesMs)];
+  const exit = evidence.activity.exits.find(({ timeMs }) => firstMs < timeMs && timeMs < lastMs);
+  const restart = evidence.cluster.applicationFault(firstMs, lastMs);
+  const isForgotten = exit !== undefined && failure !== undefined && failure.timeMs < lastMs;
+  const isUnexplained = failure === undefined || isForgotten || isConflict(failure.facts.error);
+  const repeat = isUnexplained ? repeatedCallOf(evidence, calls, lastMs) : undefined;
+  if (repeat !== undefined) return { ...repeat, fault: restart ?? repeat.fault };
+  if (!isForgotten) return undefined;
+  const facts = { lastSeen: "fetched", event: "second-attempt" } as const;
+  return { facts, timeMs: lastMs, fault: restart, clues: [...failure.clues, { exit }] };
+}
+
+/** Returns a record's last call if it had taken effect before, and a failure or a redelivery has made it recur. */
+function repeatedCallOf(
+  evidence: Evidence,
+  calls: readonly Call[],
+  fetchedMs: number,
+): Sighting | undefined {
+  const call = calls.at(-1);
+  if (call === undefined) return undefined;
+  const earlier = calls.slice(0, -1);
+  const [first, failed] = [
+    earlier.find(({ effect }) => effect === "applied"),
+    earlier.find(hasFailed),
+  ];
+  if (first === undefined || !earlier.some((each) => isSameOperation(each, call))) return undefined;
+  if (failed === undefined && first.startMs >= fetchedMs) return undefined;
+  const error = isConflict(call.status) ? call.status : undefined;
+  return {
+    facts: { lastSeen: "write", event: "second-attempt", call: nameOf(call), error },
+    timeMs: endOf(call),
+    fault: faultBehindCall(evidence, failed ?? first),
+    clues: [{ call: first }, { call }],
+  };
+}
+
+/** Returns the call that has stored a record, if that was its last. The relay cannot tell that for TCP. */
+export function storingCallOf({ calls }: Pick<Trail, "calls">): Call | undefined {
+  const call = calls.findLast(({ operation }) => !READS.has(operation));
+  return call?.effect === "applied" && call.protocol !== "tcp" && !hasFailed(call)
+    ? call
+    : undefined;
+}
+
+/** Recognizes a transaction that wrote its rows before that of a neighbouring input did, and committed after it. */
+export function lateWriteOf(evidence: Evidence, trail: Trail): Sighting | undefined {
+  const call = storingCallOf(trail);
+  const written = trail.calls.findLast(({ effect }) => effect === "uncommitted");
+  if (call === undefined || written === undefined) return undefined;
+  // An input is numbered when it is accepted, which may be after its commit.
+  const overtaker = [trail.previous, trail.next]
+    .flatMap((input) => evidence.activity.callsOf(input ?? -1))
+    .find(
+      (other) =>
+        isSameOperation(call, other) &&
+        other.effect === "applied" &&
+        written.timeMs < other.startMs &&
+        other.timeMs < call.timeMs,
+    );
+  if (overtaker === undefined) return undefined;
+  return {
+    facts: { lastSeen: "stored", event: "overtaken", call: nameOf(call) },
+    timeMs: call.timeMs,
+    fault: faultBehindCall(evidence, call),
+    clues: [{ call: written }, { otherCall: overtaker }, { call }],
+  };
+}
+
+export function sightingOfCall(evidence: Evidence, call: Call): Sighting {
+  const isOpen = call.effect === "uncommitted" && !hasFailed(call);
+  const isUndone = isOpen || (call.operation === "COMMIT" && call.effect !== "applied");
+  const event = call.status === null ? "no-response" : "error";
+  return {
+    facts: {
+      lastSeen: isUndone ? "transaction" : "write",
+      call: nameOf(call),
+      ...(isOpen ? { event: "rollback" } : { event, error: call.status }),
+    },
+    timeMs: endOf(call),
+    fault: faultBehindCall(evidence, call),
+    clues: [{ call }],
+  };
+}
+
+/** For a send whose record no consumer can read. */
+export function sightingOfSend(evidence: Evidence, send: Send): Sighting {
+  const { outcome, error, transactionalId, arrivalMs, resultMs: timeMs } = send;
+  const clues = [{ timeMs: arrivalMs }, { timeMs }];
+  if (outcome === "acknowledged") {
+    const facts: Sighting["facts"] =
+      transactionalId === null
+        ? { lastSeen: "topic", event: "nothing" }
+        : { lastSeen: "transaction", event: "rollback", api: "Produce" };
+    return { facts, timeMs, clues, fault: null };
+  }
+  const lastSeen = transactionalId === null ? "write" : "transaction";
+  return {
+    facts: { lastSeen, event: error === null ? "no-response" : "error", api: "Produce", error },
+    timeMs,
+    clues,
+    fault: faultBehindFailure(evidence, send),
+  };
+}
+
+/** A `COMMIT` carries the ids of its transaction, and so stands for the statements before it. */
+function isRolledBack(call: Call, calls: readonly Call[]): boolean {
+  return (
+    call.effect === "uncommitted" &&
+    !READS.has(call.operation) &&
+    call === calls.findLast(({ endpoint }) => endpoint === call.endpoint)
+  );
+}
+
+function isSameOperation(a: Call, b: Call): boolean {
+  return a.endpoint === b.endpoint && a.operation === b.operation;
+}

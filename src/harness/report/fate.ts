@@ -1,0 +1,120 @@
+// Composes the cause for a record that did not arrive: a sentence for what happened where, and one for what made it final.
+import type { Fate } from "../checks/fate.ts";
+import type { Stall } from "../checks/liveness/types.ts";
+import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
+import { describeError } from "./errors.ts";
+import { list, quote } from "./text.ts";
+
+type Words<Key extends keyof Fate> = Readonly<
+  Record<Extract<Fate[Key], string>, (fate: Fate) => string>
+>;
+
+const PLACES: Words<"lastSeen"> = {
+  accepted: () => "The application accepted these records, and no write with them was seen.",
+  topic: () => "These records are in their topic, and no consumer fetched them.",
+  fetched: () => "The application fetched these records.",
+  write: () => "",
+  transaction: () => "These records were written in a transaction that never committed.",
+  stored: ({ call }) =>
+    `These records were stored${call ? ` in ${call.endpoint}` : ""}, but got no further.`,
+};
+
+const EVENTS: Words<"event"> = {
+  nothing: () => "",
+  "no-fault": () => "Records vanish in this way even when no fault is near.",
+  error: describeFailure,
+  "no-response": describeFailure,
+  rollback: () => "",
+  "second-attempt": (fate) =>
+    "The first attempt to process these records was interrupted halfway. " +
+    (fate.call === undefined
+      ? "They were delivered again, and the application did not repeat their write."
+      : `The second stopped after its ${nameOf(fate)}, which ${fate.error ? `failed with ${describeError(fate.error)}: the record met its own earlier write` : "the first had already made"}.`),
+  overtaken: () =>
+    "Their transaction committed late: one that wrote its rows after them committed first.",
+  rebalance: () => "Their partition was revoked or assigned in a rebalance at that time.",
+  "offset-gap": () =>
+    "The first of them follows a gap in the offsets, such as a transaction marker or an aborted record leaves.",
+  "irregular-input": ({ variant }) =>
+    variant ? `They are valid, but came beside ${IRREGULAR_INPUTS[variant]}.` : "",
+};
+
+const RETRIES: Readonly<Record<NonNullable<Fate["retries"]>, string>> = {
+  "not-retriable": ", which producers do not retry",
+  none: ", and the producer did not retry it",
+  "used-up": ", and the producer ran out of retries or of time",
+  "timed-out": ", and a deadline probably ended the producer's retries",
+  omitted: ", and the producer gave up sooner than it did for other records",
+};
+
+const RELEASES: Readonly<Record<NonNullable<Fate["releasedBy"]>, string>> = {
+  commit: "The group had already committed past them",
+  acceptance: "The application had already accepted them",
+  "own-position": "The application had moved its own position past them, without a commit in Kafka",
+};
+
+const ENDINGS: Words<"ending"> = {
+  committed: ({ releasedBy, instead }) =>
+    releasedBy === undefined
+      ? `The group then committed past them${instead === "fewer-outputs" ? "" : " without their output"}.`
+      : `${RELEASES[releasedBy]}.`,
+  dropped: ({ releasedBy, lastSeen }) =>
+    releasedBy === "own-position" && lastSeen !== "topic"
+      ? `${RELEASES[releasedBy]}, and did not process them again.`
+      : "The application went on without them.",
+  exited: ({ releasedBy = "acceptance" }) =>
+    `${RELEASES[releasedBy]} when the process ended with their output unfinished.`,
+  looping: () => "The process keeps trying, and gets no further.",
+  crashing: () => "The process exits again after each restart.",
+  silent: () => "The process stays alive, and does nothing more with them.",
+};
+
+const INSTEAD: Readonly<Record<NonNullable<Fate["instead"]>, string>> = {
+  "fewer-outputs": "Some of their outputs arrived, but fewer than each input must have.",
+  "next-record": "In their place, the sink has a later record more than once.",
+};
+
+export function describeFate(fate: Fate): string {
+  const { lastSeen, event, ending, instead, stalls = [] } = fate;
+  if (fate.isJoin === true) {
+    return (
+      "Each of these ids comes in two records. The group had committed past the first, which was only in memory when " +
+      `${ending === "exited" ? "the process ended" : "the group rebalanced"}. The second then found nothing to join.`
+    );
+  }
+  const [happening, end] = [EVENTS[event](fate), ENDINGS[ending](fate)];
+  return [
+    PLACES[lastSeen](fate),
+    ...(event === "no-fault" ? [end, happening] : [happening, end]),
+    instead === undefined ? "" : INSTEAD[instead],
+    ...stalls.map(describeLastRequest),
+  ]
+    .filter((sentence) => sentence !== "")
+    .join(" ");
+}
+
+export function describeLastRequest({ process, lastRequest, failureCount }: Stall): string {
+  if (lastRequest === null) return `Process ${quote(process)} sent no request.`;
+  const { api, errors } = lastRequest;
+  if (failureCount !== undefined)
+    return `The last ${failureCount} ${api} requests of process ${quote(process)} failed, most recently with ${list(errors ?? [])}.`;
+  const failure =
+    errors === null || errors.length === 0 ? "" : `, which failed with ${list(errors)}`;
+  return `The last request of process ${quote(process)} was ${api}${failure}.`;
+}
+
+/** The failed request of a stalled process has a sentence of its own. */
+function describeFailure(fate: Fate): string {
+  const { lastSeen, call, api, error, retries, ending } = fate;
+  if (call === undefined && api === undefined) return "";
+  const result = error ? `failed with ${describeError(error)}` : "got no response";
+  if (lastSeen === "transaction") return `Its ${nameOf(fate)} ${result}, and it was not repeated.`;
+  if (lastSeen !== "write") return `At that time, its ${nameOf(fate)} ${result}.`;
+  const sequel = retries === undefined ? ", and no retry succeeded" : RETRIES[retries];
+  return `The ${nameOf(fate)} with these records ${result}${ending === "exited" ? "" : sequel}.`;
+}
+
+function nameOf({ call, api }: Fate): string {
+  if (call === undefined) return `${api} request`;
+  return `${call.operation === null ? "" : `${call.operation} `}call to ${call.endpoint}`;
+}
