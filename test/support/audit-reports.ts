@@ -74,7 +74,7 @@ export const DUPLICATED: Finding = {
   startMs: START_MS + 9_800,
   endMs: START_MS + 9_800,
   fault: null,
-  causeCode: "retry-without-idempotence",
+  causeCode: "repeated-by-producer",
   cause: "The producer retried without idempotence.",
   fix: {
     changes: ["idempotence"],

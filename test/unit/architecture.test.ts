@@ -36,7 +36,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/wire": ". < dependency, kafka",
   "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
   "src/harness/checks":
-    "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < fate.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
+    "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < fate.ts, repetition.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
   "src/harness/report":
     "types.ts, text.ts, causes.ts, errors.ts, fate.ts, markup.ts < trace, exploration < .",
   "src/harness/control": "api < client, server",

@@ -110,6 +110,8 @@ function matches(entry: AcceptEntry, signature: FindingSignature): boolean {
 function errorOf(cause: Cause): string | undefined {
   // Whether a write was in flight at an exit depends on the seed.
   if ("ending" in cause && cause.ending === "exited") return undefined;
+  // A write that is not idempotent is duplicated after whichever failure the seed gives it.
+  if ("between" in cause) return undefined;
   if (!("error" in cause) || cause.error === undefined)
     return "variant" in cause ? cause.variant : undefined;
   const error = cause.error ?? "none";

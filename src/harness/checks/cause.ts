@@ -1,17 +1,13 @@
 import type { CallName } from "./calls.ts";
 import type { FateCause } from "./fate.ts";
 import type { Block, Stall } from "./liveness/types.ts";
+import type { RepetitionCause } from "./repetition.ts";
 import type { TopicDurability } from "../timeline/source.ts";
 import type { IrregularVariant } from "../timeline/variants.ts";
 
 /** The error of a request that failed, or null if it got no response. */
 interface Failure {
   readonly error: string | null;
-}
-
-/** Why a producer did not know that a send had succeeded: its request failed, a part of it did, or neither. */
-interface Retry {
-  readonly after: Failure | "other-partition-failed" | "success";
 }
 
 /** The scenarios, or else the kinds of the faults, since an output was last right. */
@@ -48,6 +44,7 @@ export type LossCause = { readonly acks: number } & Coded<{
  */
 export type Cause =
   | LossCause
+  | RepetitionCause
   | FateCause
   | Coded<{
       // lost, read-then-lost
@@ -78,21 +75,6 @@ export type Cause =
       "reset-to-end": { hadCommitted: boolean };
       // abandoned
       "first-batch-overtaken": Failure & { isSampled: boolean };
-      // duplicated
-      "retry-without-idempotence": Retry;
-      "retry-to-other-partition": Retry;
-      "retry-with-new-sequence": Retry;
-      "resent-unexplained": object;
-      "resent-after-interruption": object;
-      "resent-after-redelivery": object;
-      "processed-again": object;
-      "repeated-after-unknown-commit": object;
-      "repeated-after-failure": Failure;
-      "call-repeated": FailedCall;
-      "delayed-call-repeated": CallName;
-      "call-repeated-unexplained": CallName;
-      "repeated-unexplained": object;
-      "input-repeated": object;
       // reordered
       "overtaken-retry": Failure & { isIdempotent: boolean };
       "late-after-failure": Failure;
@@ -137,6 +119,11 @@ export type ClientChange =
   | "retry-schema-lookup"
   | "set-aside-invalid"
   | "exit-at-coordinator-error"
+  | "exit-at-authorization-error"
+  | "refresh-metadata"
+  | "downgrade-aiokafka"
+  | "limit-batch-size"
+  | "await-faust-send"
   | "no-rebootstrap"
   | "upgrade"
   | "one-partition-per-send";
@@ -176,9 +163,8 @@ export type GeneralChange =
   | "check-seeks"
   | "fixed-partition"
   | "library-retries"
-  | "check-resends"
   | "unique-ids"
-  | "idempotent-call"
+  | "offsets-in-transaction"
   | "idempotent-sink"
   | "idempotent-processing"
   | "remember-ids"
@@ -207,8 +193,15 @@ export interface Fix {
   readonly framework?: Framework | undefined;
 }
 
-/** A framework that commits for the application, and has its own words for when it does. */
-export type Framework = "spring" | "camel" | "faststream" | "celery";
+/** A framework that commits for the application, and has its own words for when it does, or its own known bugs. */
+export type Framework =
+  | "spring"
+  | "camel"
+  | "faststream"
+  | "celery"
+  | "faust"
+  | "quix"
+  | "otel-collector";
 
 /** A client library, or a framework with config names of its own. `librdkafka` includes its wrappers. */
 export type Library =

@@ -332,11 +332,32 @@ export const CLIENT_CHANGES = {
     ),
   },
 
-  // The workarounds of known-bugs.ts, each for one library.
+  // The workarounds of known-bug-table.ts, each for one library.
   "exit-at-coordinator-error": {
     scope: "consumer",
     unknown: {
       text: "Exit or replace the consumer when polling reports NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, although the error is not marked as fatal.",
+    },
+  },
+  "exit-at-authorization-error": {
+    scope: "consumer",
+    unknown: {
+      text: "Exit or replace the consumer when polling raises GroupAuthorizationFailedError.",
+    },
+  },
+  "refresh-metadata": { scope: "consumer", unknown: set("metadata_max_age_ms", "5000") },
+  "downgrade-aiokafka": {
+    scope: "consumer",
+    unknown: { text: "Downgrade the client library to 0.12." },
+  },
+  "limit-batch-size": {
+    scope: "producer",
+    unknown: { text: "Keep the exporter's max_message_bytes below the topic's max.message.bytes." },
+  },
+  "await-faust-send": {
+    scope: "producer",
+    unknown: {
+      text: "Await the future that await topic.send() returns too, and exit the worker if it fails.",
     },
   },
   "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
@@ -417,14 +438,11 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
   "fixed-partition": "Give each record a key or an explicit partition.",
   "library-retries": "Leave retries to the client library.",
-  "check-resends":
-    "Check whether the application sends a record again after a timeout. If the records are equal on purpose, give each a unique id.",
   "unique-ids": "Give each record a unique id by which consumers can skip duplicates.",
-  "idempotent-call":
-    "Make the call idempotent, for example with the id as a unique key or as its Idempotency-Key. A call that fails may have taken effect.",
+  "offsets-in-transaction":
+    "Commit the offset of each input in the same transaction as its output, and abort that transaction when its partitions are lost.",
   "idempotent-sink":
-    "Make the write to the sink idempotent, for example with the id as a unique key. Between topics, write " +
-    "the output and commit the offsets in one transaction.",
+    "Make the write idempotent, for example with the input's id as a unique key or as the Idempotency-Key of every attempt.",
   "idempotent-processing":
     "Make sure that processing a record twice has the same effect as processing it once.",
   "resolve-commit":
@@ -458,7 +476,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
     "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
   "replace-client":
-    "Use a client library that drops aborted records. If no transaction writes your input, pass --skip aborted-input.",
+    "Use a client library that drops aborted records, with the isolation level read_committed. If no transaction writes your input, pass --skip aborted-input.",
   "verify-transactions": "Keep transaction.partition.verification.enable=true on the brokers.",
 };
 

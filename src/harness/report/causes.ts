@@ -2,9 +2,11 @@ import type { CallName } from "../checks/calls.ts";
 import type { Cause, FlushPolicy } from "../checks/cause.ts";
 import type { FateCause } from "../checks/fate.ts";
 import type { Block } from "../checks/liveness/types.ts";
+import type { RepetitionCause } from "../checks/repetition.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
 import { describeFate } from "./fate.ts";
+import { describeRepetition } from "./repetition.ts";
 import { acksConfig, formatList, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
 const MAX_SUSPECTS = 5;
@@ -18,7 +20,7 @@ const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
 };
 
 /** The words for each cause. A code without them does not compile. */
-const WORDS: WordsByCode<Exclude<Cause, FateCause>, string> = {
+const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = {
   "deposed-leader": ({ nodeId, successor, acks, isKafkaProfile }) =>
     `Node ${nodeId} had been replaced as the leader by node ${successor}, but did not know it yet. ` +
     `With ${acksConfig(acks)} it kept accepting records on its own, and truncated them when it rejoined as a follower. ` +
@@ -119,40 +121,6 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause>, string> = {
     `${cause.isSampled ? "The broker (KAFKA-15591)" : "Like Kafka (KAFKA-15591), the kafka profile"} ` +
     "then accepted the next batch without it, and librdkafka reports both as delivered.",
 
-  "retry-without-idempotence": (cause) =>
-    `${describeRetry(cause)} Without idempotence, the broker cannot recognize a retry.`,
-  "retry-to-other-partition": (cause) =>
-    `${describeRetry(cause)} The retry went to another partition, and idempotence works only within one.`,
-  "retry-with-new-sequence": (cause) =>
-    `${describeRetry(cause)} The retry had another producer id or sequence number, so idempotence did not ` +
-    "apply. This happens when the application, and not the client library, sends a record again, " +
-    "and when the library starts a new sequence with several requests in flight. The requests do not show which.",
-  "resent-unexplained": () =>
-    "The application sent these records twice, although the topic's other records are unique. The cause is not known.",
-  "resent-after-interruption": () =>
-    "The application was interrupted after it had sent these records, and then sent them again.",
-  "resent-after-redelivery": () =>
-    "The application's group received input again that it had not committed, and the application wrote the output again.",
-  "input-repeated": () =>
-    "The feed sent these inputs twice, as a client does that retries, and the application processed both copies.",
-  "processed-again": () =>
-    "The application processed these records again. After a restart, a rebalance or a failure, a " +
-    "consumer resumes at its last committed offset, and receives the records after it a second time.",
-  "repeated-after-unknown-commit": () =>
-    "The commit of a transaction took effect, but the producer gave up before it was acknowledged. The application " +
-    "took that for an abort, and wrote the records again.",
-  "repeated-after-failure": (cause) =>
-    `A request ${failed(cause)}, and the application sent its records again although they had been stored.`,
-  "call-repeated": (cause) =>
-    `${describeCall(cause)} took effect but ${failed(cause)}, so the application made it again.`,
-  "delayed-call-repeated": (cause) =>
-    `${describeCall(cause)} was held by the scenario, and took effect. The application made it again, as a client does after a timeout.`,
-  "call-repeated-unexplained": (cause) =>
-    `${describeCall(cause)} took effect, and the application made it again, although no consumer fetched these records again. ` +
-    "The reason is not known. The application may have timed out while it waited for the response.",
-  "repeated-unexplained": () =>
-    "No request with these records failed, so the cause is not known. The application may read its source again.",
-
   "overtaken-retry": (cause) =>
     `The first request ${failed(cause)}, and a later batch was stored before the retry. ` +
     (cause.isIdempotent
@@ -167,8 +135,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause>, string> = {
     "The consumer fetches with the isolation level read_uncommitted. It receives the records of a " +
     "transaction whether or not the transaction commits.",
   "aborted-not-dropped": () =>
-    "The consumer fetches with read_committed, so its client library must drop the records of aborted transactions, " +
-    "and has not. kafkajs 2.2 fails to if the transactions of several producers overlap.",
+    "The consumer fetches with read_committed, so its client library must drop the records of aborted transactions, and has not.",
 
   "exit-under-backlog": () => "No fault hit it: it only had more input than usual.",
   "eviction-under-backlog": () =>
@@ -185,6 +152,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause>, string> = {
 /** Says why a finding happened, in terms of the configuration. */
 export function describeCause(cause: Cause): string {
   if ("ending" in cause) return describeFate(cause);
+  if ("between" in cause) return describeRepetition(cause);
   const text = wordsOf(WORDS, cause);
   return "acks" in cause && cause.acks === -1
     ? `${text} This loss is the cluster's: no change to the application prevents it.`
@@ -203,17 +171,6 @@ function failed({ error }: { readonly error: string | null }): string {
 
 function describeCall({ endpoint, operation }: CallName): string {
   return `The ${operation === null ? "" : `${operation} `}call to ${endpoint}`;
-}
-
-function describeRetry({ after }: Extract<Cause, { after: unknown }>): string {
-  const reason =
-    typeof after === "object"
-      ? `the request ${failed(after)}`
-      : {
-          "other-partition-failed": "another partition of the same request failed",
-          success: "the response came too late or another request of the same call failed",
-        }[after];
-  return `The broker stored these records, but ${reason}, so the producer sent them again.`;
 }
 
 function describeFlush({ flushMessages, flushMs }: FlushPolicy): string {

@@ -114,7 +114,7 @@ function describeFailure(fate: Fate): string {
   return `The ${nameOf(fate)} with these records ${result}${ending === "exited" ? "" : sequel}.`;
 }
 
-function nameOf({ call, api }: Fate): string {
+export function nameOf({ call, api }: Pick<Fate, "call" | "api">): string {
   if (call === undefined) return `${api} request`;
   return `${call.operation === null ? "" : `${call.operation} `}call to ${call.endpoint}`;
 }

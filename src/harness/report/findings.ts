@@ -8,7 +8,8 @@ import { describeFix } from "./advice.ts";
 import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
 import { describeError } from "./errors.ts";
-import { describeKnownBug, type KnownBug } from "./known-bugs.ts";
+import type { KnownBug } from "./known-bug-table.ts";
+import { describeKnownBug } from "./known-bugs.ts";
 import { agree, countOf, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
 
@@ -100,7 +101,10 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
     message({ count, isEndToEnd, explanation }, place) {
       if (isEndToEnd === true)
         return `${records(count)} in ${place} ${agree(count, "repeats an id", "repeat ids")} that had already arrived.`;
-      const origin = "after" in explanation.cause ? "a retry stored" : "the application sent again";
+      const origin =
+        explanation.cause.code === "repeated-by-producer"
+          ? "a retry stored"
+          : "the application sent again";
       return `${records(count)} in ${place} ${agree(count, "is a duplicate", "are duplicates")} that ${origin}.`;
     },
   },
@@ -151,7 +155,9 @@ export function describeFinding(
     message: FINDING_WORDS[finding.kind].message({ ...incident, count }, place),
     causeCode: finding.cause.code,
     cause: [describeCause(finding.cause), ...(bug ? [describeKnownBug(bug)] : [])].join(" "),
-    fix: describeFix(bug ? { changes: bug.workaround, library: bug.library } : finding.fix),
+    fix: describeFix(
+      bug?.workaround ? { changes: bug.workaround, library: bug.library } : finding.fix,
+    ),
     trace,
   };
 }

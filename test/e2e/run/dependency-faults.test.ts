@@ -30,7 +30,7 @@ test("a consumer that ignores a 503 loses that id, and one lost response repeats
     {
       kind: "duplicated",
       count: 1,
-      causeCode: "call-repeated",
+      causeCode: "repeated-after-error",
       fault: { kind: "dependency-lost-response" },
     },
   ]);

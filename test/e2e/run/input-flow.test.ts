@@ -41,7 +41,7 @@ describe.concurrent("input that comes differently than usual", () => {
     expect(kindsOf(report)).toEqual(["duplicated", "aborted-read"]);
     const errors = report.findings.filter(({ severity }) => severity === "error");
     expect(new Set(errors.map(({ causeCode }) => causeCode))).toEqual(
-      new Set(["input-repeated", "read-uncommitted"]),
+      new Set(["repeated-in-input", "read-uncommitted"]),
     );
   });
 });

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { readRunFile } from "../../../src/cli/run/run-file.ts";
 import { ENDINGS, EVENTS } from "../../../src/harness/checks/fate.ts";
+import { CODES } from "../../../src/harness/checks/repetition.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
 import { gradeOf, regressionOf, type Result } from "../../field/support/grade.ts";
@@ -73,7 +74,7 @@ describe("the corpus", () => {
         (event) => `${ending}-${event}`,
       ),
     );
-    const named = codes.filter((code) => !fates.includes(code));
+    const named = codes.filter((code) => ![...fates, ...Object.values(CODES)].includes(code));
     expect(named.filter((code) => !new RegExp(` "?${code}"?:`).test(source))).toEqual([]);
   });
 
@@ -105,7 +106,9 @@ describe("a grade", () => {
   });
 
   test("compares only the duplicates in the truth's outputs", () => {
-    const run = runOf("failed", [LOSS, "duplicated processed-again table"], { missing: 1 });
+    const run = runOf("failed", [LOSS, "duplicated repeated-after-interruption table"], {
+      missing: 1,
+    });
     const withOutput = { ...FAULTY, truth: { ...FAULTY.truth, outputs: ["topic:table"] } };
     expect(gradeOf(FAULTY, run, {}).hasTrueCounts).toBe(true);
     expect(gradeOf(withOutput, run, {}).hasTrueCounts).toBe(false);

@@ -33,8 +33,6 @@ export interface Reader {
   readonly fetched: OffsetSet;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
-  /** The deliveries of `fetched` as ascending passes, none of which has an offset twice. */
-  readonly passes: { readonly offsets: OffsetSet; last: number }[];
   /** By leader epoch, and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
   /** The aborted records that were delivered under read_uncommitted. */
@@ -208,14 +206,17 @@ export class Consumers {
     return readers.filter((reader) => reader.fetchedCount > 0 || reader.vanished.size > 0);
   }
 
-  /** Whether a record was delivered more often than once to each group that has read it. */
-  wasRedelivered(log: LogIndex, offset: number): boolean {
-    const range = { first: offset, last: offset };
-    const clientIds = this.readersOf(log).flatMap(({ clientId, passes }) =>
-      passes.filter(({ offsets }) => offsets.within(range).length > 0).map(() => clientId),
-    );
-    const groups = [...new Set(clientIds)].flatMap((clientId) => this.groupsOf(log, clientId));
-    return clientIds.length > Math.max(1, new Set(groups).size);
+  /** Whether a group's last commit before `timeMs` was past a record. */
+  hadCommitted(
+    group: string,
+    { log, offset }: { readonly log: LogIndex; readonly offset: number },
+    timeMs: number,
+    transactions: Transactions,
+  ): boolean {
+    const { commits } = this.#group(log, group);
+    const last = commits[partitionPoint(commits, (each) => each.timeMs < timeMs) - 1];
+    if (last === undefined || last.offset <= offset) return false;
+    return last.transaction === null || transactions.isCommitted(last.transaction, last.timeMs);
   }
 
   /** Returns the groups in which a client id was assigned a partition or committed an offset for it. */
@@ -309,7 +310,6 @@ export class Consumers {
       clientId,
       fetched: new OffsetSet(),
       fetchedCount: 0,
-      passes: [],
       vanished: new Map(),
       aborted: null,
       latestLookups: new Map(),
@@ -352,10 +352,6 @@ function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch)
 function noteFetched(reader: Reader, first: number, last: number): void {
   reader.fetched.add(first, last);
   reader.fetchedCount += last - first + 1;
-  const index = partitionPoint(reader.passes, (each) => each.last >= first);
-  const pass = (reader.passes[index] ??= { offsets: new OffsetSet(), last });
-  pass.offsets.add(first, last);
-  pass.last = last;
 }
 
 function noteVanished(

@@ -6,7 +6,6 @@ import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import { Consumers } from "./consumers.ts";
-import { RepeatedCalls } from "./repeated-calls.ts";
 import { Fetches } from "./fetches.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
@@ -43,7 +42,6 @@ export class Evidence {
   readonly #sends: SendReader;
   #activity: Activity | undefined;
   #fetches: Fetches | undefined;
-  #repeatedCalls: RepeatedCalls | undefined;
 
   constructor(source: AuditSource) {
     this.source = source;
@@ -59,11 +57,6 @@ export class Evidence {
   /** It takes a pass over the run's events, which an audit without findings never makes. */
   get activity(): Activity {
     return (this.#activity ??= new Activity(this.source.runEvents()));
-  }
-
-  /** It takes a pass over the run's events, and is built on first use. */
-  get repeatedCalls(): RepeatedCalls {
-    return (this.#repeatedCalls ??= new RepeatedCalls(this.source.runEvents()));
   }
 
   /**

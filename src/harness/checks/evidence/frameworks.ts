@@ -30,6 +30,9 @@ const SIGNS: ReadonlyMap<Framework, Signs> = new Map([
     "celery",
     { libraries: ["librdkafka"], pattern: /\bcelery@\S+ (v\d|ready)|\bconfluentkafka:\/\// },
   ],
+  ["faust", { libraries: ["aiokafka"], pattern: /^faust-\d/ }],
+  ["quix", { libraries: ["librdkafka"], pattern: /\[quixstreams\]/ }],
+  ["otel-collector", { libraries: ["franz-go"], pattern: /^otel-collector$/ }],
 ]);
 
 /** Tells which framework drives a consumer, from its client id and the output of its process. */

@@ -64,21 +64,22 @@ export function findAbortedOutputs(
       if (!isAbortedIn(log, index) && (isCommittedToo || read === undefined)) continue;
       read?.replaced.add(offset);
       findings
-        .tally({ ...(read?.incident ?? unfilteredIn(log)), isEndToEnd: true })
+        .tally({ ...(read?.incident ?? unfilteredIn(evidence, log)), isEndToEnd: true })
         .addId(ids[index], offset, acceptedMs[index] ?? 0);
     }
   }
 }
 
 /** Under read_committed, the broker returns aborted records too, and the client must drop them (KIP-98). */
-function unfilteredIn(log: LogIndex): Incident {
+function unfilteredIn({ consumers }: Evidence, log: LogIndex): Incident {
+  const [reader, other] = consumers.readersOf(log);
   const cause = { code: "aborted-not-dropped" } as const;
   const explanation = { fault: null, cause, fix: generalFix("replace-client") };
   return {
     kind: "aborted-read",
     severity: "warning",
     log,
-    clientId: null,
+    clientId: other === undefined ? (reader?.clientId ?? null) : null,
     group: null,
     explanation,
   };

@@ -1,5 +1,8 @@
 import type { Evidence } from "../evidence/evidence.ts";
+import { causeOfRepetition, type Repetition } from "../repetition.ts";
+import { TIMES } from "../times.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
+import { fixOfRepetition, pairOfSends, readBetween, withNeighbour } from "./repetition.ts";
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
@@ -17,18 +20,14 @@ export function findDuplicated(
     const [original, ...duplicates] = committedCopiesOf(history);
     // Copies beyond the number of attempts are older than this cluster.
     if (original === undefined || duplicates.length >= history.attempts.length) continue;
-    const reason = resent.get(history);
     for (const { log, offset, send } of duplicates) {
-      const isRetry = reason === undefined && !isNewWork(evidence, original.send, send);
       const tally = findings.tally({
         kind: "duplicated",
         severity: "warning",
         log,
         clientId: send.clientId,
         group: null,
-        explanation: isRetry
-          ? explainRetry(evidence, original.send, send)
-          : explainResent(evidence, original.send, send, reason ?? "replay"),
+        explanation: explain(evidence, original.send, send, resent.has(history)),
       });
       tally.addStored([{ first: offset, last: offset }], send.arrivalMs);
     }
@@ -46,78 +45,32 @@ function committedCopiesOf(history: RecordHistory) {
   return isOnePartition ? copies : copies.sort((a, b) => a.send.arrivalMs - b.send.arrivalMs);
 }
 
-/** Whether the application has made a copy again, after an exit, or from redelivered input although the first had succeeded. */
-function isNewWork(evidence: Evidence, original: Send, copy: Send): boolean {
-  if (exitBetween(evidence, original, copy) !== null) return true;
-  return (
-    !original.hasRequestFailed &&
-    evidence.consumers.hasRedelivery(original.arrivalMs, copy.arrivalMs, copy.topic)
-  );
-}
-
 /**
- * Returns the fault that ended the process behind one send before another came. A producer's retries end with its
- * process, so the second send is new work, even if the first one got no response.
+ * A producer's retries end with its process, and it does not retry a request that has succeeded. Without an id, only
+ * time ties a redelivery to the record.
  */
-function exitBetween({ cluster }: Evidence, original: Send, copy: Send): Explanation["fault"] {
-  const isSameProducer =
-    original.connectionId === copy.connectionId ||
-    (original.producerId >= 0 &&
-      original.producerId === copy.producerId &&
-      original.transactionalId === null);
-  if (isSameProducer) return null;
-  return (
-    cluster.faults.find(
-      ({ kind, startMs, endMs }) =>
-        (kind === "application-crash" || kind === "application-restart") &&
-        startMs <= copy.arrivalMs &&
-        original.arrivalMs <= (endMs ?? startMs),
-    ) ?? null
+function explain(evidence: Evidence, original: Send, copy: Send, isResent: boolean): Explanation {
+  const sinceMs = original.arrivalMs - TIMES.recordingLagMs;
+  const pair = withNeighbour(evidence, pairOfSends(evidence, original, copy), sinceMs);
+  const redelivery = evidence.consumers.hasRedelivery(pair.fromMs, pair.toMs, copy.topic)
+    ? pair
+    : undefined;
+  const { cause, fault } = readBetween(evidence, pair, redelivery);
+  const isNewProcess = cause.between === "exit" && original.connectionId !== copy.connectionId;
+  if (isResent || isNewProcess || (redelivery !== undefined && !original.hasRequestFailed))
+    return { cause, fault, fix: fixOfRepetition(evidence, cause, copy, redelivery) };
+
+  const because = (retry: Repetition["retry"], fix: Explanation["fix"]): Explanation => ({
+    cause: causeOfRepetition({ ...pair.facts, between: "producer-retry", retry }),
+    fault: pair.fault ?? faultBehindFailure(evidence, original),
+    fix,
+  });
+  if (copy.producerId < 0)
+    return because("no-idempotence", clientFix(evidence, copy.clientId, ["idempotence"]));
+  if (copy.partition !== original.partition && copy.producerId === original.producerId)
+    return because("other-partition", generalFix("fixed-partition"));
+  return because(
+    "new-sequence",
+    clientFix(evidence, copy.clientId, ["one-in-flight"], "library-retries"),
   );
-}
-
-function faultBehindRetry(evidence: Evidence, original: Send, retry: Send): Explanation["fault"] {
-  const failure = evidence.producers.lastFailureBefore(retry.clientId, retry.arrivalMs);
-  const isOtherFailure =
-    original.outcome === "acknowledged" && (failure?.resultMs ?? 0) > original.arrivalMs - 1000;
-  return (
-    (isOtherFailure ? evidence.cluster.requestFault(failure?.faultId ?? null) : undefined) ??
-    faultBehindFailure(evidence, original)
-  );
-}
-
-function explainRetry(evidence: Evidence, original: Send, retry: Send): Explanation {
-  const fault = faultBehindRetry(evidence, original, retry);
-  const partial = original.hasRequestFailed ? "other-partition-failed" : "success";
-  const after = original.outcome === "acknowledged" ? partial : { error: original.error };
-  if (retry.producerId < 0) {
-    const fix = clientFix(evidence, retry.clientId, ["idempotence"]);
-    return { fault, cause: { code: "retry-without-idempotence", after }, fix };
-  }
-  if (retry.partition !== original.partition && retry.producerId === original.producerId) {
-    const fix = generalFix("fixed-partition");
-    return { fault, cause: { code: "retry-to-other-partition", after }, fix };
-  }
-  const fix = clientFix(evidence, retry.clientId, ["one-in-flight"], "library-retries");
-  return { fault, cause: { code: "retry-with-new-sequence", after }, fix };
-}
-
-function explainResent(
-  evidence: Evidence,
-  original: Send,
-  copy: Send,
-  reason: "replay" | "unexplained",
-): Explanation {
-  if (reason === "unexplained")
-    return { fault: null, cause: { code: "resent-unexplained" }, fix: generalFix("check-resends") };
-  const [fromMs, toMs] = [original.arrivalMs, copy.arrivalMs];
-  const fault =
-    exitBetween(evidence, original, copy) ?? evidence.cluster.applicationFault(fromMs, toMs);
-  if (!evidence.consumers.hasRedelivery(fromMs, toMs, copy.topic))
-    return { fault, cause: { code: "resent-after-interruption" }, fix: generalFix("unique-ids") };
-  return {
-    fault: fault ?? evidence.cluster.lastFault(["rebalance", "expire-member"], fromMs, toMs),
-    cause: { code: "resent-after-redelivery" },
-    fix: clientFix(evidence, copy.clientId, ["transactions"]),
-  };
 }

@@ -31,15 +31,6 @@ export function isInterruption(fault: LedgerFault): boolean {
   );
 }
 
-/** Returns the first interruption of the application soon after `timeMs`, or the shutdown that was in progress. */
-export function interruptionAfter({ cluster }: Evidence, timeMs: number): LedgerFault | null {
-  const isSoon = ({ kind, startMs, endMs }: LedgerFault): boolean =>
-    timeMs - TIMES.recordingLagMs <=
-      (kind === "application-restart" ? (endMs ?? Infinity) : startMs) &&
-    startMs <= timeMs + TIMES.faultReachMs;
-  return cluster.faults.find((fault) => isSoon(fault) && isInterruption(fault)) ?? null;
-}
-
 /**
  * Returns the faults that were in force between two times, except those on other partitions than `log`. The others hit
  * the application's process, its requests, or a server to which it is connected.

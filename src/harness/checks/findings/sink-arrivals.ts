@@ -1,25 +1,22 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { Arrivals, SinkArrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { attemptBehind, type Copy } from "../evidence/histories.ts";
-import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
-import type { Send } from "../evidence/sends.ts";
-import { explainExtraCall, explainRepeatedCall } from "./call-cause.ts";
+import type { Copy } from "../evidence/histories.ts";
+import { type Journey, journeysOf } from "../evidence/journeys.ts";
+import { causeOfRepetition } from "../repetition.ts";
 import type { RunEvidence } from "./check.ts";
-import { clientFix, generalFix } from "./fix.ts";
-import type { Fix } from "../cause.ts";
+import { generalFix } from "./fix.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
-import { faultNear, interruptionAfter } from "./nearby-fault.ts";
+import { faultNear } from "./nearby-fault.ts";
+import { type ConsumerExplanation, explainRepetition } from "./repetition.ts";
 
 // `duplicated` and `reordered` end to end. They replace the findings at the brokers about the same records,
 // and take over their causes.
 
-const DEDUPLICATE = generalFix("idempotent-sink");
-const KEEP_ORDER = generalFix("keep-order");
 const REPEATED: Explanation = {
   fault: null,
-  cause: { code: "input-repeated" },
+  cause: causeOfRepetition({ event: "nothing", between: "repeated-input" }),
   fix: generalFix("remember-ids"),
 };
 
@@ -120,9 +117,7 @@ function report(
   findings: Findings,
 ): void {
   const { kind, sink, index, positions, journey } = arrival;
-  const acceptedMs = deliveries.acceptedMs[index] ?? 0;
-  const lastSend = journey.attempts.findLast(({ send }) => send.topic === sink.topic)?.send;
-  const sender = lastSend ?? { arrivalMs: acceptedMs, clientId: null };
+  const sender = senderOf(deliveries, arrival);
   for (const position of positions) {
     const log = evidence.logs.all.find(
       ({ topic, partition }) => topic === sink.topic && partition === sink.partitions[position],
@@ -130,18 +125,25 @@ function report(
     const offset = sink.offsets[position] ?? null;
     const inSink = log === undefined || offset === null ? [] : [{ log, offset }];
     const known = replaceAtBrokers(findings, kind, [...journey.copies, ...inSink]);
+    const explanation = explain(evidence, deliveries, arrival, known?.explanation);
     const tally = findings.tally({
       kind,
       severity: "warning",
       isEndToEnd: true,
       sink: sink.name,
       log: log ?? null,
-      clientId: (known ?? sender).clientId,
+      clientId: (known ?? sender).clientId ?? explanation.consumer ?? null,
       group: null,
-      explanation: explain(evidence, deliveries, arrival, known),
+      explanation,
     });
     tally.addId(deliveries.ids[index], offset, sender.arrivalMs);
   }
+}
+
+/** Returns the last send to the sink. For a sink outside Kafka, the time is that of the input. */
+function senderOf({ acceptedMs }: Arrivals["deliveries"], { sink, index, journey }: Arrival) {
+  const last = journey.attempts.findLast(({ send }) => send.topic === sink.topic);
+  return last?.send ?? { arrivalMs: acceptedMs[index] ?? 0, clientId: null };
 }
 
 /** Takes these copies out of the findings at the brokers, and returns the incident of the last. */
@@ -159,102 +161,32 @@ function replaceAtBrokers(
   return incident;
 }
 
-/** `known` is the incident at the brokers that the arrival has replaced. */
+/** `known` explains the copy at the brokers. Only their comparison of whole records recognizes a producer's retry. */
 function explain(
   evidence: Evidence,
-  { repeated, acceptedMs }: Arrivals["deliveries"],
-  arrival: Arrival,
-  known: Incident | undefined,
-): Explanation {
-  if (arrival.kind === "duplicated" && repeated.has(arrival.index)) return REPEATED;
-  return known?.explanation ?? explainByJourney(evidence, arrival, acceptedMs[arrival.index] ?? 0);
+  deliveries: Arrivals["deliveries"],
+  { kind, index: input, journey, sink }: Arrival,
+  known: Explanation | undefined,
+): ConsumerExplanation {
+  const acceptedMs = deliveries.acceptedMs[input] ?? 0;
+  if (kind === "reordered") return known ?? explainLate(evidence, journey, acceptedMs);
+  if (deliveries.repeated.has(input)) return REPEATED;
+  if (known?.cause.code === "repeated-by-producer") return known;
+  return explainRepetition(evidence, { input, acceptedMs }, journey, sink.topic);
 }
 
-function explainByJourney(evidence: Evidence, arrival: Arrival, acceptedMs: number): Explanation {
-  const { kind, sink, index, journey } = arrival;
-  const sends = journey.attempts
+function explainLate(evidence: Evidence, { attempts }: Journey, acceptedMs: number): Explanation {
+  const sends = attempts
     .map(({ send }) => send)
     .filter(({ clientId }) => clientId !== FEED_CLIENT_ID);
-  const timeMs = sends[0]?.arrivalMs ?? acceptedMs;
-  if (kind === "reordered") return explainBySends(evidence, kind, sends, timeMs);
-  const byRequest =
-    explainRepeatedCall(evidence, index, sink) ?? explainByUnknownCommit(evidence, sink, journey);
-  if (byRequest !== undefined) return byRequest;
-  if (wasRedelivered(evidence, sink, journey)) {
-    return {
-      fault: interruptionAfter(evidence, timeMs) ?? faultNear(evidence, timeMs),
-      cause: { code: "processed-again" },
-      fix: redeliveryFix(evidence, sink, sends.at(-1)),
-    };
-  }
-  const bySends = explainBySends(evidence, kind, sends, timeMs);
-  if (bySends.cause.code !== "repeated-unexplained") return bySends;
-  return explainExtraCall(evidence, index, sink) ?? bySends;
-}
-
-/** Explains a copy that a running application wrote after a commit which took effect, but was never acknowledged. */
-function explainByUnknownCommit(
-  evidence: Evidence,
-  sink: SinkArrivals,
-  journey: Journey,
-): Explanation | undefined {
-  const [original, copy] = journey.copies
-    .filter((each) => each.log.topic === sink.topic && isReadable(each))
-    .flatMap((each) => attemptBehind(journey, each)?.send ?? [])
-    .sort((a, b) => a.arrivalMs - b.arrivalMs);
-  if (original === undefined || copy === undefined || original.transactionalId === null) return;
-  const { arrivalMs } = original;
-  if (evidence.transactions.commitTimeOf(original, arrivalMs, arrivalMs) !== null) return;
-  if (evidence.cluster.applicationFault(arrivalMs, copy.arrivalMs) !== null) return;
-  return {
-    fault: faultNear(evidence, arrivalMs),
-    cause: { code: "repeated-after-unknown-commit" },
-    fix: generalFix("resolve-commit"),
-  };
-}
-
-function explainBySends(
-  evidence: Evidence,
-  kind: Arrival["kind"],
-  sends: readonly Send[],
-  timeMs: number,
-): Explanation {
   const failed = sends.find(({ outcome }) => outcome === "failed");
-  const fix = kind === "duplicated" ? DEDUPLICATE : KEEP_ORDER;
+  const fix = generalFix("keep-order");
   if (failed !== undefined) {
-    const code = kind === "duplicated" ? "repeated-after-failure" : "late-after-failure";
-    return {
-      fault: faultBehindFailure(evidence, failed),
-      cause: { code, error: failed.error },
-      fix,
-    };
+    const cause = { code: "late-after-failure", error: failed.error } as const;
+    return { fault: faultBehindFailure(evidence, failed), cause, fix };
   }
-  const code = kind === "duplicated" ? "repeated-unexplained" : "late-unexplained";
-  return { fault: faultBeforeLastSend(evidence, timeMs, sends), cause: { code }, fix };
-}
-
-/** A fault that began after a record's last request has not moved or repeated it. */
-function faultBeforeLastSend(
-  evidence: Evidence,
-  timeMs: number,
-  sends: readonly Send[],
-): Explanation["fault"] {
-  const fault = faultNear(evidence, timeMs);
-  const lastMs = sends.at(-1)?.arrivalMs ?? Infinity;
-  return fault !== null && fault.startMs <= lastMs ? fault : null;
-}
-
-function redeliveryFix(evidence: Evidence, sink: SinkArrivals, send?: Send): Fix {
-  if (sink.topic === null || send === undefined) return DEDUPLICATE;
-  return clientFix(evidence, send.clientId, ["transactions"]);
-}
-
-/** Whether a record with the id was delivered again on its way to the sink. */
-function wasRedelivered({ consumers }: Evidence, sink: SinkArrivals, { copies }: Journey): boolean {
-  return copies.some(
-    (copy) =>
-      copy.log.topic !== sink.topic &&
-      isReadable(copy) &&
-      consumers.wasRedelivered(copy.log, copy.offset),
-  );
+  const fault = faultNear(evidence, sends[0]?.arrivalMs ?? acceptedMs);
+  // A fault that began after a record's last request has not moved it.
+  const isInTime = fault !== null && fault.startMs <= (sends.at(-1)?.arrivalMs ?? Infinity);
+  return { fault: isInTime ? fault : null, cause: { code: "late-unexplained" }, fix };
 }

@@ -17,7 +17,7 @@ export interface Sighting {
   readonly clues: readonly Clue[];
 }
 
-const READS: ReadonlySet<string> = new Set(["SELECT", "GET", "HEAD"]);
+export const READS: ReadonlySet<string> = new Set(["SELECT", "GET", "HEAD"]);
 
 /** Returns the last write that has failed or was rolled back, and that the application has not repeated with success. */
 export function failedWriteOf(evidence: Evidence, { calls, write }: Trail): Sighting | undefined {

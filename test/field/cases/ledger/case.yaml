@@ -44,7 +44,7 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: A retry or a redelivery inserts the row again.
-    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    causeCodes: [repeated-after-interruption, repeated-after-error]
     edits:
       ledger.cjs:
         "if (inbox.rowCount === 1) ": ""

@@ -36,7 +36,7 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: A retry or a redelivery charges the order again.
-    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    causeCodes: [repeated-after-interruption, repeated-after-error]
     edits:
       payments.cjs:
         '"Idempotency-Key": `order-${order.id}`': ""
@@ -44,7 +44,7 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: The service cannot recognize a retry or a redelivery.
-    causeCodes: [processed-again, call-repeated, delayed-call-repeated]
+    causeCodes: [repeated-after-interruption, repeated-after-error]
     edits:
       payments.cjs:
         "`order-${order.id}`": "crypto.randomUUID()"

@@ -12,9 +12,7 @@ variants:
     harm: [duplicated]
     cause: The default guarantee repeats the work since the last commit after a crash.
     causeCodes:
-      - processed-again
-      - resent-after-interruption
-      - resent-after-redelivery
+      - repeated-after-interruption
       - read-uncommitted
     files:
       streams.properties: lossy.properties

@@ -7,11 +7,4 @@ variants:
     verdict: failed
     harm: [missing, duplicated]
     cause: Output is sent outside the transaction. findings.yaml has three more bugs.
-    causeCodes:
-      [
-        exited-after-commit,
-        processed-again,
-        resent-after-interruption,
-        resent-after-redelivery,
-        committed-after-error,
-      ]
+    causeCodes: [exited-after-commit, repeated-after-interruption, committed-after-error]

@@ -7,4 +7,4 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: An instance that has lost its partitions still commits their output.
-    causeCodes: [resent-after-redelivery, processed-again]
+    causeCodes: [repeated-after-interruption]

@@ -7,4 +7,4 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: A commit takes effect but times out, and its record is processed again.
-    causeCodes: [repeated-after-unknown-commit]
+    causeCodes: [repeated-after-error]

@@ -28,7 +28,7 @@
   foundBy: check
   seen: The verdict was right, but the report said that the consumer had resumed at its last committed offset.
   cause: >-
-    The audit had no cause for a commit that takes effect and is never acknowledged. It now has `repeated-after-unknown-commit`.
+    The audit had no cause for a commit that takes effect and is never acknowledged. It now names that commit.
 - id: withheld-response-delivered
   title: On Apache Kafka, a broker that was to crash before its response still delivered that response
   class: holdfast

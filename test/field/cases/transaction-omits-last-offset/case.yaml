@@ -12,7 +12,7 @@ variants:
     cause: >-
       An acknowledgement counts at once, but its offset waits in the mailbox. A commit in between has the
       output without the offset, and a restart before the next commit copies the record again.
-    causeCodes: [processed-again, resent-after-interruption, resent-after-redelivery]
+    causeCodes: [repeated-after-interruption]
     note: "Reproduced by hand: at a few hundred records per second, some commits lacked offsets, and the flow was restarted right after them."
   fixed:
     verdict: passed

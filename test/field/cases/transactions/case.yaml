@@ -36,7 +36,7 @@ variants:
     verdict: failed
     harm: [duplicated]
     cause: The transaction is committed and its offsets are not, so its input is processed again.
-    causeCodes: [processed-again, resent-after-interruption, resent-after-redelivery]
+    causeCodes: [repeated-after-interruption]
     edits:
       transactions.py:
         "producer.send_offsets_to_transaction(offsets, consumer.consumer_group_metadata())": ""

@@ -202,7 +202,7 @@ describe("a missing id whose client has disconnected from a hung call", () => {
 });
 
 test.for([
-  ["applied", "call-repeated"],
+  ["applied", "repeated-after-error"],
   ["uncommitted", "repeated-unexplained"],
 ] as const)("a duplicate after the lost response to an %s call is %s", async ([effect, code]) => {
   const lost = { status: null, fault: "drop-response", effect } as const;
@@ -235,17 +235,17 @@ describe("a duplicate whose calls have all succeeded", () => {
     return (await script.audit({ runEvents: [...runEvents, ...events] })).findings[0]!;
   }
 
-  test.for<[string, string | undefined, Partial<Call>[]]>([
-    ["delayed-call-repeated", "application-restart", [HELD, {}]],
-    ["call-repeated-unexplained", undefined, [{}, {}]],
-  ])("is %s if only other records were delivered again", async ([code, kind, extra]) => {
+  test.for<[string, Partial<Call>[]]>([
+    ["repeated-after-error", [HELD, {}]],
+    ["repeated-unexplained", [{}, {}]],
+  ])("is %s if only other records were delivered again", async ([code, extra]) => {
     const { causeCode, fault } = await duplicateOf(extra, (script) => script.fetch(2, 3));
-    expect([causeCode, fault?.kind]).toEqual([code, kind]);
+    expect([causeCode, fault]).toEqual([code, null]);
   });
 
   test.for([
-    ["processed-again", "the same client", "billing", "reader"],
-    ["processed-again", "another member", "billing", "other"],
+    ["repeated-after-interruption", "the same client", "billing", "reader"],
+    ["repeated-after-interruption", "another member", "billing", "other"],
     ["repeated-unexplained", "another group", "shipping", "other"],
     ["repeated-unexplained", "another group with the same client id", "shipping", "reader"],
   ] as const)("is %s if %s has fetched it too", async ([code, , group, clientId]) => {

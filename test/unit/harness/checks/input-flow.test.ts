@@ -57,7 +57,7 @@ describe("aborted input", () => {
 
 describe("repeated input", () => {
   test.for<[Guarantee, number[], string[]]>([
-    ["idempotent", [0, 1, 1, 2, 3], ["error input-repeated"]],
+    ["idempotent", [0, 1, 1, 2, 3], ["error repeated-in-input"]],
     ["idempotent", [0, 1, 2, 2, 3], ["error repeated-unexplained"]],
     ["idempotent", [0, 1, 2, 3], []],
     ["exactly-once", [0, 1, 1, 2, 3], []],

@@ -349,16 +349,17 @@ describe("a duplicate in another partition, after a request without a response,"
   const causesOf = async (isRestarted: boolean, producerId: number) => {
     const script = new Script();
     script.send(["a"], { sequence: 0, producerId: 1, result: "no-response", isStored: true });
-    if (isRestarted) script.fault("application-restart");
+    const exit = { kind: "process-exit", process: "application", timeMs: script.wait(10) } as const;
     script.send(["a"], { sequence: 0, producerId, partition: 1, connection: "second" });
-    return (await script.audit()).findings.map(({ causeCode }) => causeCode);
+    const { findings } = await script.audit({ runEvents: isRestarted ? [exit] : [] });
+    return findings.map(({ cause }) => cause);
   };
 
   test.each([
-    ["is a retry if the same producer sent it", false, 1, "retry-to-other-partition"],
-    ["is no retry if a restarted process sent it", true, 2, "resent-after-interruption"],
-    ["is not blamed on the partition if the producer is new", false, 2, "retry-with-new-sequence"],
-  ])("%s", async (_name, isRestarted, producerId, code) => {
-    expect(await causesOf(isRestarted, producerId)).toEqual([code]);
+    ["is a retry if the same producer sent it", false, 1, "went to another partition"],
+    ["is no retry if a restarted process sent it", true, 2, "The process ended"],
+    ["is not blamed on the partition if the producer is new", false, 2, "another producer id"],
+  ])("%s", async (_name, isRestarted, producerId, words) => {
+    expect(await causesOf(isRestarted, producerId)).toEqual([expect.stringContaining(words)]);
   });
 });

@@ -112,6 +112,47 @@ test.for<[string, string[] | null, string | undefined]>([
   },
 );
 
+test.for([
+  ["Heartbeat", "GROUP_AUTHORIZATION_FAILED", "Heartbeat"],
+  ["ListOffsets", "NOT_LEADER_OR_FOLLOWER", "Metadata"],
+] as const)("aiokafka has no bug if it follows %s with %s by %s", ([api, error, next]) => {
+  const clientId = "aiokafka-0.14.0";
+  const play = (run: ScriptedRun): void => {
+    run.send(api, { clientId, errors: [error] });
+    run.send(next, { clientId });
+    if (next === api) run.tick(5);
+  };
+  expect(issueAfter(play)).toBeUndefined();
+});
+
+test.for([
+  ["kafka-go-read-uncommitted", "kafka-go/issues/1332", "replace-client"],
+  ["kafka-go-read-committed", "kafka-go/issues/1332", "replace-client"],
+  ["kafkajs-overlapping-aborts", "#nestjs-overlapping", "replace-client"],
+  ["aiokafka-heartbeat-error", "#faststream-heartbeat", "exit-at-authorization-error"],
+  ["aiokafka-former-leader", "#faststream-list-offsets", "refresh-metadata"],
+  ["aiokafka-offset-fetch-error", "#faust-offset-fetch-error", "downgrade-aiokafka"],
+  ["faust-exactly-once", "faust/issues/177", "await-faust-send,unique-ids"],
+  ["faust-exactly-once", "faust/issues/502", "idempotent-processing"],
+  ["faust-exactly-once", "#faust-commit-past-failed-send", "await-faust-send"],
+  ["commit-timeout-taken-for-an-abort", "#spring-kafka-commit-timeout", "resolve-commit"],
+] as const)("the saved timeline %s names %s, and advises only %s", async ([name, url, change]) => {
+  const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`));
+  const { findings } = await auditCluster(source, request);
+  expect(findings.find(({ cause }) => cause.includes(url))?.fix.changes.join()).toBe(change);
+});
+
+test("kafkajs is not blamed for an aborted record whose transaction overlaps with no other", () => {
+  const script = new Script();
+  script.send(["a"], { isTransactional: true });
+  script.endTransaction("aborted");
+  const finding = {
+    ...{ kind: "aborted-read", cause: { code: "aborted-not-dropped" }, clientId: "kafkajs" },
+    ...{ topic: "orders", partition: 0, offsets: [{ first: 0, last: 0 }] },
+  } as unknown as CodedFinding;
+  expect(knownBugOf(new Evidence(script.source()), finding)).toBeUndefined();
+});
+
 test("a client that is in the middle of a transaction does not hang", () => {
   expect(issueAfter((run) => run.send("AddOffsetsToTxn"))).toBeUndefined();
 });
@@ -122,4 +163,23 @@ test("a finding that matches names the bug as a possible cause, and advises its 
   const [finding] = (await auditCluster(source, request)).findings;
   expect(finding?.cause).toMatch(/match a known bug of kafkajs .* may be the cause: \S+1798/);
   expect(finding?.fix.changes).toContain("one-partition-per-send");
+});
+
+const EXITED = { cause: { code: "exited-after-commit" } };
+const EVICTED = { kind: "duplicated", cause: {}, fault: { kind: "expire-member" } };
+
+test.for([
+  ["celery@host ready.", EXITED, "celery"],
+  ["[INFO] [quixstreams] : Starting", EVICTED, "quix"],
+  ["[INFO] [quixstreams] : Starting", { ...EVICTED, fault: null }, undefined],
+  ["Started", EXITED, undefined],
+  ["Started", EVICTED, undefined],
+] as const)("after the line %j, the finding %j matches a bug of %s", ([text, facts, framework]) => {
+  const [script, run, clientId] = [new Script(), new ScriptedRun(), "rdkafka"];
+  script.send(["a"], { clientId, isTransactional: true });
+  run.send("Produce", { clientId });
+  run.append({ kind: "output", process: "application", stream: "stderr", text });
+  const evidence = new Evidence({ ...script.source(), runEvents: () => run.events });
+  const finding = { ...facts, clientId } as unknown as CodedFinding;
+  expect(knownBugOf(evidence, finding)?.framework).toBe(framework);
 });

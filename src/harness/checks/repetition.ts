@@ -1,0 +1,40 @@
+// The cause of a duplicate is the facts about the time between its two outputs. findings/repetition.ts reads them and
+// chooses the fix, and report/repetition.ts has the words.
+import type { Fate } from "./fate.ts";
+
+/** `call` or `api` is where the first output was written. Both are absent if no relay or broker has seen it. */
+export interface Repetition extends Pick<Fate, "call" | "api" | "error"> {
+  /** What happened to the first output, which took effect all the same. A neighbour is another batch of its producer. */
+  readonly event: "nothing" | "error" | "no-response" | "late-response" | "neighbour-failed";
+  /** What came between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
+  readonly between: keyof typeof CODES;
+  /** Why the broker did not recognize a producer's retry. */
+  readonly retry?: "no-idempotence" | "other-partition" | "new-sequence" | undefined;
+  /** Whether the group had committed past the input when it fetched it again. */
+  readonly isCommitted?: boolean | undefined;
+}
+
+/** The code of a cause, by what came between the two outputs. */
+export const CODES = {
+  nothing: "repeated-unexplained",
+  "producer-retry": "repeated-by-producer",
+  retry: "repeated-after-error",
+  // The seed decides which of these three meets uncommitted work, so they share a code.
+  exit: "repeated-after-interruption",
+  rebalance: "repeated-after-interruption",
+  redelivery: "repeated-after-interruption",
+  "repeated-input": "repeated-in-input",
+} as const;
+
+/** A repetition with its code. */
+export interface RepetitionCause extends Repetition {
+  readonly code: (typeof CODES)[Repetition["between"]];
+}
+
+/** A consumer that fetches its input again after a failed write is retrying that write. */
+export function causeOfRepetition(facts: Repetition): RepetitionCause {
+  const { event, between } = facts;
+  const hasFailed = event === "error" || event === "no-response";
+  const isRetry = hasFailed && (between === "rebalance" || between === "redelivery");
+  return { ...facts, code: CODES[isRetry ? "retry" : between] };
+}
