@@ -30,7 +30,9 @@ export class OutputLog implements EventReader {
   }
 
   append(whole: OutputLine): void {
-    const line = { ...whole, text: whole.text.slice(0, MAX_LINE_LENGTH) };
+    const { text } = whole;
+    const line =
+      text.length > MAX_LINE_LENGTH ? { ...whole, text: text.slice(0, MAX_LINE_LENGTH) } : whole;
     if (this.#sizeBytes < this.#limits.headBytes) this.#write(this.#format(line));
     else if (this.#tail.push(line) > this.#limits.tailLines) {
       this.#tail.shift();

@@ -6,7 +6,9 @@ import type { EventSink } from "../timeline/writer.ts";
 import type { Redact } from "./secrets.ts";
 
 /** The bytes that may be recorded at once, and the rate at which that allowance refills. It bounds the timeline in a flood. */
-const ALLOWANCE = { bytes: 4_000_000, bytesPerMs: 40 };
+const ALLOWANCE = { bytes: 2_000_000, bytesPerMs: 40 };
+/** The part of an allowance that is kept for finishing a stack trace. One with gaps would show a wrong frame. */
+const RESERVED_BYTES = 64_000;
 /** The size of an event without its text. */
 const EVENT_BYTES = 120;
 /** A line of JSON may hold a whole stack trace. */
@@ -18,23 +20,28 @@ const MAX_LINE_LENGTH = 16_000;
  */
 export function outputRecorderOf(timeline: EventSink, redact: Redact): (line: OutputLine) => void {
   const allowances = new Map<MessageKind, { bytes: number; timeMs: number }>();
+  // The kind of the last line of each process, or null if that was left out.
   const lastKinds = {
-    stdout: new Map<string, MessageKind>(),
-    stderr: new Map<string, MessageKind>(),
+    stdout: new Map<string, MessageKind | null>(),
+    stderr: new Map<string, MessageKind | null>(),
   };
   return ({ timeMs, process, stream, text: printed }) => {
     // A secret that a color or the final truncation has split could not be recognized any more.
     const start = printed.slice(0, 2 * MAX_LINE_LENGTH);
     const text = start.includes("\u001B") ? stripVTControlCharacters(start) : start;
-    if (!isContinuation(text)) lastKinds[stream].set(process, kindOf({ text, stream }));
-    const kind = lastKinds[stream].get(process) ?? "routine";
+    const lastKind = lastKinds[stream].get(process);
+    const isContinued = isContinuation(text);
+    if (isContinued && lastKind === null) return;
+    const kind = (isContinued ? lastKind : undefined) ?? kindOf({ text, stream });
     const left = getOrCreate(allowances, kind, () => ({ bytes: ALLOWANCE.bytes, timeMs }));
     left.bytes = Math.min(
       ALLOWANCE.bytes,
       left.bytes + (timeMs - left.timeMs) * ALLOWANCE.bytesPerMs,
     );
     left.timeMs = timeMs;
-    if (left.bytes <= 0) return;
+    const fits = left.bytes > (kind === lastKind ? 0 : RESERVED_BYTES);
+    lastKinds[stream].set(process, fits ? kind : null);
+    if (!fits) return;
     left.bytes -= EVENT_BYTES + text.length;
     const shown = redact(text).slice(0, MAX_LINE_LENGTH);
     timeline.append({ kind: "output", process, stream, text: shown, printedMs: timeMs });

@@ -9,7 +9,7 @@ import type { UnsupportedRequestEvent } from "../timeline/run-events.ts";
 export function unsupportedRequestsIn(logs: readonly string[]): UnsupportedRequestEvent[] {
   const events = new Map<string, UnsupportedRequestEvent>();
   for (const line of logs.flatMap((log) => log.split("\n"))) {
-    const { problem, apiKey, apiVersion, clientId } = parseLogLine(line).fields;
+    const { problem, apiKey, apiVersion } = parseLogLine(line).fields;
     if (problem !== "unsupported-version") continue;
     const [key, version] = [Number(apiKey), Number(apiVersion)];
     events.set(`${key} ${version}`, {
@@ -17,7 +17,6 @@ export function unsupportedRequestsIn(logs: readonly string[]): UnsupportedReque
       api: apiByKey(key)?.name ?? `API key ${key}`,
       version,
       isTooOld: version < (apiByKey(key)?.minVersion ?? 0),
-      clientId: typeof clientId === "string" ? clientId : "",
     });
   }
   return [...events.values()];

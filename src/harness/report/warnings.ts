@@ -40,8 +40,8 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   "commits-stalled": ({ group }) =>
     `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
     "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
-  "unsupported-request": ({ api, version, isTooOld, clientId }) =>
-    `The broker rejected ${api} v${version} from client ${quote(clientId)} and closed the connection: ` +
+  "unsupported-request": ({ api, version, isTooOld }) =>
+    `The broker rejected ${api} v${version} and closed the connection: ` +
     (isTooOld
       ? "Kafka 4.0 has removed that version (KIP-896), so upgrade the client library or raise its protocol version."
       : "Holdfast does not support that request, so lower the client's protocol version or turn off the feature that sends it."),

@@ -230,7 +230,6 @@ export interface UnsupportedRequestEvent {
   readonly version: number;
   /** Whether the broker supports only later versions. */
   readonly isTooOld: boolean;
-  readonly clientId: string;
 }
 
 /** A process of the application has written a line. Long lines are truncated, and most lines of a flood are left out. */

@@ -10,7 +10,7 @@ export type MessageKind =
   | "client-error"
   /** A Kafka client's complaint about a connection or a rebalance, which almost every fault provokes. */
   | "client-noise"
-  /** Words of trouble at a low level, as in "INFO Skipping a duplicate". */
+  /** Words of trouble at the level INFO, as in "INFO Skipping a duplicate". */
   | "remark"
   /** Any other line without a level on standard error. */
   | "stderr"
@@ -33,6 +33,7 @@ const HEAD_LENGTH = 300;
 const LEVEL =
   /\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b|level"?[=:] ?"?(?:[a-zA-Z]+|[1-6]0\b)|^%\d\|/;
 const HIGH_LEVEL = /warn|err|severe|crit|fatal|panic|[4-6]0|%[0-4]/i;
+const INFO_LEVEL = /info|30/i;
 const TROUBLE =
   /error|exception|traceback|fail|fatal|panic|warn|invalid|cannot|could not|unable|refused|reject|exceeded|expired|timed? ?out|out of memory|drop|discard|skip|ignor|duplicate|giving up/i;
 /** The logger of a Kafka client. */
@@ -54,7 +55,9 @@ export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): M
   const head = text.slice(0, HEAD_LENGTH);
   const level = LEVEL.exec(head)?.[0];
   if (level !== undefined && !HIGH_LEVEL.test(level))
-    return TROUBLE.test(head) && !CLIENT.test(head) ? "remark" : "routine";
+    return INFO_LEVEL.test(level) && TROUBLE.test(head) && !CLIENT.test(head)
+      ? "remark"
+      : "routine";
   if (BOILERPLATE.test(head)) return "routine";
   if (CLIENT.test(head)) return NOISE.test(head) ? "client-noise" : "client-error";
   if (level !== undefined || TROUBLE.test(head)) return "error";

@@ -181,7 +181,7 @@ export class ProxyConnection {
 
   #start(upstream: Upstream, frame: Buffer): void {
     const header = decodeRequestHeader(frame);
-    const { apiKey, apiVersion, correlationId, clientId } = header;
+    const { apiKey, apiVersion, correlationId } = header;
     const api = relayedApi(apiKey, apiVersion);
     if (api === undefined && apiKey === APIS.apiVersions.key) {
       const outcome = unsupportedApiVersions(correlationId);
@@ -190,7 +190,7 @@ export class ProxyConnection {
     }
     if (api === undefined) {
       const message = `The proxy does not relay version ${apiVersion} of API key ${apiKey}`;
-      const fields = { problem: "unsupported-version", apiKey, apiVersion, clientId };
+      const fields = { problem: "unsupported-version", apiKey, apiVersion };
       this.#warn("the client sent an invalid request", message, fields);
       this.#stopReading();
       return;

@@ -90,9 +90,23 @@ describe("a finding's quotes", () => {
   });
 
   test("have an error from a flood that the timeline cannot hold", async () => {
-    const flood = Array<string>(1_000).fill(`DEBUG ${"0123456 ".repeat(1_000)}`);
-    expect(recorded(flood, 0).length).toBeLessThan(600);
+    const flood = Array<string>(400).fill(`DEBUG ${"0123456 ".repeat(1_000)}`);
+    expect(recorded(flood, 0).length).toBeLessThan(300);
     expect(await textsOf([...flood, "dropping message"])).toEqual(["app: dropping message"]);
+  });
+
+  test("have no frames from a stack trace that a flood has cut", () => {
+    const texts: string[] = [];
+    const record = outputRecorderOf(
+      { append: (fact) => void ("text" in fact && texts.push(fact.text)) },
+      String,
+    );
+    const trace = stackTrace("java-logged").trimEnd();
+    for (let timeMs = 0; timeMs < 3_000; timeMs += 1) {
+      for (const text of ["DEBUG", ...trace.split("\n")])
+        record({ timeMs, process: "app", stream: "stdout", text });
+    }
+    expect(new Set(texts.join("\n").split(/\n?DEBUG\n?/))).toEqual(new Set(["", trace]));
   });
 
   test("are bounded in number and length", async () => {
@@ -109,7 +123,7 @@ describe("a finding's quotes", () => {
 });
 
 test("a run that never worked has the last output, and the request that the broker rejected", async () => {
-  const fields = { problem: "unsupported-version", apiKey: 19, apiVersion: 0, clientId: "old" };
+  const fields = { problem: "unsupported-version", apiKey: 19, apiVersion: 0 };
   const log = JSON.stringify({ level: "warn", ...fields });
   const rejections = unsupportedRequestsIn([log, log]).map((each) => ({ ...each, timeMs: 0 }));
   const runEvents = [...recorded(["INFO Creating topics", "EOF"], 0), ...rejections];
@@ -117,7 +131,7 @@ test("a run that never worked has the last output, and the request that the brok
   expect(doubts[0]?.quotes).toMatchObject([{ text: "EOF" }, { text: "INFO Creating topics" }]);
   expect(doubts[0]?.remedy).toMatch(/^Start with the request that the broker rejected/);
   expect(warnings.map(({ message }) => message)).toEqual([
-    expect.stringMatching(/CreateTopics v0 from client "old".*upgrade/),
+    expect.stringMatching(/CreateTopics v0 .*upgrade/),
   ]);
 });
 
