@@ -55,13 +55,15 @@ export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): M
   const head = text.slice(0, HEAD_LENGTH);
   const level = LEVEL.exec(head)?.[0];
   if (level !== undefined && !HIGH_LEVEL.test(level))
-    return INFO_LEVEL.test(level) && TROUBLE.test(head) && !CLIENT.test(head)
-      ? "remark"
-      : "routine";
+    return isRemark(level, head) ? "remark" : "routine";
   if (BOILERPLATE.test(head)) return "routine";
   if (CLIENT.test(head)) return NOISE.test(head) ? "client-noise" : "client-error";
   if (level !== undefined || TROUBLE.test(head)) return "error";
   return stream === "stderr" ? "stderr" : "routine";
+}
+
+function isRemark(level: string, head: string): boolean {
+  return INFO_LEVEL.test(level) && TROUBLE.test(head) && !CLIENT.test(head);
 }
 
 /** Whether the form of a line shows that it belongs to the line before it. */

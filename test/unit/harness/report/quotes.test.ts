@@ -98,7 +98,7 @@ describe("a finding's quotes", () => {
   test("have no frames from a stack trace that a flood has cut", () => {
     const texts: string[] = [];
     const record = outputRecorderOf(
-      { append: (fact) => void ("text" in fact && texts.push(fact.text)) },
+      { append: (fact) => void texts.push("text" in fact ? fact.text : "") },
       String,
     );
     const trace = stackTrace("java-logged").trimEnd();
@@ -178,6 +178,15 @@ describe("an annotation", () => {
     ["/app/in.go", "a/", []],
   ] as const)("for %s in %j is at %j", ([file, prefix, paths]) => {
     expect(annotate(file, prefix).map((each) => /file=(.*?),/.exec(each)?.[1])).toEqual(paths);
+  });
+
+  test("is a notice for an accepted finding", () => {
+    const findings = [
+      { ...LOST, severity: "accepted", quotes: quotesAt("a/main.go", "") } as const,
+    ];
+    expect(annotationsOf(auditReport({ findings }), { files, prefix: "" })[0]).toMatch(
+      /^::notice /,
+    );
   });
 
   test("cannot add a command or a property", () => {
