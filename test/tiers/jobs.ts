@@ -22,6 +22,8 @@ const AUDIT_OF_CONNECT = "test/e2e/audit/connect.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 /** Three explorations. The unit tests of the exploration cover shards and resuming on every commit. */
 const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
+/** Six runs. The unit tests of `accept` and `--last-failed` run on every commit. */
+const GATE = "test/e2e/run/gate.test.ts";
 
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
 const QUICK_WORKLOADS = ["audit", "data", "groups", "node", "quorum", "transactions"];
@@ -123,7 +125,7 @@ export const COMMIT_JOB: Job = {
     ],
     [
       npmTest("nice"),
-      suite("run", { files: testFilesIn("test/e2e/run", [EXPLORE_SHARDS]) }),
+      suite("run", { files: testFilesIn("test/e2e/run", [EXPLORE_SHARDS, GATE]) }),
       ...FOR_ANY_LANE,
     ],
   ],
@@ -205,6 +207,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     suite("audit", { env: FULL, needs: ["kafka"] }),
     suite("audit-memory"),
     suite("run", { name: "explore-shards", files: [EXPLORE_SHARDS] }),
+    suite("run", { name: "gate", files: [GATE] }),
     withKafka(suite("kafka-target")),
   ),
   job(

@@ -9,6 +9,7 @@ import { programOf, type RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { type Cause, stallsOf } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
+import { type Fate, isFailure } from "./fate.ts";
 import { compareFindings, type TalliedFinding } from "./findings/findings.ts";
 import { ACCEPTABLE_KINDS, type FindingKind } from "./types.ts";
 import type { CodedWarning } from "./warning.ts";
@@ -106,15 +107,25 @@ function matches(entry: AcceptEntry, signature: FindingSignature): boolean {
   return SIGNATURE_KEYS.every((key) => wanted[key] === undefined || wanted[key] === signature[key]);
 }
 
-/** The seed and the timing decide which of Kafka's retriable errors a request gets. */
+/** Returns the error that an entry must name, because without that key it would match every error. */
 function errorOf(cause: Cause): string | undefined {
-  // Whether a write was in flight at an exit depends on the seed.
-  if ("ending" in cause && cause.ending === "exited") return undefined;
   // A write that is not idempotent is duplicated after whichever failure the seed gives it.
   if ("between" in cause) return undefined;
-  if (!("error" in cause) || cause.error === undefined)
-    return "variant" in cause ? cause.variant : undefined;
-  const error = cause.error ?? "none";
+  if ("ending" in cause) return errorOfFate(cause);
+  if ("variant" in cause) return cause.variant;
+  return "error" in cause ? stableNameOf(cause.error) : undefined;
+}
+
+function errorOfFate(fate: Fate): string | undefined {
+  // Whether a write was in flight at an exit depends on the seed.
+  if (fate.ending === "exited") return undefined;
+  if (fate.event === "no-response" && fate.api !== undefined) return "retriable";
+  return isFailure(fate) || "error" in fate ? stableNameOf(fate.error) : fate.variant;
+}
+
+/** The seed and the timing decide which of Kafka's retriable errors a request gets, or whether it gets no response. */
+function stableNameOf(error: string | null = null): string {
+  if (error === null) return "none";
   return isRetriable(errorNamed(error)) ? "retriable" : error;
 }
 

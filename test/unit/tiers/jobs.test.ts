@@ -62,11 +62,12 @@ describe("the test files", () => {
     expect(missedBy(NIGHTLY_JOBS, filesOf(projects, files))).toEqual([]);
   });
 
-  test("every commit runs the suites of the test tool, except for two long files", () => {
+  test("every commit runs the suites of the test tool, except for three long files", () => {
     const files = filesOf(["run", "audit", "package", "kit", "report"], []);
     expect(missedBy([COMMIT_JOB], files).toSorted()).toEqual([
       "test/e2e/audit/connect.test.ts",
       "test/e2e/run/explore-shards.test.ts",
+      "test/e2e/run/gate.test.ts",
     ]);
   });
 

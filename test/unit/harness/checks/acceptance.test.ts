@@ -66,6 +66,10 @@ test("a run with several causes fails until each is accepted", async () => {
   expect(findings.map(({ severity }) => severity)).toContain("accepted");
 });
 
+test("the entry for a write that failed without an error does not match every error", async () => {
+  expect(await pastedFrom("core-offsets-apart")).toMatchObject([{ error: "none" }]);
+});
+
 test("an entry that has matched in one job gets no warning", async () => {
   const accept = await pastedFrom(LOSS);
   const [hit, other] = [await audit(LOSS, { accept }), await audit("slow-start", { accept })];

@@ -2,15 +2,15 @@
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect } from "vitest";
-import type { Severity } from "../../src/index.ts";
-import { reportIn, test } from "../e2e/run/support.ts";
-import { holdfast } from "../support/cli.ts";
+import type { Severity } from "../../../src/index.ts";
+import { reportIn, test } from "./support.ts";
+import { holdfast } from "../../support/cli.ts";
 
-const NOTIFIER = `${process.execPath} ${resolve("test/field/gate/notifier.mjs")}`;
+const NOTIFIER = `${process.execPath} ${resolve("test/e2e/run/sample-two-bugs.mjs")}`;
 const DESCRIPTION = `
 feed: topic:orders
 expect: [webhook:HOOK_URL]
-faults: [application-crash, dependency-error-once]
+faults: [application-crash, dependency-error]
 recovery-timeout: 10s
 `;
 
@@ -34,7 +34,7 @@ test(
         accepted: stepsOf("accepted"),
       };
     };
-    const [failed, accepted] = [["application-crash"], ["dependency-error-once"]];
+    const [failed, accepted] = [["application-crash"], ["dependency-error"]];
     writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
     const first = await run(`--seed 1 -- ${NOTIFIER}`);
     const entry = /^ +- \{.*error: 503.*$/m.exec(first.stdout)![0].replace('""', "TICKET-1");
