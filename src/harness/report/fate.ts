@@ -21,7 +21,7 @@ const PLACES: Words<"lastSeen"> = {
 
 const EVENTS: Words<"event"> = {
   nothing: () => "",
-  "no-fault": () => "Records vanish in this way even when no fault is near.",
+  "no-fault": () => "This happens even when no fault is near.",
   error: describeFailure,
   "no-response": describeFailure,
   rollback: () => "",

@@ -50,9 +50,14 @@ interface Candidate {
   readonly count: number;
 }
 
+/** Nothing has failed for a record that was only stored late, so the errors of that time are about others. */
+function lastRankOf(code: Finding["causeCode"]): Rank {
+  return /^(committed|dropped)-after-late-write$/.test(code) ? "named-error" : "client-noise";
+}
+
 /** Returns the time in which the traced record of a finding was in flight. */
 export function focusOnFinding(
-  { kind, trace, fault, startMs, endMs }: Finding,
+  { kind, causeCode, trace, fault, startMs, endMs }: Finding,
   id: string | undefined,
 ): Focus {
   const steps = trace.steps.filter((step) => step.kind !== "fault" && step.kind !== "election");
@@ -68,7 +73,7 @@ export function focusOnFinding(
     fromMs: Math.min(...momentsMs) - (id === undefined ? TIMES.complaintMs : TIMES.recordingLagMs),
     toMs: Math.max(faultEndMs, wasKilled ? 0 : lastMs + TIMES.complaintMs),
     momentsMs: kind === "blocked" ? [endMs] : momentsMs,
-    lastRank: "client-noise",
+    lastRank: lastRankOf(causeCode),
     maxCount: MAX_QUOTES.usual,
   };
 }

@@ -51,6 +51,12 @@ export class Activity {
     );
   }
 
+  /** Whether the application has exited by itself more than once between two times. */
+  isCrashing(fromMs: number, toMs: number): boolean {
+    const own = this.exits.filter(({ ownCode }) => ownCode !== undefined);
+    return own.filter(({ timeMs }) => fromMs < timeMs && timeMs <= toMs).length > 1;
+  }
+
   /** Returns the process behind a client's last request for a partition by `timeMs`, if that is known. */
   processOf(api: "Fetch" | "Produce", use: Use, timeMs: number): string | undefined {
     const users = this.#users.get(keyOf(api, use)) ?? [];

@@ -21,6 +21,7 @@ export function findBlocked(
   for (const { input, variant, sign, endMs, isSkipped } of blocks) {
     const [log, offset] = [evidence.logs.ofInput(deliveries, input), deliveries.offsets[input]];
     const startMs = deliveries.acceptedMs[input] ?? endMs;
+    const isCrashing = evidence.activity.isCrashing(startMs, endMs);
     const isCompacted = variant === "tombstone" && log?.isCompacted === true;
     const tally = findings.tally({
       kind: "blocked",
@@ -31,7 +32,13 @@ export function findBlocked(
       group: null,
       explanation: {
         fault: null,
-        cause: { code: "blocked", variant, sign, isSkipped, isCompacted },
+        cause: {
+          code: "blocked",
+          variant,
+          sign: isCrashing ? "exits" : sign,
+          isSkipped,
+          isCompacted,
+        },
         fix: fixOf(evidence, log, variant),
       },
     });

@@ -57,7 +57,7 @@ export function readFate(trails: Trails, trail: Trail): Reading {
 function fateOfPassed(trail: Trail, { facts, timeMs }: Sighting): Fate {
   const commitMs = trail.source?.commitMs;
   if (commitMs === undefined) return { ...facts, ending: "dropped", releasedBy: releaseOf(trail) };
-  const isEarly = isFailure(facts) && commitMs < timeMs;
+  const isEarly = isFailure(facts) && commitMs < timeMs && !hasTimedOut(trail);
   return { ...facts, ending: "committed", releasedBy: isEarly ? "commit" : undefined };
 }
 
@@ -196,8 +196,19 @@ function wasRetryDueAt(exit: Exit, trail: Trail, { facts, timeMs }: Sighting): b
   // A producer sends a record again by itself, whatever its consumer commits meanwhile.
   if (facts.api !== undefined && facts.event === "no-response") return isSoon;
   const isCommittedSince = timeMs <= (trail.source?.commitMs ?? 0);
-  if (isCommittedSince) return false;
+  if (isCommittedSince || hasTimedOut(trail)) return false;
   return facts.event === "rollback" ? !isPassed : isSoon && !(facts.event === "error" && isPassed);
+}
+
+/** A database client may time out without disconnecting. It shows as an offset commit that came much later than usual. */
+function hasTimedOut({ calls, source }: Trail): boolean {
+  const call = calls.at(-1);
+  const { commitMs = 0, progress } = source ?? {};
+  if (call?.operation !== "COMMIT" || progress === undefined) return false;
+  const gapsMs = progress.commits
+    .map(({ timeMs }, index, all) => timeMs - (all[index - 1]?.repeatedMs ?? -Infinity))
+    .sort((a, b) => a - b);
+  return call.startMs + (gapsMs[gapsMs.length >> 1] ?? 0) + TIMES.likelyLossMs < commitMs;
 }
 
 function isBetweenHalves({ firstHalf, source }: Trail, timeMs: number): boolean {

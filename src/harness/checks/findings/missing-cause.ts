@@ -32,14 +32,17 @@ export function explainerOf(
     .map(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
   const unprovoked = groupBy(quiet.flat(), ({ fate }) => fate.lastSeen);
   const instead = areReplaced(trails, quiet.flat()) ? "next-record" : undefined;
-  // An exit is no coincidence if it has cost more records in a row than vanish without a fault.
   const maxQuiet = quiet.reduce((max, { length }) => Math.max(max, length), 0);
+  // Where records also vanish without a fault, an exit must have cost more in a row, up to the end of their commit.
+  const isCostOfExit = (members: readonly Absentee[]): boolean =>
+    maxQuiet === 0 ||
+    (members.length > maxQuiet && !members.some(({ trail }) => isCommittedWithNext(trails, trail)));
   const models = new Map(
     series.map(([key, members]) => [
       key,
       // The loss of a record by the cluster says nothing about what the application did with its neighbours.
       members.find((each) => isProven(each) && each.known?.incident.kind !== "lost") ??
-        (members.length > maxQuiet ? members.find(hasExited) : undefined),
+        (isCostOfExit(members) ? members.find(hasExited) : undefined),
     ]),
   );
 
@@ -58,8 +61,16 @@ function isProven({ isCircumstantial, known }: Absentee): boolean {
   return !isCircumstantial || known !== undefined;
 }
 
+function isUneventful({ event, ending }: Fate): boolean {
+  return ending !== "exited" && (event === "nothing" || event === "no-fault");
+}
+
 function hasExited({ fate }: Absentee): boolean {
   return fate.ending === "exited";
+}
+
+function isCommittedWithNext(trails: Trails, { source, next = -1 }: Trail): boolean {
+  return source?.commitMs !== undefined && source.commitMs === trails.fedRecordOf(next)?.commitMs;
 }
 
 /** Whether most of these records have a neighbour that has arrived more than once. */
@@ -84,7 +95,9 @@ function explain(trails: Trails, absentee: Absentee, instead?: Fate["instead"]):
   const { input, source, write } = trail;
   const atBrokers = known?.incident.explanation ?? explainLateStart(trails, absentee);
   if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;
-  const isPartial = arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
+  const isPartial =
+    isUneventful(absentee.fate) &&
+    arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
   const fate: Fate = {
     ...absentee.fate,
     retries: atBrokers && "retries" in atBrokers.cause ? atBrokers.cause.retries : undefined,
@@ -125,7 +138,6 @@ export function explainWithoutTrail(
     const restart = evidence.cluster.applicationFault(timesMs[0] ?? 0, timesMs.at(-1) ?? 0);
     return { fault: restart, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
   }
-  const isUneventful = fate.ending === "dropped" && ["nothing", "no-fault"].includes(fate.event);
-  if (areIdsVisible || fate.lastSeen !== "accepted" || !isUneventful) return undefined;
+  if (areIdsVisible || fate.lastSeen !== "accepted" || !isUneventful(fate)) return undefined;
   return { fault, cause: { code: "ids-not-visible" }, fix: generalFix() };
 }

@@ -47,11 +47,11 @@ function fixOfExit(evidence: Evidence, fate: Fate, { progress, producer }: Holde
 
 function fixOfFailure(evidence: Evidence, fate: Fate, holders: Holders): Fix {
   const [{ call, releasedBy, retries }, { consumer = null, producer = null }] = [fate, holders];
+  const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
   if (fate.lastSeen === "transaction") {
     if (releasedBy === "own-position") return generalFix("position-with-output");
-    return generalFix("repeat-transaction");
+    return clientFix(evidence, consumer, early, "repeat-transaction");
   }
-  const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
   if (call?.endpoint === SCHEMA_REGISTRY && consumer !== null)
     return clientFix(evidence, consumer, ["retry-schema-lookup"]);
   if (call !== undefined) return clientFix(evidence, consumer, ["retry-or-stop", ...early]);

@@ -146,7 +146,7 @@ function endingOf({ activity }: Evidence, stall: Stall, trail: Trail | null): Fa
   const recurs = (events: readonly { readonly timeMs: number }[] = []): boolean =>
     events.filter(({ timeMs }) => stall.lastProgressMs < timeMs && timeMs <= stall.endMs).length >
     1;
-  if (recurs(activity.exits.filter(({ ownCode }) => ownCode !== undefined))) return "crashing";
+  if (activity.isCrashing(stall.lastProgressMs, stall.endMs)) return "crashing";
   const isLooping =
     stall.failureCount !== undefined ||
     recurs(trail?.calls.filter(hasFailed)) ||

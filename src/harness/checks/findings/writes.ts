@@ -114,7 +114,7 @@ export function sightingOfCall(evidence: Evidence, call: Call): Sighting {
     facts: {
       lastSeen: isUndone ? "transaction" : "write",
       call: nameOf(call),
-      ...(isOpen ? { event: "rollback" } : { event, error: call.status }),
+      ...(isOpen ? { event: "rollback", error: null } : { event, error: call.status }),
     },
     timeMs: endOf(call),
     fault: faultBehindCall(evidence, call),

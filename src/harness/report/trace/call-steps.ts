@@ -1,5 +1,6 @@
 import { type Call, endOf, hasFailed, isDelayed } from "../../checks/calls.ts";
 import { describeError } from "../errors.ts";
+import { formatSeconds } from "../text.ts";
 import type { TraceStep } from "../types.ts";
 
 /** The number of an id's first calls that a trace shows. It also shows the first that got a fault, and the last. */
@@ -37,7 +38,9 @@ function resultOf(call: Call): string {
   const failure =
     status === null ? `got no response${until}` : `failed with ${describeError(status)}`;
   if (effect === "applied") return `took effect, but ${failure}`;
-  return fault === "stall" ? `hung, and ${failure}` : failure;
+  return fault === "stall"
+    ? `hung for ${formatSeconds(endOf(call) - call.startMs)}, and ${failure}`
+    : failure;
 }
 
 function successOf({ protocol, status, effect }: Call): string {

@@ -1,6 +1,8 @@
 import type { Deliveries } from "../../checks/deliveries.ts";
 import type { Trace, TraceStep } from "../types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
+import { faultsTouching } from "../../checks/findings/nearby-fault.ts";
+import { isDependencyFault } from "../../faults/plan.ts";
 import { stallsOf } from "../../checks/cause.ts";
 import { describeLastRequest } from "../fate.ts";
 import { list, quote } from "../text.ts";
@@ -121,15 +123,17 @@ function acceptanceOf(deliveries: Deliveries | null, index: number | undefined):
 
 /** Returns the finding's fault, and the last others that were in force during the record's own steps. */
 function faultSteps(
-  { cluster }: Evidence,
+  evidence: Evidence,
   { tally }: Subject,
   own: readonly TraceStep[],
 ): TraceStep[] {
   const { fault } = tally.incident.explanation;
   const fromMs = own[0]?.timeMs ?? tally.startMs;
   const toMs = own.at(-1)?.timeMs ?? tally.startMs;
-  const others = cluster.faults.filter(
-    (each) => each !== fault && each.startMs <= toMs && fromMs <= (each.endMs ?? Infinity),
+  // The record's own calls show which faults on a dependency have hit it.
+  const hasCalls = own.some(({ kind }) => kind === "call");
+  const others = faultsTouching(evidence, tally.incident.log ?? undefined, fromMs, toMs).filter(
+    (each) => each !== fault && !(hasCalls && isDependencyFault(each)),
   );
   return [...(fault === null ? [] : [fault]), ...others.slice(-MAX_CLUSTER_STEPS)].map(
     ({ description, startMs, endMs }) => {

@@ -34,6 +34,7 @@ test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async
 
 test.for([
   ["core-breaker-dedup", "repeatable-work", 'Client "sarama" fetched it again'],
+  ["core-inbox-commit", "repeat-transaction", "COMMIT at DATABASE_URL hung"],
   ["core-join-memory", "durable-state", "committed offset 35 of orders-1"],
   ["core-offset-gap-looks-stale-buggy", "allow-offset-gaps", "Offset 248 of in-2, just before it"],
   ["core-offsets-apart", "position-with-output", "COMMIT at DATABASE_URL hung"],
