@@ -26,9 +26,9 @@ type Facts = TalliedFinding["tally"]["incident"] & { readonly count: number };
 /** Returns what some findings of one kind count. The input of a dual write was not accepted. */
 export function nounOf(
   kind: FindingKind,
-  findings: readonly { readonly causeCode: string }[],
+  findings: readonly Pick<Finding, "isUnaccepted">[],
 ): string {
-  return findings.some(({ causeCode }) => causeCode === "dual-write")
+  return findings.some(({ isUnaccepted }) => isUnaccepted === true)
     ? "record"
     : FINDING_WORDS[kind].noun;
 }
@@ -38,8 +38,8 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     fate: "missing",
-    message: ({ count, missingFrom = [], isPartial, unnamedTopic, explanation }) =>
-      (explanation.cause.code === "dual-write"
+    message: ({ count, missingFrom = [], isPartial, unnamedTopic, isUnaccepted }) =>
+      (isUnaccepted === true
         ? `${records(count, "unaccepted")} reached a sink, but`
         : records(count, "accepted")) +
       ` ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(missingFrom)}.` +

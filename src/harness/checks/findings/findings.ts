@@ -49,6 +49,8 @@ export interface CodedFinding {
   readonly sampleIds?: readonly string[] | undefined;
   /** For `missing`, the furthest point that the records reached. */
   readonly lastSeen?: LastSeen | undefined;
+  /** For `missing`, set if the inputs were not accepted, but have reached another sink. */
+  readonly isUnaccepted?: boolean | undefined;
   /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
   readonly sameRecordsAs?: FindingKind | undefined;
   /** For an error of a run, the entries that the option `accept` needs for it: one for each sink. */
@@ -89,7 +91,10 @@ export interface Loss {
 }
 
 /** Something that happened to records. Incidents that differ only in their records form one finding. */
-export interface Incident extends Pick<CodedFinding, "lastSeen" | "sameRecordsAs"> {
+export interface Incident extends Pick<
+  CodedFinding,
+  "lastSeen" | "isUnaccepted" | "sameRecordsAs"
+> {
   readonly kind: FindingKind;
   /** The severity unless an option makes it an error. */
   readonly severity: "error" | "warning";
@@ -208,6 +213,7 @@ export class Findings {
       sameRecordsAs,
       incident.missingFrom?.join(),
       incident.isPartial,
+      incident.isUnaccepted,
       incident.unnamedTopic,
     ];
     const last = this.#last;
@@ -309,6 +315,7 @@ function toFinding(
     tally,
     ...(tally.ids.length > 0 && { sampleIds: tally.ids }),
     ...(lastSeen !== undefined && { lastSeen }),
+    ...(tally.incident.isUnaccepted === true && { isUnaccepted: true }),
     ...(sameRecordsAs !== undefined && { sameRecordsAs }),
   };
 }

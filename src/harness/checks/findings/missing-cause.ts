@@ -23,6 +23,7 @@ export interface Absentee extends Reading {
 export function explainerOf(
   trails: Trails,
   all: readonly Absentee[],
+  areIdsVisible: boolean,
 ): (absentee: Absentee) => Explanation {
   const { deliveries } = trails.arrivals;
   const seriesOf = ({ trail }: Absentee) => `${deliveries.partitionOf(trail.input)} ${trail.next}`;
@@ -46,7 +47,18 @@ export function explainerOf(
     ]),
   );
 
+  // The relay cannot order commits that are a millisecond apart, nor find the calls of an input that was not accepted.
+  const late = all.find(({ fate }) => fate.event === "overtaken");
+  const mayBeLate = ({ fate, trail }: Absentee): boolean =>
+    fate.lastSeen === "stored" || deliveries.unaccepted.has(trail.input);
+
   return (absentee) => {
+    if (late !== undefined && !isProven(absentee) && mayBeLate(absentee))
+      return explain(trails, late);
+    return explainWithoutTrail(trails, absentee, areIdsVisible) ?? explainByTrail(absentee);
+  };
+
+  function explainByTrail(absentee: Absentee): Explanation {
     if (isProven(absentee)) return explainByItself(trails, absentee) ?? explain(trails, absentee);
     const [model, other] = [
       models.get(seriesOf(absentee)),
@@ -54,7 +66,7 @@ export function explainerOf(
     ];
     if (model !== undefined || other === undefined) return explain(trails, model ?? absentee);
     return explain(trails, absentee.fate.event === "no-fault" ? absentee : other, instead);
-  };
+  }
 }
 
 function isProven({ isCircumstantial, known }: Absentee): boolean {
@@ -124,7 +136,7 @@ function explainLateStart(
 }
 
 /** Returns the explanation of a record whose trail cannot be trusted or is beside the point, and otherwise undefined. */
-export function explainWithoutTrail(
+function explainWithoutTrail(
   { evidence, arrivals }: Trails,
   { trail: { input }, fate, fault, known }: Absentee,
   areIdsVisible: boolean,

@@ -14,7 +14,7 @@ import { explainTooLarge } from "./failure-cause.ts";
 import { readFate } from "./fate.ts";
 import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
-import { type Absentee, explainerOf, explainWithoutTrail } from "./missing-cause.ts";
+import { type Absentee, explainerOf } from "./missing-cause.ts";
 import { tallyOfStall } from "./stalled.ts";
 
 /** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
@@ -108,11 +108,9 @@ function addAbsentIds(
       tally.addId(deliveries.ids[input], null, placed.timeMs);
     }
   }
-  const [explain, isVisible] = [explainerOf(trails, missing), areIdsVisible(trails, certain)];
-  for (const each of missing) {
-    const explanation = explainWithoutTrail(trails, each, isVisible) ?? explain(each);
-    addMissing(arrivals, run, { ...each, explanation }, findings);
-  }
+  const explain = explainerOf(trails, missing, areIdsVisible(trails, certain));
+  for (const each of missing)
+    addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
 }
 
 /** Whether requests or calls have shown any id, so that their silence about another means something. */
@@ -216,6 +214,7 @@ function addMissing(
     severity,
     isEndToEnd: true,
     lastSeen: fate.lastSeen,
+    isUnaccepted: reason === "dual-write",
     sameRecordsAs: known?.kind,
     log,
     clientId,

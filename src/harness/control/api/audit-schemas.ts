@@ -90,6 +90,7 @@ const finding = z.object({
   quotes: quotes.optional(),
   sampleIds: texts.optional(),
   lastSeen: z.enum(LAST_SEEN).optional(),
+  isUnaccepted: z.boolean().optional(),
   sameRecordsAs: z.enum(FINDING_KINDS).optional(),
 });
 
