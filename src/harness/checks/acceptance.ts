@@ -75,7 +75,7 @@ export class Acceptance implements EventReader {
   #signaturesOf(finding: TalliedFinding): FindingSignature[] {
     const { kind, cause, topic, endMs, tally } = finding;
     const { missingFrom = [], sink = topic ?? undefined } = tally.incident;
-    return (missingFrom.length > 0 ? missingFrom : [sink]).map((name) => ({
+    const signatures = (missingFrom.length > 0 ? missingFrom : [sink]).map((name) => ({
       finding: kind,
       process: this.#processOf(finding),
       sink: name && withoutTopicPrefix(this.#givenSinks[this.#sinks.indexOf(name)] ?? name),
@@ -84,6 +84,9 @@ export class Acceptance implements EventReader {
       // Two stalls may look the same from outside, and differ only in what has provoked them.
       step: kind === "stalled" ? this.#stepBefore(endMs) : undefined,
     }));
+    return hasLostInputInStall(finding)
+      ? signatures.flatMap((each) => [each, { ...each, finding: "missing" }])
+      : signatures;
   }
 
   #processOf({ cause, group, clientId, topic }: TalliedFinding): string {
@@ -100,6 +103,13 @@ export class Acceptance implements EventReader {
   #stepBefore(endMs: number): string {
     return this.#steps.findLast(({ timeMs }) => timeMs < endMs)?.names.join("+") ?? "none";
   }
+}
+
+/** A stall also counts the input that never arrived after its end. To accept a delay must not accept that loss. */
+function hasLostInputInStall({ cause, sampleIds }: TalliedFinding): boolean {
+  return (
+    sampleIds !== undefined && stallsOf(cause).some(({ resumedAt }) => resumedAt !== undefined)
+  );
 }
 
 function matches(entry: AcceptEntry, signature: FindingSignature): boolean {

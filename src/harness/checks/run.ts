@@ -27,8 +27,6 @@ export interface CheckedRun {
   readonly deliveries: Deliveries;
   readonly coverage: Coverage;
   readonly acceptance: Acceptance;
-  /** Whether a lasting stall, a wrong output or a doubt has kept steps or input from being checked. */
-  readonly hasEndedEarly: boolean;
   readonly dependencies: DependencyUse;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
@@ -77,7 +75,6 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     liveness,
     coverage,
     acceptance,
-    hasEndedEarly: checked.hasEndedEarly,
     dependencies,
     deliveries,
     arrivals,

@@ -1,7 +1,7 @@
 // Keeps passwords out of the report files, which users share.
 import { getOrCreate } from "../checks/evidence/collections.ts";
 import type { TimelineWriter } from "../timeline/writer.ts";
-import type { RunFact } from "../timeline/run-events.ts";
+import type { RunBeginEvent, RunFact } from "../timeline/run-events.ts";
 import { propertiesText } from "../control/api/client-config.ts";
 import type { RunOptions } from "./options.ts";
 import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/location.ts";
@@ -211,8 +211,7 @@ export function redacting(
 }
 
 export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): RunFact {
-  if (fact.kind === "run-begin")
-    return { ...fact, givenSinks: fact.givenSinks?.map(distinctly(redact)) };
+  if (fact.kind === "run-begin") return redactBeginning(fact, redact);
   if (fact.kind === "not-ready") return { ...fact, problem: redact(fact.problem) };
   if (fact.kind === "setup-failed")
     return { ...fact, action: redact(fact.action), error: redact(fact.error) };
@@ -224,6 +223,18 @@ export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): 
     return { ...fact, source: { ...fact.source, name: redact(fact.source.name) }, sinks };
   }
   return redactError("sink" in fact ? { ...fact, sink: redactSink(fact.sink) } : fact, redact);
+}
+
+/** An entry of `accept` may name its sink with the password, as `expect` does, or without, as the summary does. */
+function redactBeginning(event: RunBeginEvent, redact: Redact): RunBeginEvent {
+  const { givenSinks = [], accept = [] } = event;
+  const shown = givenSinks.map(distinctly(redact));
+  const nameOf = (sink: string): string => shown[givenSinks.indexOf(sink)] ?? redact(sink);
+  return {
+    ...event,
+    givenSinks: shown,
+    accept: accept.map((entry) => ({ ...entry, sink: entry.sink && nameOf(entry.sink) })),
+  };
 }
 
 function redactError(fact: RunFact, redact: Redact): RunFact {

@@ -4,6 +4,7 @@ import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { doubtOrder } from "./reordered.ts";
+import { stallsOf } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { type CodedDoubt, withoutEffectsOfExit } from "../doubt.ts";
 
@@ -22,7 +23,6 @@ export interface CheckResults {
 interface RunResults {
   readonly liveness: LivenessResult;
   readonly hasCheck: boolean;
-  readonly hasEndedEarly: boolean;
   readonly deliveries: Deliveries;
   readonly doubts: readonly CodedDoubt[];
 }
@@ -68,12 +68,14 @@ export function findDoubts(
   return [...withoutEffectsOfExit(doubts, run.deliveries), ...doubtAccepted(results.findings, run)];
 }
 
-/** An error explains why a run has ended early. Once it is accepted, the rest of the run is owed again. */
+/** A lasting stall or block leaves steps and input unchecked. A run that does not fail for it must not pass either. */
 function doubtAccepted(findings: readonly CodedFinding[], run: RunResults): CodedDoubt[] {
-  if (run.doubts.length > 0 || findings.some(({ severity }) => severity === "error")) return [];
-  const hasGivenUp = run.deliveries.irregular.givenUpAt !== null;
-  const hasEndedRun = ({ kind, severity }: CodedFinding): boolean =>
-    severity === "accepted" && (run.hasEndedEarly || (kind === "blocked" && hasGivenUp));
+  if (findings.some(({ severity }) => severity === "error")) return [];
+  const hasEndedRun = ({ kind, severity, cause }: CodedFinding): boolean =>
+    severity === "accepted" &&
+    (kind === "blocked"
+      ? run.deliveries.irregular.givenUpAt !== null
+      : stallsOf(cause).some(({ resumedAt }) => resumedAt === undefined));
   return findings.some(hasEndedRun) ? [{ code: "ended-by-accepted" }] : [];
 }
 

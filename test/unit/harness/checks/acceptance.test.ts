@@ -4,6 +4,7 @@ import { parse as parseYaml } from "yaml";
 import { configOf } from "../../../../src/harness/engine/config.ts";
 import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
 import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
+import { redactFact, redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
 import { formatSignature } from "../../../../src/harness/report/accept.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
@@ -11,18 +12,34 @@ import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
-import type { RunBeginEvent } from "../../../../src/harness/timeline/run-events.ts";
+import type { RunBeginEvent, RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import type { AcceptEntry, AuditReport } from "../../../../src/index.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 
 const LOSS = "commit-before-write";
+const redact = redactorOf(secretsOf({}), {});
 
-function audit(name: string, options: Pick<RunBeginEvent, "accept" | "givenSinks"> = {}) {
+function audit(
+  name: string,
+  options: Partial<RunBeginEvent> = {},
+  edit = (event: RunEvent) => event,
+) {
   const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`));
   const events = Array.from(source.runEvents(), (event) =>
-    event.kind === "run-begin" ? { ...event, ...options } : event,
+    event.kind === "run-begin"
+      ? { ...event, ...redactFact({ ...event, ...options }, redact) }
+      : edit(event),
   );
   return auditCluster({ ...source, runEvents: () => events }, request);
+}
+
+function withoutOutputOf(input: number) {
+  return (event: RunEvent): RunEvent => {
+    if (event.kind === "sink-read")
+      return { ...event, arrived: event.arrived.filter((each) => each !== input) };
+    if (event.kind !== "sink-contents") return event;
+    return { ...event, inputs: event.inputs.map((each) => (each === input ? 0 : each)) };
+  };
 }
 
 function read(yaml: string): readonly AcceptEntry[] {
@@ -88,6 +105,38 @@ test("an accepted stall that ends the run makes it inconclusive", async () => {
     verdict: "inconclusive",
     doubts: [{ code: "ended-by-accepted" }],
   });
+});
+
+test("the entry for a stall that only delays input does not accept one that loses it", async () => {
+  const name = "aiokafka-heartbeat-error";
+  const accept = await pastedFrom(name);
+  expect((await audit(name, { accept })).verdict).toBe("passed");
+  const { findings } = await audit(name, { accept }, withoutOutputOf(40));
+  expect(findings[0]).toMatchObject({
+    severity: "error",
+    signatures: [{ finding: "stalled" }, { finding: "missing" }],
+  });
+});
+
+test("an accepted block leaves its doubt beside one that another job may settle", async () => {
+  const name = "core-warehouse-stops-at-invalid";
+  const dependencies = [{ name: "UNUSED_URL", origin: "variable", protocol: "http" }] as const;
+  const { doubts } = await audit(name, { accept: await pastedFrom(name), dependencies });
+  expect(doubts.map(({ code }) => code)).toEqual(["no-fault-hit", "ended-by-accepted"]);
+});
+
+test.for([
+  ["hunter22@db", "passed"],
+  ["[hidden]@db", "passed"],
+  ["hunter22@other", "failed"],
+])("an entry whose sink ends in %s shows no password", async ([ending, verdict]) => {
+  const [entry] = await pastedFrom(LOSS);
+  const report = await audit(LOSS, {
+    givenSinks: ["exec:psql postgres://app:hunter22@db"],
+    accept: [{ ...entry!, sink: `exec:psql postgres://app:${ending}` }],
+  });
+  expect(report.verdict).toBe(verdict);
+  expect(JSON.stringify(report)).not.toContain("hunter22");
 });
 
 test.for(["503", "08006", "40P01", "2E000", "null", 'exec:psql -c "select a, b" # {x}'])(
