@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
 import { getOrCreate } from "../checks/evidence/collections.ts";
+import { withPlainJson } from "../checks/output/gist.ts";
 import { isContinuation, kindOf, type MessageKind } from "../checks/output/messages.ts";
 import type { OutputLine } from "../timeline/run-events.ts";
 import type { EventSink } from "../timeline/writer.ts";
@@ -43,7 +44,7 @@ export function outputRecorderOf(timeline: EventSink, redact: Redact): (line: Ou
     lastKinds[stream].set(process, fits ? kind : null);
     if (!fits) return;
     left.bytes -= EVENT_BYTES + text.length;
-    const shown = redact(text).slice(0, MAX_LINE_LENGTH);
+    const shown = redact(withPlainJson(text)).slice(0, MAX_LINE_LENGTH);
     timeline.append({ kind: "output", process, stream, text: shown, printedMs: timeMs });
   };
 }

@@ -2,7 +2,7 @@
 import type { Arrivals } from "../checks/evidence/arrivals.ts";
 import { getOrCreate } from "../checks/evidence/collections.ts";
 import { readSends } from "../checks/evidence/sends.ts";
-import { gistOf } from "../checks/output/gist.ts";
+import { gistOf, quotableLinesOf } from "../checks/output/gist.ts";
 import { type LogMessage, type MessageKind, messagesIn } from "../checks/output/messages.ts";
 import { TIMES } from "../checks/times.ts";
 import { programOf } from "../timeline/run-events.ts";
@@ -42,7 +42,13 @@ const MAX_CANDIDATES = 50;
 /** A shorter record value is not removed from a quote, because it would occur there by chance. */
 const MIN_VALUE_LENGTH = 8;
 
-/** The best of the messages that differ only in their numbers. */
+/** The common part of messages that differ only in their numbers. */
+interface Pattern {
+  readonly kind: MessageKind;
+  readonly words: string;
+}
+
+/** The best of the messages with one pattern. */
 interface Candidate {
   readonly message: LogMessage;
   readonly rank: Rank;
@@ -50,16 +56,23 @@ interface Candidate {
   readonly count: number;
 }
 
-/** Nothing has failed for a record that was only stored late, so the errors of that time are about others. */
-function lastRankOf(code: Finding["causeCode"]): Rank {
-  return /^(committed|dropped)-after-late-write$/.test(code) ? "named-error" : "client-noise";
+/** Nothing has failed for a record that was only stored late, or repeated after a kill, so the errors of that time are about others. */
+function lastRankOf({ kind, causeCode, fault }: Finding): Rank {
+  const isLate = /^(committed|dropped)-after-late-write$/.test(causeCode);
+  const isRedelivered = kind === "duplicated" && fault?.kind === "application-crash";
+  return isLate || isRedelivered ? "named-error" : "client-noise";
+}
+
+/** Returns for how long after its trace a message may be about a record. A handler can still fail after an early commit. */
+function aftermathMsOf({ kind, causeCode }: Finding): number {
+  const isSettled =
+    kind === "stalled" || kind === "duplicated" || causeCode.endsWith("-after-error");
+  return isSettled ? TIMES.recordingLagMs : TIMES.complaintMs;
 }
 
 /** Returns the time in which the traced record of a finding was in flight. */
-export function focusOnFinding(
-  { kind, causeCode, trace, fault, startMs, endMs }: Finding,
-  id: string | undefined,
-): Focus {
+export function focusOnFinding(finding: Finding, id: string | undefined): Focus {
+  const { kind, trace, fault, startMs, endMs } = finding;
   const steps = trace.steps.filter((step) => step.kind !== "fault" && step.kind !== "election");
   const momentsMs = steps.length === 0 ? [startMs] : steps.map(({ timeMs }) => timeMs);
   const isStuck = kind === "stalled" || kind === "blocked";
@@ -71,9 +84,9 @@ export function focusOnFinding(
     // An error about any record may be the reason why the application is stuck.
     id: kind === "stalled" ? undefined : id,
     fromMs: Math.min(...momentsMs) - (id === undefined ? TIMES.complaintMs : TIMES.recordingLagMs),
-    toMs: Math.max(faultEndMs, wasKilled ? 0 : lastMs + TIMES.complaintMs),
+    toMs: Math.max(faultEndMs, wasKilled ? 0 : lastMs + aftermathMsOf(finding)),
     momentsMs: kind === "blocked" ? [endMs] : momentsMs,
-    lastRank: lastRankOf(causeCode),
+    lastRank: lastRankOf(finding),
     maxCount: MAX_QUOTES.usual,
   };
 }
@@ -101,11 +114,16 @@ export function quotesFor<Key>(
   for (const message of messagesIn(source.runEvents())) {
     const ids =
       arrivals?.idsInLog(message.lines.join("\n")).map((at) => arrivals.deliveries.ids[at]) ?? [];
-    for (const { selection } of selections) selection.offer(message, ids);
+    let pattern: Pattern | undefined;
+    for (const { selection } of selections)
+      if (selection.covers(message, ids))
+        selection.offer(message, ids, (pattern ??= patternOf(message)));
   }
   const hideValues = valueHiderOf(
     source,
-    selections.flatMap(({ selection }) => selection.best()).flatMap(({ message }) => message.lines),
+    selections
+      .flatMap(({ selection }) => selection.best())
+      .flatMap(({ message }) => quotableLinesOf(message.lines)),
     new Set(arrivals?.deliveries.ids),
   );
   const quoteOf = ({ message: { timeMs, process, lines }, count }: Candidate): Quote => {
@@ -125,16 +143,12 @@ class Selection {
   }
 
   /** `ids` are the accepted ids in the message. */
-  offer(message: LogMessage, ids: readonly (string | undefined)[]): void {
-    if (!this.#covers(message, ids)) return;
+  offer(message: LogMessage, ids: readonly (string | undefined)[], { kind, words }: Pattern): void {
     const { id, lastRank, momentsMs } = this.#focus;
-    const { text, frame } = gistOf(message.lines);
-    // A client also logs the exceptions that the application's handler throws.
-    const rank = rankOf(frame ? "error" : message.kind, ids.includes(id));
+    const rank = rankOf(kind, ids.includes(id));
     if (RANKS.indexOf(rank) > RANKS.indexOf(lastRank)) return;
     const distanceMs = Math.min(...momentsMs.map((timeMs) => Math.abs(timeMs - message.timeMs)));
-    const words = text.replaceAll(/\b(?=\w*\d)\w+/g, "0");
-    const shape = [rank, programOf(message.process), frame?.line, words].join();
+    const shape = `${rank} ${words}`;
     const offered = { message, rank, distanceMs, count: 0 };
     const known = this.#candidates.get(shape) ?? offered;
     const better = byRelevance(offered, known) < 0 ? offered : known;
@@ -158,12 +172,21 @@ class Selection {
     ];
   }
 
-  #covers({ timeMs }: LogMessage, ids: readonly (string | undefined)[]): boolean {
+  covers({ timeMs }: LogMessage, ids: readonly (string | undefined)[]): boolean {
     const { id, fromMs, toMs } = this.#focus;
     return id !== undefined && ids.length > 0
       ? ids.includes(id)
       : fromMs <= timeMs && timeMs <= toMs;
   }
+}
+
+function patternOf({ process, kind, lines }: LogMessage): Pattern {
+  const { text, frame } = gistOf(lines);
+  return {
+    // A client also logs the exceptions that the application's handler throws.
+    kind: frame ? "error" : kind,
+    words: [programOf(process), frame?.line, text.replaceAll(/\b(?=\w*\d)\w+/g, "0")].join(),
+  };
 }
 
 function rankOf(kind: MessageKind, hasId: boolean): Rank {

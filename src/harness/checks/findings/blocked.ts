@@ -5,7 +5,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { isComplaint, messagesIn } from "../output/messages.ts";
+import { messagesIn } from "../output/messages.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
@@ -95,10 +95,10 @@ export function findPassedOver(
 function isRejected(evidence: Evidence, arrivals: Arrivals, input: number): boolean {
   const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
   for (const message of messagesIn(evidence.source.runEvents())) {
-    if (message.kind === "routine") continue;
+    if (message.kind === "routine" || message.kind === "client-noise") continue;
     const delayMs = message.timeMs - acceptedMs;
     const isNear = -TIMES.recordingLagMs <= delayMs && delayMs <= TIMES.complaintMs;
-    if (isNear && isComplaint(message)) return true;
+    if (isNear && message.kind !== "stderr") return true;
     if (arrivals.matcher.find(message.lines.join("\n")).includes(input)) return true;
   }
   const trails = new Trails(evidence, arrivals);

@@ -35,7 +35,6 @@ export interface RunEvidence {
   /** Null if the run had no sink. */
   readonly arrivals: Arrivals | null;
   readonly wrongOutput?: WrongOutput | undefined;
-  /** The last lines of the application's output. */
   readonly guarantee: readonly Guarantee[];
   readonly failOn: readonly FindingKind[];
   /** Those of `failOn`, and those that the guarantees rule out. */

@@ -1,12 +1,18 @@
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { getOrCreate } from "../evidence/collections.ts";
-import { isComplaint, messagesIn } from "../output/messages.ts";
+import { type MessageKind, messagesIn } from "../output/messages.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
+/** A client that gives up may print the same error as one that retries. A line at the level INFO explains no exit. */
+const ERROR_KINDS: ReadonlySet<MessageKind> = new Set([
+  "error",
+  "client-error",
+  "client-noise",
+] as const);
 const EVICTION_ERRORS: ReadonlySet<string> = new Set(["UNKNOWN_MEMBER_ID", "FENCED_MEMBER_EPOCH"]);
 
 /** An exit or an eviction that no fault has caused. */
@@ -25,7 +31,7 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
   for (const each of interruptions.underBacklog) {
     const { code, process, timeMs, isClean } = each;
     // Some workers exit on purpose after a number of jobs, and some clients end without a code after an error.
-    if (isClean && !hasComplained(evidence, each)) continue;
+    if (isClean && !hasPrintedError(evidence, each)) continue;
     const tally = findings.tally({
       kind: "overloaded",
       severity: "warning",
@@ -46,11 +52,11 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
   }
 }
 
-function hasComplained({ source }: Evidence, { process, timeMs }: Interruption): boolean {
+function hasPrintedError({ source }: Evidence, { process, timeMs }: Interruption): boolean {
   const [fromMs, toMs] = [timeMs - TIMES.complaintMs, timeMs + TIMES.recordingLagMs];
   for (const message of messagesIn(source.runEvents())) {
     const isNear = fromMs <= message.timeMs && message.timeMs <= toMs;
-    if (isNear && message.process === process && isComplaint(message)) return true;
+    if (isNear && message.process === process && ERROR_KINDS.has(message.kind)) return true;
   }
   return false;
 }

@@ -19,7 +19,7 @@ const TIMESTAMP = /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d[\d.,:+Z-]*\]
 
 /** Reduces the lines of a message, which may be JSON, to the first one and the exception. */
 export function gistOf(printed: readonly string[]): Gist {
-  const lines = printed.flatMap((line) => (line.startsWith('{"') ? linesOfJson(line) : line));
+  const lines = printed.flatMap((line) => (isJson(line) ? linesOfJson(line) : line));
   const first = (lines[0] ?? "").replace(TIMESTAMP, "").trim();
   const detail = (exceptionIn(lines) ?? (first.endsWith(":") ? lines[1] : ""))?.trim() ?? "";
   const parts = [
@@ -27,6 +27,26 @@ export function gistOf(printed: readonly string[]): Gist {
     first.includes(detail) ? "" : detail,
   ];
   return { text: parts.filter(Boolean).join(" | ") || first, frame: ownFrameIn(lines) };
+}
+
+/** Returns the lines of a message from which its gist can take text. */
+export function quotableLinesOf(lines: readonly string[]): string[] {
+  return [...lines.slice(0, 2), exceptionIn(lines) ?? ""];
+}
+
+/**
+ * Removes the needless escapes from a line of JSON, such as Gson's `\u003d` and PHP's `\/`. A secret with one would not be
+ * recognized, and the gist would decode it.
+ */
+export function withPlainJson(line: string): string {
+  if (!isJson(line)) return line;
+  return line.replaceAll(/\\[\\/]|(?:\\u[\da-fA-F]{4})+/g, (escape) =>
+    JSON.stringify(JSON.parse(`"${escape}"`)).slice(1, -1),
+  );
+}
+
+function isJson(line: string): boolean {
+  return line.startsWith('{"');
 }
 
 /** Returns a line of JSON as a plain logger would print it: the message and its fields, and then any stack trace. */

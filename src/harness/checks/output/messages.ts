@@ -36,6 +36,8 @@ const HIGH_LEVEL = /warn|err|severe|crit|fatal|panic|[4-6]0|%[0-4]/i;
 const INFO_LEVEL = /info|30/i;
 const TROUBLE =
   /error|exception|traceback|fail|fatal|panic|warn|invalid|cannot|could not|unable|refused|reject|exceeded|expired|timed? ?out|out of memory|drop|discard|skip|ignor|duplicate|giving up/i;
+/** A field such as `dropped=0` or `"error":null`, whose name reports no trouble. */
+const EMPTY_FIELD = /\b\w+(?:=|": ?)(?:0|null|false|<nil>|"")(?![\w.])/g;
 /** The logger of a Kafka client. */
 const CLIENT =
   /^%\d\||"logger":"kafkajs"|\[(?:Consumer|Producer|AdminClient) clientId=|apache\.kafka\.clients\.|\[[Ss]arama\]|kafka\.(?:conn|client|cluster|coordinator|consumer\.(?:fetcher|group_coordinator))\b|\baiokafka[: ]|KafkaConnectionError|^Heartbeat failed|^Unable connect to node|kafka: error while consuming/;
@@ -58,12 +60,16 @@ export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): M
     return isRemark(level, head) ? "remark" : "routine";
   if (BOILERPLATE.test(head)) return "routine";
   if (CLIENT.test(head)) return NOISE.test(head) ? "client-noise" : "client-error";
-  if (level !== undefined || TROUBLE.test(head)) return "error";
+  if (level !== undefined || hasTrouble(head)) return "error";
   return stream === "stderr" ? "stderr" : "routine";
 }
 
+function hasTrouble(head: string): boolean {
+  return TROUBLE.test(head) && TROUBLE.test(head.replaceAll(EMPTY_FIELD, ""));
+}
+
 function isRemark(level: string, head: string): boolean {
-  return INFO_LEVEL.test(level) && TROUBLE.test(head) && !CLIENT.test(head);
+  return INFO_LEVEL.test(level) && hasTrouble(head) && !CLIENT.test(head);
 }
 
 /** Whether the form of a line shows that it belongs to the line before it. */
@@ -86,11 +92,6 @@ export function* messagesIn(events: Iterable<RunEvent>): Generator<LogMessage> {
     }
   }
   yield* unfinished.values();
-}
-
-/** Whether a message reports trouble of any kind. */
-export function isComplaint({ kind }: LogMessage): boolean {
-  return kind !== "routine" && kind !== "stderr";
 }
 
 /** Returns the last line that names an exception. */

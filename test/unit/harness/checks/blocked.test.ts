@@ -333,6 +333,7 @@ describe("unusual input", () => {
   test.for([
     ["a valid record that is passed over in silence is a warning", "no-key", "", 1],
     ["one that the application complains about is nothing", "no-key", "error: no key", 0],
+    ["a client's noise is no complaint", "no-key", "%4|1.0|SESSTMOUT| rejoining group", 1],
     ["an invalid record is nothing", "empty", "", 0],
   ] as const)("%s", async ([, variant, text, count]) => {
     const run = new IrregularRun(variant);

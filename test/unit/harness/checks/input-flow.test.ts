@@ -124,6 +124,15 @@ describe("a backlog", () => {
     expect(await causesOf(["backlog"], (run) => exit(run, 1))).toHaveLength(1);
   });
 
+  test("one with code 0 is not, if it follows only a remark", async () => {
+    const retire = (run: ScriptedRun): void => {
+      const text = "INFO Skipping a duplicate";
+      run.append({ kind: "output", process: "application", stream: "stdout", text });
+      exit(run, 0);
+    };
+    expect(await causesOf(["backlog"], retire)).toEqual([]);
+  });
+
   test.for([[["lost-ack"]], [["backlog", "kill"]]])("an exit during %j is not", async ([names]) => {
     expect(await causesOf(names!, crash)).toEqual([]);
   });

@@ -1,10 +1,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { kindOf } from "../../../../src/harness/checks/output/messages.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
 import { redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
 import { unsupportedRequestsIn } from "../../../../src/harness/engine/unsupported-requests.ts";
 import { annotationsOf } from "../../../../src/harness/report/annotations.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
@@ -12,6 +14,7 @@ import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { escapeMarkup, formatQuote } from "../../../../src/harness/report/text.ts";
 import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import { auditReport, HOSTILE, HOSTILE_SHOWN, LOST } from "../../../support/audit-reports.ts";
+import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 import { delivered, IDS } from "../checks/support/delivered.ts";
 import { Script } from "../checks/support/script.ts";
 import { eventsOfRun } from "../checks/support/scripted-run.ts";
@@ -114,12 +117,34 @@ describe("a finding's quotes", () => {
     expect((await quotesOf(lines)).map(({ text }) => text.length)).toEqual([400, 400, 400]);
   });
 
-  test.for(["Cannot use \u001B[31mhun\u001B[0mter&22", '{"msg":"Cannot use hunter\\u002622"}'])(
-    "hide a secret that is colored or escaped (%#)",
-    async (line) => {
-      expect(await textsOf([line])).toEqual(["app: Cannot use [hidden]"]);
+  test.for([
+    ["Cannot use \u001B[31mhun\u001B[0mter&22", "[hidden]"],
+    [String.raw`{"msg":"Cannot use hunter\u002622"}`, "[hidden]"],
+    [String.raw`{"msg":"Cannot use password\u003dunknown"}`, "password=[hidden]"],
+    [String.raw`{"msg":"Cannot use pg:\/\/app:unknown@db \\/"}`, "pg://app:[hidden]@db \\/"],
+  ] as const)("hide a secret that is colored or escaped (%#)", async ([line, shown]) => {
+    expect(await textsOf([line])).toEqual([`app: Cannot use ${shown}`]);
+  });
+
+  test.for(['{"id":102,"error":null}', "INFO done=9 dropped=0 failed=false"])(
+    "do not take %s for an error",
+    (text) => {
+      expect(kindOf({ text, stream: "stdout" })).toBe("routine");
     },
   );
+
+  test("leave out an error that came after the record's own failure was committed", async () => {
+    const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/core-inbox-commit.br`));
+    const { trace } = (await auditCluster(source, request)).findings[0]!;
+    const endMs = trace.steps.at(-1)!.timeMs;
+    const events = [
+      ...[...source.runEvents()].filter(({ kind }) => kind !== "output"),
+      recorded(["ERROR timeout"], endMs).at(-1)!,
+      recorded(["ERROR deadlock"], endMs + 1_000).at(-1)!,
+    ];
+    const { findings } = await auditCluster({ ...source, runEvents: () => events }, request);
+    expect(findings[0]?.quotes).toMatchObject([{ text: "ERROR timeout" }]);
+  });
 });
 
 test("a run that never worked has the last output, and the request that the broker rejected", async () => {
