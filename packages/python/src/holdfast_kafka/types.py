@@ -140,7 +140,7 @@ class Fault(TypedDict):
 
 class Finding(TypedDict):
     kind: FindingKind
-    severity: Literal["error", "warning"]
+    severity: Literal["error", "accepted", "warning"]
     message: str
     topic: Optional[str]
     partition: Optional[int]
