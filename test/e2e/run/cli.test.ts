@@ -72,7 +72,7 @@ describe.concurrent("holdfast run", () => {
   }) => {
     const line = `--faults lost-ack --timeout 100ms --topic orders -- ${PRODUCER} --child`;
     const { code, stdout, report } = await start(folder, line).finished();
-    expect([code, report.doubts], stdout).toEqual([
+    expect([code, report.doubts], stdout).toMatchObject([
       4,
       [{ code: "command-cut-off", reason: textWith("was cut off"), remedy: textWith("--service") }],
     ]);

@@ -28,7 +28,11 @@ describe.concurrent("input that comes differently than usual", () => {
     const report = await play({ faults: ["backlog"] }, "--choke-once", join(folder, "choked"));
     expect(report.verdict).toBe("passed");
     expect(report.findings.filter(({ kind }) => kind === "overloaded")).toMatchObject([
-      { severity: "warning", count: 1, cause: textWith("RangeError: the batch does not fit") },
+      {
+        severity: "warning",
+        count: 1,
+        quotes: [{ text: textWith("RangeError: the batch does not fit") }],
+      },
     ]);
   });
 

@@ -102,7 +102,7 @@ describe.concurrent("run()", () => {
     };
     const options = { ...ONE_NODE, command, scenarios: { first: write, second: write } };
     const [once, repeated] = await Promise.all([run(options), run({ ...options, repeat: true })]);
-    expect([once.verdict, once.doubts]).toEqual([
+    expect([once.verdict, once.doubts]).toMatchObject([
       "inconclusive",
       [
         {

@@ -147,8 +147,7 @@ describe.concurrent("a wrong description is inconclusive, without a fault or a l
   ])("%s", async ([, options, code, reason]) => {
     const report = await run({ ...PIPELINE, ...options });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [], run: { scenarios: [] } });
-    expect(report.doubts).toContainEqual({
-      code,
+    expect(report.doubts.find((each) => each.code === code)).toMatchObject({
       reason: textWith(reason),
       remedy: textWith("--"),
     });
@@ -178,8 +177,7 @@ describe.concurrent("a sink command that worked at first is inconclusive, and no
       recoveryTimeoutMs: 2_000,
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });
-    expect(report.doubts).toContainEqual({
-      code: "sink-unreadable",
+    expect(report.doubts.find(({ code }) => code === "sink-unreadable")).toMatchObject({
       reason: textWith(reason),
       remedy: textWith("--expect"),
     });
