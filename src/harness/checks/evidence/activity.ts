@@ -26,6 +26,7 @@ export class Activity {
   readonly exits: Exit[] = [];
   /** The calls that a dependency or a fault has made fail, oldest first. */
   readonly failures: Call[] = [];
+  readonly failuresWithoutId: readonly Call[];
   /** When each input was first seen in a sink. */
   readonly arrivalsMs = new Map<number, number>();
   readonly frameworks = new Frameworks();
@@ -36,6 +37,7 @@ export class Activity {
 
   constructor(events: Iterable<RunEvent>) {
     for (const event of events) this.#read(event);
+    this.failuresWithoutId = this.failures.filter(({ inputs }) => inputs.length === 0);
     for (const calls of this.#calls.values()) calls.sort((a, b) => endOf(a) - endOf(b));
   }
 

@@ -77,6 +77,8 @@ export interface GroupProgress {
 interface GroupPartition {
   /** The client ids of the members to which the partition has been assigned. */
   readonly assignees: Set<string>;
+  /** The client ids that have sent a commit for it. */
+  readonly committers: Set<string>;
   readonly commits: Commit[];
   /** By offset, the commits since the last accepted one that may have taken effect without a response. */
   readonly unconfirmed: Map<number, Commit>;
@@ -140,7 +142,8 @@ export class Consumers {
       const { offset, isAcknowledged } = committed;
       const log = this.#logs.of(committed);
       if (log === undefined || offset < 0) continue;
-      const { commits, unconfirmed } = this.#group(log, group);
+      const { commits, committers, unconfirmed } = this.#group(log, group);
+      committers.add(clientId);
       const commit = {
         ...positionAt(offset, timeMs),
         clientId,
@@ -223,8 +226,7 @@ export class Consumers {
   groupsOf(log: LogIndex, clientId: string): string[] {
     return [...(this.#groups.get(log) ?? [])]
       .filter(
-        ([, { assignees, commits }]) =>
-          assignees.has(clientId) || commits.some((commit) => commit.clientId === clientId),
+        ([, { assignees, committers }]) => assignees.has(clientId) || committers.has(clientId),
       )
       .map(([group]) => group);
   }
@@ -320,6 +322,7 @@ export class Consumers {
     const groups = getOrCreate(this.#groups, log, () => new Map<string, GroupPartition>());
     return getOrCreate(groups, group, () => ({
       assignees: new Set(),
+      committers: new Set(),
       commits: [],
       unconfirmed: new Map(),
       lastDeliveredOffset: -1,
@@ -330,6 +333,14 @@ export class Consumers {
 /** Returns the commit with which a group moved past `offset`. */
 export function commitPast({ commits }: GroupProgress, offset: number): Commit | undefined {
   return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];
+}
+
+/** Returns the median time from one commit of a group to its next. */
+export function usualCommitGapMsOf({ commits }: GroupProgress): number {
+  const gapsMs = commits
+    .map(({ timeMs }, index) => timeMs - (commits[index - 1]?.repeatedMs ?? -Infinity))
+    .sort((a, b) => a - b);
+  return gapsMs[gapsMs.length >> 1] ?? 0;
 }
 
 function positionAt(offset: number, timeMs: number) {

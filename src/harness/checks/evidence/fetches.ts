@@ -1,6 +1,6 @@
 import type { FetchEvent, LedgerEvent } from "../../timeline/events.ts";
 import type { OffsetRange } from "../types.ts";
-import { getOrCreate, partitionPoint } from "./collections.ts";
+import { getOrCreate } from "./collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 
 /** The offsets that one response has delivered from one partition. */
@@ -9,10 +9,12 @@ export interface Fetch extends OffsetRange {
   readonly clientId: string;
 }
 
+const OFFSETS_PER_BUCKET = 64;
+
 /** When each record was fetched, and each partition assigned. It takes a pass over the ledger. */
 export class Fetches {
-  /** A consumer that goes back begins a new run of ascending offsets. */
-  readonly #runs = new Map<LogIndex | undefined, Fetch[][]>();
+  /** Each fetch is in the bucket of each of its offsets. */
+  readonly #buckets = new Map<LogIndex | undefined, Fetch[][]>();
   readonly #assignmentsMs = new Map<LogIndex | undefined, number[]>();
 
   constructor(events: Iterable<LedgerEvent>, logs: LogIndexes) {
@@ -26,9 +28,8 @@ export class Fetches {
 
   /** Returns the fetches of a record, oldest first. */
   of(log: LogIndex, offset: number): Fetch[] {
-    return (this.#runs.get(log) ?? [])
-      .flatMap((run) => run[partitionPoint(run, ({ last }) => last < offset)] ?? [])
-      .filter(({ first }) => first <= offset)
+    return (this.#buckets.get(log)?.[bucketOf(offset)] ?? [])
+      .filter(({ first, last }) => first <= offset && offset <= last)
       .sort((a, b) => a.timeMs - b.timeMs);
   }
 
@@ -40,9 +41,14 @@ export class Fetches {
   #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {
     for (const fetched of partitions) {
       const [first, last] = [fetched.fetchOffset, fetched.batches.at(-1)?.lastOffset ?? -1];
-      const runs = getOrCreate(this.#runs, logs.of(fetched), () => []);
-      const index = partitionPoint(runs, (run) => (run.at(-1)?.last ?? -1) >= first);
-      (runs[index] ??= []).push({ first, last, timeMs, clientId });
+      const fetch = { first, last, timeMs, clientId };
+      const buckets = getOrCreate(this.#buckets, logs.of(fetched), () => []);
+      for (let index = bucketOf(first); index <= bucketOf(last); index += 1)
+        (buckets[index] ??= []).push(fetch);
     }
   }
+}
+
+function bucketOf(offset: number): number {
+  return Math.floor(offset / OFFSETS_PER_BUCKET);
 }

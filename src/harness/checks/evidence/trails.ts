@@ -3,7 +3,7 @@ import { programOf } from "../../timeline/run-events.ts";
 import type { Call } from "../calls.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
-import { commitPast, type GroupProgress } from "./consumers.ts";
+import { commitPast, type GroupProgress, usualCommitGapMsOf } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import { attemptBehind, type Copy } from "./histories.ts";
 import { type IdentifiedAttempt, isReadable, type Journey } from "./journeys.ts";
@@ -17,6 +17,7 @@ export interface Consumption extends Copy {
   readonly fetchesMs: readonly number[];
   /** When the group committed past it, even without a fetch. */
   readonly commitMs: number | undefined;
+  readonly usualCommitGapMs: number | undefined;
   readonly process: string | undefined;
 }
 
@@ -43,6 +44,7 @@ export class Trails {
   readonly evidence: Evidence;
   readonly arrivals: Arrivals;
   readonly #progress = new Map<LogIndex, GroupProgress[]>();
+  readonly #commitGapsMs = new Map<GroupProgress, number>();
   /** The inputs that have arrived, by partition. */
   readonly #arrived: ReadonlyMap<number, readonly number[]>;
   readonly #inputTopics: ReadonlySet<string | null | undefined>;
@@ -159,6 +161,8 @@ export class Trails {
       offset,
       progress,
       commitMs,
+      usualCommitGapMs:
+        progress && getOrCreate(this.#commitGapsMs, progress, () => usualCommitGapMsOf(progress)),
       clientId: last?.clientId ?? null,
       fetchesMs: own.map(({ timeMs }) => timeMs),
       process:

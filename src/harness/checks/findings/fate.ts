@@ -2,6 +2,7 @@
 import type { LedgerFault } from "../../timeline/source.ts";
 import { nameOf } from "../calls.ts";
 import type { Exit } from "../evidence/activity.ts";
+import { partitionPoint } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Trail, Trails } from "../evidence/trails.ts";
 import { type Fate, isFailure, type LastSeen } from "../fate.ts";
@@ -35,10 +36,8 @@ export function readFate(trails: Trails, trail: Trail): Reading {
   const failure = failedWriteOf(evidence, trail);
   const own = secondAttemptOf(evidence, trail, failure) ?? failure ?? lateWriteOf(evidence, trail);
   const sighting = own ?? circumstanceOf(trails, trail);
-  const [clues, isCircumstantial] = [
-    [...sighting.clues, ...consumptionClues(trail)],
-    own === undefined,
-  ];
+  const clues = [...sighting.clues, ...consumptionClues(trail)];
+  const isCircumstantial = own === undefined;
 
   const exit = exitOf(trails, trail);
   if (exit === undefined || !wasPendingAt(exit, trails, trail, sighting))
@@ -83,13 +82,11 @@ function circumstanceOf(trails: Trails, trail: Trail): Sighting {
 /** A rejected connection or the lookup of a schema carries no id, and the failure of one record may cost its batch. */
 function outageAround(evidence: Evidence, trail: Trail, [, toMs]: Flight): Sighting | undefined {
   const [lastSeen, endMs] = [lastSeenOf(trail), trail.source?.commitMs ?? toMs];
-  const call = evidence.activity.failures.findLast(
-    ({ timeMs, inputs }) =>
-      receivedMsOf(trail) - SAMPLING_MS <= timeMs &&
-      timeMs <= endMs &&
-      (inputs.length === 0 || trail.calls.length === 0),
-  );
-  if (call === undefined || lastSeen === "topic") return undefined;
+  const { failures, failuresWithoutId } = evidence.activity;
+  const suspects = trail.calls.length === 0 ? failures : failuresWithoutId;
+  const call = suspects[partitionPoint(suspects, ({ timeMs }) => timeMs <= endMs) - 1];
+  if (call === undefined || call.timeMs < receivedMsOf(trail) - SAMPLING_MS || lastSeen === "topic")
+    return undefined;
   const sighting = sightingOfCall(evidence, call);
   return { ...sighting, facts: { ...sighting.facts, lastSeen }, clues: [{ otherCall: call }] };
 }
@@ -188,10 +185,8 @@ function wasPendingAt(exit: Exit, trails: Trails, trail: Trail, sighting: Sighti
 
 /** The same after a failed write. A commit or a later output shows that the process had given it up. */
 function wasRetryDueAt(exit: Exit, trail: Trail, { facts, timeMs }: Sighting): boolean {
-  const [isSoon, isPassed] = [
-    exit.timeMs <= timeMs + TIMES.likelyLossMs,
-    trail.passedMs < exit.timeMs,
-  ];
+  const isSoon = exit.timeMs <= timeMs + TIMES.likelyLossMs;
+  const isPassed = trail.passedMs < exit.timeMs;
   if (releaseOf(trail) === "own-position") return false;
   // A producer sends a record again by itself, whatever its consumer commits meanwhile.
   if (facts.api !== undefined && facts.event === "no-response") return isSoon;
@@ -203,12 +198,10 @@ function wasRetryDueAt(exit: Exit, trail: Trail, { facts, timeMs }: Sighting): b
 /** A database client may time out without disconnecting. It shows as an offset commit that came much later than usual. */
 function hasTimedOut({ calls, source }: Trail): boolean {
   const call = calls.at(-1);
-  const { commitMs = 0, progress } = source ?? {};
-  if (call?.operation !== "COMMIT" || progress === undefined) return false;
-  const gapsMs = progress.commits
-    .map(({ timeMs }, index, all) => timeMs - (all[index - 1]?.repeatedMs ?? -Infinity))
-    .sort((a, b) => a - b);
-  return call.startMs + (gapsMs[gapsMs.length >> 1] ?? 0) + TIMES.likelyLossMs < commitMs;
+  const { commitMs = 0, usualCommitGapMs = 0 } = source ?? {};
+  return (
+    call?.operation === "COMMIT" && call.startMs + usualCommitGapMs + TIMES.likelyLossMs < commitMs
+  );
 }
 
 function isBetweenHalves({ firstHalf, source }: Trail, timeMs: number): boolean {
