@@ -154,6 +154,7 @@ export type GeneralChange =
   | "repeat-transaction"
   | "position-with-output"
   | "repeatable-work"
+  | "set-aside-rejected"
   | "durable-state"
   | "keep-stored"
   | "allow-late-rows"

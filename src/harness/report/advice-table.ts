@@ -421,6 +421,8 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "repeatable-work":
     "Make the processing of a record repeatable. If its first step is already done (a duplicate key, or a mark that it was seen), still do " +
     "the remaining steps, for example after ON CONFLICT DO NOTHING. Mark a record as done only with its last output or after it.",
+  "set-aside-rejected":
+    "The database rejects the data itself, so a retry may never succeed. Keep the record that is to blame in a dead letter topic (--or-expect), and write the others of its batch again.",
   "durable-state":
     "Store a record that waits for another one durably, for example in a table, before you commit it, and keep it until the output is acknowledged.",
   "keep-stored":

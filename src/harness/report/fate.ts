@@ -10,10 +10,10 @@ type Words<Key extends keyof Fate> = Readonly<
 >;
 
 const PLACES: Words<"lastSeen"> = {
-  accepted: () => "The application accepted these records, and no write with them was seen.",
+  accepted: () => "No write with these records was seen.",
   topic: () => "These records are in their topic, and no consumer fetched them.",
   fetched: () => "The application fetched these records.",
-  write: () => "",
+  write: ({ call, api }) => ((call ?? api) ? "" : "The application was writing these records."),
   transaction: () => "These records were written in a transaction that never committed.",
   stored: ({ call }) =>
     `These records were stored${call ? ` in ${call.endpoint}` : ""}, but got no further.`,
@@ -50,7 +50,7 @@ const RETRIES: Readonly<Record<NonNullable<Fate["retries"]>, string>> = {
 const RELEASES: Readonly<Record<NonNullable<Fate["releasedBy"]>, string>> = {
   commit: "The group had already committed past them",
   acceptance: "The application had already accepted them",
-  "own-position": "The application had moved its own position past them, without a commit in Kafka",
+  "own-position": "The application had moved its own position (outside Kafka) past them",
 };
 
 const ENDINGS: Words<"ending"> = {

@@ -50,7 +50,7 @@ function committedCopiesOf(history: RecordHistory) {
  * time ties a redelivery to the record.
  */
 function explain(evidence: Evidence, original: Send, copy: Send, isResent: boolean): Explanation {
-  const sinceMs = original.arrivalMs - TIMES.recordingLagMs;
+  const sinceMs = original.arrivalMs - TIMES.sameSendMs;
   const pair = withNeighbour(evidence, pairOfSends(evidence, original, copy), sinceMs);
   const redelivery = evidence.consumers.hasRedelivery(pair.fromMs, pair.toMs, copy.topic)
     ? pair

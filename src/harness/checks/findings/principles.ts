@@ -3,7 +3,7 @@ import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { type Fate, isFailure } from "../fate.ts";
+import { type Fate, isConflict, isFailure } from "../fate.ts";
 import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
 
 /** The clients that have had the record. */
@@ -28,13 +28,22 @@ const RETRY_LIMITS: Partial<Record<NonNullable<Fate["retries"]>, ClientChange>> 
   "timed-out": "delivery-timeout",
 };
 
+/** The SQLSTATE classes "data exception" and "integrity constraint violation". */
+const DATA_ERROR = /^2[23]...$/;
+
 export function fixOf(evidence: Evidence, fate: Fate, holders: Holders = {}): Fix {
   if (fate.isJoin === true) return generalFix("durable-state");
   if (fate.ending === "exited") return fixOfExit(evidence, fate, holders);
-  const change = BY_EVENT[fate.event];
+  const change = BY_EVENT[fate.event] ?? changeOfRejection(fate);
   if (change !== undefined) return generalFix(change);
   if (fate.stalls !== undefined) return generalFix(changeOfStall(fate));
   return isFailure(fate) ? fixOfFailure(evidence, fate, holders) : fixOfDrop(evidence, fate);
+}
+
+/** A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall. */
+function changeOfRejection({ error }: Fate): GeneralChange | undefined {
+  if (isConflict(error)) return "repeatable-work";
+  return DATA_ERROR.test(error ?? "") ? "set-aside-rejected" : undefined;
 }
 
 function fixOfExit(evidence: Evidence, fate: Fate, { progress, producer }: Holders): Fix {

@@ -37,8 +37,7 @@ export function secondAttemptOf(
   { calls, source }: Trail,
   failure: Sighting | undefined,
 ): Sighting | undefined {
-  const fetchesMs = source?.fetchesMs ?? [];
-  const [firstMs, lastMs] = [Math.min(...fetchesMs), Math.max(...fetchesMs)];
+  const [firstMs, lastMs] = spanOf(source?.fetchesMs);
   const exit = evidence.activity.exits.find(({ timeMs }) => firstMs < timeMs && timeMs < lastMs);
   const restart = evidence.cluster.applicationFault(firstMs, lastMs);
   const isForgotten = exit !== undefined && failure !== undefined && failure.timeMs < lastMs;
@@ -50,19 +49,17 @@ export function secondAttemptOf(
   return { facts, timeMs: lastMs, fault: restart, clues: [...failure.clues, { exit }] };
 }
 
-/** Returns a record's last call if it had taken effect before, and a failure or a redelivery has made it recur. */
+/** Returns a record's conflict, or else its last call, if that had taken effect before, and a failure or a redelivery has made it recur. */
 function repeatedCallOf(
   evidence: Evidence,
   calls: readonly Call[],
   fetchedMs: number,
 ): Sighting | undefined {
-  const call = calls.at(-1);
+  const call = calls.findLast(({ status }) => isConflict(status)) ?? calls.at(-1);
   if (call === undefined) return undefined;
-  const earlier = calls.slice(0, -1);
-  const [first, failed] = [
-    earlier.find(({ effect }) => effect === "applied"),
-    earlier.find(hasFailed),
-  ];
+  const earlier = calls.slice(0, calls.lastIndexOf(call));
+  const first = earlier.find(({ effect }) => effect === "applied");
+  const failed = earlier.find(hasFailed);
   if (first === undefined || !earlier.some((each) => isSameOperation(each, call))) return undefined;
   if (failed === undefined && first.startMs >= fetchedMs) return undefined;
   const error = isConflict(call.status) ? call.status : undefined;
@@ -149,6 +146,10 @@ function isRolledBack(call: Call, calls: readonly Call[]): boolean {
     !READS.has(call.operation) &&
     call === calls.findLast(({ endpoint }) => endpoint === call.endpoint)
   );
+}
+
+function spanOf(timesMs: readonly number[] = []): [firstMs: number, lastMs: number] {
+  return [timesMs[0] ?? Infinity, timesMs.at(-1) ?? -Infinity];
 }
 
 function isSameOperation(a: Call, b: Call): boolean {

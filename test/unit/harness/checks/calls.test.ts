@@ -106,6 +106,22 @@ describe("a missing id", () => {
     expect(fix.changes).toEqual(["repeatable-work"]);
   });
 
+  test("has met its own row, even if it then looks that row up", async () => {
+    const { causeCode } = await findingOf([
+      { status: null, fault: "drop-response" },
+      { status: "23505", effect: "none" },
+      { operation: "SELECT" },
+    ]);
+    expect(causeCode).toBe("committed-at-second-attempt");
+  });
+
+  test.for([
+    ["23505", "repeatable-work"],
+    ["22001", "set-aside-rejected"],
+  ] as const)("that fails with %s at once gets no advice to retry", async ([status, change]) => {
+    expect((await findingOf([{ status, effect: "none" }])).fix.changes).toEqual([change]);
+  });
+
   test("has the call that got the fault in the trace, however many came before it", async () => {
     const reads = Array.from({ length: 6 }, () => ({ operation: "SELECT" }));
     const { trace } = await findingOf([...reads, SHUTDOWN, ...reads]);
