@@ -61,7 +61,7 @@ export class Acceptance implements EventReader {
   }
 
   #decide(finding: TalliedFinding): TalliedFinding {
-    if (finding.severity !== "error" || !ACCEPTABLE_KINDS.includes(finding.kind)) return finding;
+    if (finding.severity !== "error" || !isAcceptable(finding)) return finding;
     const signatures = this.#signaturesOf(finding);
     const reasons = signatures.map(
       (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
@@ -103,6 +103,12 @@ export class Acceptance implements EventReader {
   #stepBefore(endMs: number): string {
     return this.#steps.findLast(({ timeMs }) => timeMs < endMs)?.names.join("+") ?? "none";
   }
+}
+
+/** If records vanish without a fault, a small loss through another bug gets the same cause, so an entry would hide it. */
+function isAcceptable({ kind, cause }: TalliedFinding): boolean {
+  const isUnprovokedLoss = kind === "missing" && "ending" in cause && cause.event === "no-fault";
+  return ACCEPTABLE_KINDS.includes(kind) && !isUnprovokedLoss;
 }
 
 /** A stall also counts the input that never arrived after its end. To accept a delay must not accept that loss. */

@@ -11,7 +11,7 @@ const MAX_POINT_COUNT = 6;
 
 /** Learns from a timeline which writes the steps provoke, and makes the points that fail them. */
 export class ErrorPaths implements EventReader {
-  /** The kinds of write that came before the first step, and those that have got a point, as JSON. */
+  /** The kinds of write that came before the first step, or in a step that fails an output, as JSON. */
   readonly #known = new Set<string>();
   #hasBegun = false;
   /** The new points, by the id of the point that has provoked their last writes. */

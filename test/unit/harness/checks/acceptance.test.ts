@@ -66,6 +66,13 @@ test("the printed entries turn a failure into a pass that shows the loss in ever
   expect(renderHtml(report)).toMatch(/class="card accepted".*TICKET-1/s);
 });
 
+test("a loss without a fault is not accepted, because it would hide other losses", async () => {
+  const accept = read("- { finding: missing, reason: TICKET-1 }");
+  const report = await audit("too-few-outputs-for-every-input", { accept });
+  expect(report.verdict).toBe("failed");
+  expect(formatSummary(report)).not.toContain("To accept it");
+});
+
 test.for(["finding", "process", "sink", "cause", "error", "step"])(
   "an entry with another %s accepts nothing, and gets a warning",
   async (key) => {
