@@ -7,8 +7,8 @@ import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
 import { nameOf } from "./server-guesses.ts";
 
 const MAX_LISTED = 8;
-/** By convention, the relay of a server at 5432 gets 15432. */
-const RELAY_PORTS_FROM = 10_000;
+/** The relay of a server at 5432 gets 15432, and that of one at 15432 gets 25432. All are below the ephemeral ports. */
+const RELAY_PORT_OFFSET = 10_000;
 const VALUE_EXAMPLE = `  value: '{"orderId":"{id}","amount":5}'  # {uuid} is the id as a UUID, and {now} the time in ms`;
 
 /** Returns a line for each kind of thing that the application was seen to do. */
@@ -139,7 +139,7 @@ function serverHintOf(text: string): string[] {
   const server = parseAddress(text);
   if (server === null) return [];
   const [name, address] = [nameOf(server), addressText(server)];
-  const listen = RELAY_PORTS_FROM + (server.port % RELAY_PORTS_FROM);
+  const listen = RELAY_PORT_OFFSET + (server.port % (2 * RELAY_PORT_OFFSET));
   return [
     `The application calls ${address}, which gets no faults and is not searched for output until it is a dependency.`,
     "If variables or arguments can set that address, add:",

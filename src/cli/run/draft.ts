@@ -80,9 +80,11 @@ function update(document: Document, path: readonly string[], old: unknown, value
   if (value === undefined) document.deleteIn(path);
   else if (isDeepStrictEqual(old, value)) return;
   else if (isCollection(node) && typeof value === "object") {
-    const [olds, entries] = [new Map(Object.entries(old ?? {})), Object.entries(value ?? {})];
-    if (isSeq(node)) node.items.splice(entries.length);
-    for (const [key, each] of entries) update(document, [...path, key], olds.get(key), each);
+    const olds = new Map(Object.entries(old ?? {}));
+    const news = new Map(Object.entries(value ?? {}));
+    if (isSeq(node)) node.items.splice(news.size);
+    for (const key of new Set([...olds.keys(), ...news.keys()]))
+      update(document, [...path, key], olds.get(key), news.get(key));
   } else {
     const replacement = document.createNode(value);
     if (isNode(node))

@@ -5,7 +5,7 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import { type Observation, observe } from "../../harness/engine/observation.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { filesIn } from "../../harness/engine/output-search.ts";
-import { redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
+import { HIDDEN, redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import type { Reporter } from "../../harness/report/reporter.ts";
 import { OutputTail } from "../../harness/report/terminal.ts";
@@ -27,6 +27,9 @@ const OVERRIDE_FILES = ["compose", "docker-compose"].flatMap((name) => [
   `${name}.override.yaml`,
 ]);
 const SCHEMA_FILE = /\.(avsc|proto|schema\.json)$/;
+/** These stand where a secret may, but are none: `$TOKEN`, and the user in postgres://app@db. */
+const VARIABLE = /(?:Bearer )?\$\{?[A-Z_][A-Z\d_]*\}?/g;
+const DATABASE_USER = /(?<=(?:postgres|mysql|mariadb)[\w+]*:\/\/)[\w.-]+@/g;
 
 /** Watches the application, and creates or continues holdfast.yaml in the working directory. */
 export async function initInTerminal(flags: RunOptions): Promise<void> {
@@ -35,6 +38,7 @@ export async function initInTerminal(flags: RunOptions): Promise<void> {
   const given = withApplication(mergeFlags(before, flags));
   const machine = { env: process.env, isListening: (port: number) => isInUse(LOOPBACK, port) };
   const tails = new Map<Observation, OutputTail>();
+  const warnings = new Set<string>();
   await runUntilSignal(async (signal) => {
     const attempt = await complete(given, machine, async (options, news) => {
       const change = news.length > 0 ? `with ${news.join(", ")}` : "without the wrong guesses";
@@ -42,7 +46,7 @@ export async function initInTerminal(flags: RunOptions): Promise<void> {
         tails.size === 0 ? "Running the application without faults" : `Running it again ${change}`,
       );
       const tail = new OutputTail();
-      const reporters = [reporterOf(options, tail)];
+      const reporters = [reporterOf(options, tail, warnings)];
       const trial = observe({ ...optionsOf(options), reporters, signal });
       const seen = await withProgress("Watching the application", trial);
       tails.set(seen, tail);
@@ -60,15 +64,19 @@ export async function initInTerminal(flags: RunOptions): Promise<void> {
 }
 
 /** Throws INVALID_ARGUMENT if a flag has a password. The flags are saved in a file that users commit. */
-export function checkHasNoSecret({ command = [], dependencies = [] }: RunOptions): void {
+export function checkHasNoSecret(flags: RunOptions): void {
+  const { command = [], dependencies = [], feed, expect = [] } = flags;
+  const redact = redactorOf(secretsOf({ command }), {});
   // Only the argument before it shows that an argument is a password.
-  const text = [...command, ...dependencies.filter((each) => typeof each === "string")].join(" ");
-  const shown = redactorOf(secretsOf({ command }), {})(text);
-  if (shown === text) return;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    `init does not save the secret in: ${shown}. Export it as a variable, or write that option in ${DEFAULT_FILE} yourself, as in command: ./app --password "$PASSWORD". Then run "${holdfastCommand()} init" again.`,
-  );
+  for (const text of [command.join(" "), ...dependencies, feed, ...expect]) {
+    if (typeof text !== "string") continue;
+    const literal = text.replaceAll(VARIABLE, HIDDEN).replaceAll(DATABASE_USER, "");
+    if (redact(literal) === literal) continue;
+    throw new ClusterError(
+      "INVALID_ARGUMENT",
+      `init does not save the secret in: ${redact(text)}. Export it as a variable, and name that in single quotes, as in -- sh -c 'exec ./app --db "$DB_URL"'. Or write that option in ${DEFAULT_FILE} yourself.`,
+    );
+  }
 }
 
 /** Without a command, the application is the Compose project of this directory. */
@@ -87,9 +95,9 @@ function withApplication(options: RunOptions): RunOptions {
   );
 }
 
-function reporterOf(options: RunOptions, tail: OutputTail): Reporter {
+/** `warnings` has those that any trial has printed. */
+function reporterOf(options: RunOptions, tail: OutputTail, warnings: Set<string>): Reporter {
   const redact = redactorOf(secretsOf(options), process.env);
-  const warnings = new Set<string>();
   return {
     onOutput: (text) => tail.push(text),
     onWarning(sentence) {

@@ -88,7 +88,7 @@ function withPlaceholders(
   const inText = (text: string): string =>
     text
       .replaceAll(new RegExp(String.raw`(?:localhost|${server.host}):${port}\b`, "g"), `{${name}}`)
-      .replaceAll(new RegExp(String.raw`(?<=^|port[= ])${port}(?![\w.])`, "gi"), `{${name}.port}`);
+      .replaceAll(new RegExp(String.raw`(?<=^|\s|port=)${port}(?![\w.])`, "gi"), `{${name}.port}`);
   const variables = { ...inherited, ...options.env };
   const env = { ...options.env };
   for (const [variable, value] of Object.entries(options.env ?? {}))

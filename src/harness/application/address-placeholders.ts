@@ -16,8 +16,9 @@ export function withAddresses(
     );
 }
 
+/** Spring's `${db.host}` and Camel's `{{db.host}}` are left to the application. */
 function filled(text: string, name: string, address: string): string {
-  return text.replaceAll(/(?<!\$)\{([\w.-]+)\}/g, (placeholder, inner) => {
+  return text.replaceAll(/(?<![${])\{([\w.-]+)\}/g, (placeholder, inner) => {
     if (inner === `${name}.host`) return parseLocation(address).address.host;
     if (inner === `${name}.port`) return String(parseLocation(address).address.port);
     return inner === name ? address : placeholder;

@@ -11,7 +11,7 @@ import type { Saved } from "../application/delivery/common/saved.ts";
 import { longFormOf } from "../application/dependency-option.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 
-const HIDDEN = "[hidden]";
+export const HIDDEN = "[hidden]";
 /** The words that make a name that of a secret. `PASS` and `PWD` are parts of other names, and `PWD` alone is a path. */
 const SECRET_WORD = String.raw`password|passwd|passphrase|secret|token|credentials?|authorization|(?:api|access|private|secret).?key|[_.-](?:pass|pwd)(?![a-z])`;
 const SECRET_NAME = new RegExp(SECRET_WORD, "i");

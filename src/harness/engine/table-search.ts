@@ -12,6 +12,8 @@ const LOGIN = {
   PGPASSWORD: ["PASSWORD", "PASS", "PWD"],
   PGDATABASE: ["DATABASE", "DB", "DBNAME", "DB_NAME", "NAME"],
 };
+/** The login, address and database of a URL. Its parameters may be those of a driver, which psql rejects. */
+const AFTER_SCHEME = /(?<=:\/\/)[^\s"'?;]+/g;
 
 interface SearchContext {
   readonly application: ApplicationSpec;
@@ -25,7 +27,11 @@ export async function searchTables(
   id: string,
   { application, routes, signal }: SearchContext,
 ): Promise<{ sinks: string[]; error?: string }> {
-  const psql = psqlOf(spec, { ...process.env, ...application.env });
+  const psql = psqlOf(
+    spec,
+    { ...process.env, ...application.env },
+    application.processes.flatMap(({ command }) => command),
+  );
   const commandOf = (sql: string): string => `${psql} -wAtc ${shellQuoted(sql)}`;
   // A {uuid} ends with the id in hexadecimal. `query_to_xml` is the only way to run a query for each table in plain SQL.
   const sql = `select oid::regclass from pg_class where case
@@ -42,19 +48,30 @@ export async function searchTables(
   return { sinks: tables.map((table) => `exec:${commandOf(`select * from ${table}`)}`) };
 }
 
-/** Returns a psql command with the application's login. It names the variables, so that no secret is saved. */
-export function psqlOf(spec: DependencySpec, env: Environment): string {
+/**
+ * Returns a psql command with the application's login, from its variables or the `words` of its commands.
+ * It names the variables, so that no secret is saved.
+ */
+export function psqlOf(spec: DependencySpec, env: Environment, words: readonly string[]): string {
   const { name } = spec;
   if (spec.kind === "compose")
     return `docker compose exec -T ${name} sh -c 'psql -U "\${POSTGRES_USER:-postgres}" -d "$POSTGRES_DB" "$@"' psql`;
-  if (spec.kind !== "placeholder") {
-    // psql knows neither jdbc:postgresql:// nor postgresql+asyncpg://.
-    const url = /^postgres(ql)?:/.test(env[name] ?? "") ? `$${name}` : `postgres://\${${name}#*//}`;
-    return `${loginBeside(name, env)}psql "${url}"`;
-  }
-  if (spec.text.startsWith("postgres")) return `psql '{${name}}'`;
+  if (spec.kind !== "placeholder") return loginBeside(name, env) + psqlAt(name, env[name]);
+  if (spec.text.includes("://")) return `url='{${name}}'; ${psqlAt("url", spec.text)}`;
+  const location = words
+    .join(" ")
+    .match(AFTER_SCHEME)
+    ?.find((each) => each.includes(`{${name}}`));
+  if (location !== undefined) return `psql "postgres://${location}"`;
   const variable = Object.keys(env).find((each) => env[each] === `{${name}.port}`);
   return `${loginBeside(variable ?? "PGPORT", env)}psql -h {${name}.host} -p {${name}.port}`;
+}
+
+/** Returns a command for the URL in a variable. psql knows neither jdbc:postgresql:// nor postgresql+asyncpg://. */
+function psqlAt(variable: string, url = ""): string {
+  return /^postgres(ql)?:/.test(url)
+    ? `psql "$${variable}"`
+    : `psql "postgres://\${${variable}#*//}"`;
 }
 
 /** Returns assignments from the variables that begin like this one: DB_USER and DB_NAME belong to DB_PORT. */

@@ -8,6 +8,7 @@ import { revised } from "../../../src/cli/run/draft.ts";
 import { complete, inputTopicOf } from "../../../src/cli/run/guesses.ts";
 import { checkHasNoSecret, composeFilesIn } from "../../../src/cli/run/init.ts";
 import { readDraft, readRunFile } from "../../../src/cli/run/run-file.ts";
+import { withAddresses } from "../../../src/harness/application/address-placeholders.ts";
 import { configOf } from "../../../src/harness/engine/config.ts";
 import type { Observation } from "../../../src/harness/engine/observation.ts";
 import type { RunOptions } from "../../../src/harness/engine/options.ts";
@@ -111,6 +112,7 @@ test.for<[string, string[], Record<string, string>, RunOptions]>([
     {},
     { command: ["./app", "-p", "{postgres.port}", "54321"] },
   ],
+  ["a script", ["sink -p 5432"], {}, { command: ["./app", "sink -p {postgres.port}"] }],
 ])("a server whose address is in %s becomes a dependency", async ([, words, env, expected]) => {
   const model: Model = ({ dependencies }) =>
     dependencies ? { called: ["DB", "postgres"] } : { servers: ["127.0.0.1:5432"] };
@@ -181,7 +183,27 @@ test.for<[string, Record<string, string>, string]>([
   ],
 ])("psql gets the login of the dependency %s", ([dependency, env, command]) => {
   const [spec] = configOf({ ...APP, env, dependencies: [dependency] }).dependencies;
-  expect(psqlOf(spec!, env)).toBe(command);
+  expect(psqlOf(spec!, env, [])).toBe(command);
+});
+
+test.for([
+  [
+    "db=h:1",
+    "--db=postgresql+asyncpg://u:$PW@{db}/shop?pool=2",
+    'psql "postgres://u:$PW@{db}/shop"',
+  ],
+  ["db=postgresql+asyncpg://h/shop", "{db}", `url='{db}'; psql "postgres://\${url#*//}"`],
+  ["db=postgres:5432", "{db}", "psql -h {db.host} -p {db.port}"],
+] as const)("psql gets the login of %s with the argument %s", ([dependency, word, expected]) => {
+  const command = ["./app", "http://other/a", word];
+  const [spec] = configOf({ command, dependencies: [dependency] }).dependencies;
+  expect(psqlOf(spec!, {}, command)).toBe(expected);
+});
+
+test("the placeholders of Spring and Camel are not those of a dependency", () => {
+  expect(withAddresses("{db.host} ${db.host} {{db.host}}", ["db=h:1"])).toBe(
+    "h ${db.host} {{db.host}}",
+  );
 });
 
 test.for<[string[], boolean]>([
@@ -273,14 +295,35 @@ start-timeout: 2m
   );
 });
 
-test.for([["--password", "sesame"], ["--db=postgres://app:sesame@db/shop"]])(
-  "a command with %j is not saved",
-  (words) => {
-    expect(() => checkHasNoSecret({ command: ["./app", ...words] })).toThrow(
-      /\[hidden\].*variable/,
-    );
-  },
-);
+test("an entry that moves up in a list gets no key of the one before it", () => {
+  const text = "dependency: [{ name: A, listen: 15432 }, { name: B }]";
+  const changes = { dependencies: [{ name: "B" }] };
+  expect(readRunFile(fileWith(revise(text, changes)))).toEqual(changes);
+});
+
+test("a relay is not given the port of its server", () => {
+  const seen = { ...NOTHING, servers: ["127.0.0.1:15432"] };
+  expect(hintsOf({ options: APP, seen }).at(-1)).toContain("listen: 25432");
+});
+
+test.for<RunOptions>([
+  { command: ["./app", "--password", "sesame"] },
+  { command: ["./app", "--db=postgres://app:sesame@db/shop"] },
+  { dependencies: ["bus=nats://sesame@bus:4222"] },
+  { feed: "http://app:sesame@localhost/orders" },
+  { expect: ["exec:PGPASSWORD=sesame$X psql"] },
+])("the secret in %j is not saved", (flags) => {
+  expect(() => checkHasNoSecret(flags)).toThrow(/^(?!.*sesame).*\[hidden\].*variable/);
+});
+
+test.for<RunOptions>([
+  { command: ["sh", "-c", 'exec ./app --password "$PASSWORD"'] },
+  { dependencies: ["db=postgres://app@localhost/shop"] },
+  { expect: ['exec:psql "postgres://app:${PW}@db/shop"'] },
+  { expect: ['exec:curl -H "Authorization: Bearer $TOKEN" localhost'] },
+])("%j has no secret", (flags) => {
+  expect(() => checkHasNoSecret(flags)).not.toThrow();
+});
 
 test.for<[Partial<Observation>, string | undefined]>([
   [{ read: ["in-retry-0", "own", "in"], written: ["own"] }, "in"],

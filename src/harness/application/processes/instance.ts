@@ -215,7 +215,7 @@ export class Instance {
     this.#execution = null;
     if (!neededKill) return;
     this.#dependencies.onWarning(
-      `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL. As in Docker, only its main process gets SIGTERM, so a wrapper script must use exec.`,
+      `The process "${this.spec.name}" did not exit within ${graceMs / 1_000} s of the request to stop, and needed SIGKILL. Check that it handles SIGTERM, also while it waits for input. If a script starts it, that must use exec: as in Docker, only the main process gets the signal.`,
     );
   }
 
