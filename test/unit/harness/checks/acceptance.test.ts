@@ -67,7 +67,7 @@ test("the printed entries turn a failure into a pass that shows the loss in ever
 });
 
 test("a loss without a fault is not accepted, because it would hide other losses", async () => {
-  const accept = read("- { finding: missing, reason: TICKET-1 }");
+  const accept = read("- { finding: missing, cause: committed-without-fault, reason: TICKET-1 }");
   const report = await audit("too-few-outputs-for-every-input", { accept });
   expect(report.verdict).toBe("failed");
   expect(formatSummary(report)).not.toContain("To accept it");
