@@ -71,10 +71,14 @@ export function lastSeenOf(trail: Trail): LastSeen {
 function circumstanceOf(trails: Trails, trail: Trail): Sighting {
   const [{ evidence }, flight] = [trails, flightOf(trails, trail)];
   const faults = faultsTouching(evidence, trail.source?.log, ...flight);
+  const outage = outageAround(evidence, trail, flight);
+  const rebalance = rebalanceDuring(evidence, trail, flight, faults);
+  // Either may be a coincidence, so the trace shows both.
+  if (outage !== undefined)
+    return { ...outage, clues: [...outage.clues, ...(rebalance?.clues ?? [])] };
   return (
-    outageAround(evidence, trail, flight) ??
     (faults.length === 0 ? irregularInputBeside(trails, trail) : undefined) ??
-    rebalanceDuring(evidence, trail, flight, faults) ??
+    rebalance ??
     nothingDuring(evidence, trail, flight, faults)
   );
 }
