@@ -11,8 +11,7 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: After an exception between claiming the only consumer and the first read, the consumer is never returned to its pool.
-    causeCodes:
-      [silent-without-output, silent-after-error, looping-after-error, looping-without-output]
+    causeCodes: [silent-without-output, silent-after-error]
     note: "Reproduced by hand: the database rejects new connections for seven seconds."
   fixed:
     verdict: passed

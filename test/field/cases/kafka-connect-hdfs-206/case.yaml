@@ -10,14 +10,7 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: The writer ignores every record but the one with the next offset. If the log does not have that offset, it never writes again.
-    causeCodes:
-      [
-        silent-without-output,
-        silent-after-error,
-        looping-after-error,
-        looping-without-output,
-        dropped-without-output,
-      ]
+    causeCodes: [silent-after-offset-gap]
     note: >-
       Reproduced by hand as reported: the next offset is deleted while the connector is down. Any
       other gap in the offsets has the same effect.

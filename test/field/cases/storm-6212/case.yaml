@@ -13,8 +13,7 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: The spout does not poll while 100 offsets are uncommitted, but only a poll can replay the failed tuple that holds up the commit.
-    causeCodes:
-      [silent-without-output, silent-after-error, looping-after-error, looping-without-output]
+    causeCodes: [silent-after-error]
     note: "Reproduced by hand: 120 records arrive at once, and the service responds with 500 for 1.5 seconds."
   fixed:
     verdict: passed
