@@ -31,6 +31,7 @@ import {
   durationMsOf,
   recordCountsOf,
   titlesOf,
+  totalOf,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
 import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
@@ -43,6 +44,11 @@ export interface SummaryOptions {
 /** The number of steps that a trace keeps at each end, in each of its forms. */
 const TRACE_END_STEPS = [5, 3, 1];
 const MAX_LISTED_ITEMS = 3;
+const MISSING_WORDS: Readonly<Record<Finding["severity"], string>> = {
+  error: "missing",
+  accepted: "in accepted findings",
+  warning: "with only a warning",
+};
 
 /** Formats a report for a file or a test's failure message. The first line is the verdict. */
 export function formatSummary(report: Report, { color }: SummaryOptions = {}): string {
@@ -100,7 +106,29 @@ function totalsOf(report: Report): string[] {
       ? ""
       : `${noun}${exploration ? " (all runs)" : ""}: ${traffic.join(", ")}. `) +
       `${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}.`,
+    // An exploration counts the ids of all its runs, and the findings of only some.
+    ...(accepted === undefined || exploration ? [] : describeAbsent(report, accepted - arrived)),
   ];
+}
+
+/** Accounts for the accepted ids that have not arrived, if only some of them are in the count of the missing ones. */
+function describeAbsent({ findings, doubts }: Report, absentCount: number): string[] {
+  // The input of a dual write was not accepted.
+  const missing = findings.filter(
+    ({ kind, causeCode }) => kind === "missing" && causeCode !== "dual-write",
+  );
+  const parts = Array.from(
+    groupBy(missing, ({ severity }) => severity),
+    ([severity, some]) => `${formatCount(totalOf(some))} ${MISSING_WORDS[severity]}`,
+  );
+  const restCount = absentCount - totalOf(missing);
+  const fates = new Set([
+    ...findings.flatMap(({ kind }) => (kind === "stalled" || kind === "lost" ? kind : [])),
+    ...(doubts.length > 0 ? ["undecided"] : []),
+  ]);
+  if (restCount > 0)
+    parts.push(`${formatCount(restCount)} ${[...fates].join(" or ") || "undecided"}`);
+  return parts.length > 1 ? [`Not arrived: ${parts.join(", ")}.`] : [];
 }
 
 /** The main cause has a trace and is never reduced to a line. */

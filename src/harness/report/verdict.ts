@@ -5,7 +5,7 @@ import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf, formatList } from "./text.ts";
+import { countOf, formatCount, formatList } from "./text.ts";
 import { limitsOf } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
 
@@ -57,6 +57,7 @@ export function breakdownsIn({ doubts }: Pick<AuditReport, "doubts">): string[] 
 export function conclusionOf(report: Report): Conclusion {
   const { verdict } = report;
   const notes = notesOf(report);
+  const [breakdown] = breakdownsIn(report);
   const common = { verdict, label: verdict, notes };
   if (verdict === "passed")
     return {
@@ -65,8 +66,12 @@ export function conclusionOf(report: Report): Conclusion {
         (report.run?.isLastFailed ? "(last failed steps only) " : "") + passingHeadline(report),
       notes: [...notes, ...describeScope(report)],
     };
-  if (verdict === "failed") return { ...common, headline: titlesOf(errorsIn(report)) };
-  const [breakdown] = breakdownsIn(report);
+  if (verdict === "failed")
+    return {
+      ...common,
+      headline: titlesOf(errorsIn(report)),
+      notes: notes.concat(breakdown ?? []),
+    };
   const subject = acceptedIn(report).length > 0 ? "Harm beyond the accepted findings" : "Data loss";
   return breakdown === undefined
     ? { ...common, headline: `${subject} is neither shown nor ruled out` }
@@ -120,9 +125,31 @@ export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
     ({ causeCode, severity, fix }) => `${causeCode} ${severity} ${fix.library}`,
   );
   return [...groups.values()].sort(byImportance).map((group) => {
-    const [{ kind, severity, fix }] = group;
-    return { kind, severity, fix, title: titlesOf(group), findings: group };
+    const byError = byErrorOf(group);
+    const [main] = byError[0]?.[1] ?? group;
+    const shares = byError.map(([error, some]) => `${error}: ${formatCount(totalOf(some))}`);
+    const title = titlesOf(group) + (shares.length > 1 ? ` (${shares.join(", ")})` : "");
+    const { kind, severity, fix } = main;
+    return {
+      kind,
+      severity,
+      fix,
+      title,
+      findings: [main, ...group.filter((each) => each !== main)],
+    };
   });
+}
+
+/** One mistake loses records at several errors, but the words of a cause name only one. The most costly comes first. */
+function byErrorOf(group: FindingGroup["findings"]): [string, FindingGroup["findings"]][] {
+  const losses = group.filter(
+    ({ kind, causeCode }) => kind === "missing" && causeCode.endsWith("-after-error"),
+  );
+  const byError = groupBy(losses, ({ signatures }) => {
+    const error = signatures?.[0]?.error ?? "none";
+    return error === "none" ? "no error code" : error;
+  });
+  return [...byError].sort(([, a], [, b]) => totalOf(b) - totalOf(a));
 }
 
 function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]): number {
@@ -163,7 +190,7 @@ export function titlesOf(findings: readonly Finding[]): string {
   return titles.join(", ");
 }
 
-function totalOf(findings: readonly Finding[]): number {
+export function totalOf(findings: readonly Finding[]): number {
   return findings.reduce((sum, { count }) => sum + count, 0);
 }
 

@@ -100,6 +100,31 @@ test("a cause that the requests prove precedes a more frequent one that they onl
   expect(screenOf([vague, LOST]).match(/(?<=Cause: ).*/g)).toEqual([LOST.cause, "Vague."]);
 });
 
+test("a failed run accounts for each id that has not arrived, and says that it was interrupted", () => {
+  const missing = { ...WORDY, kind: "missing", count: 20 } as const;
+  const reason = "The run was interrupted by SIGINT.";
+  const report = auditReport({
+    findings: [missing, { ...missing, severity: "warning", count: 1 }],
+    doubts: [{ code: "run-broke", reason, remedy: "Run it again." }],
+    totals: { ...auditReport({}).totals, accepted: 100, arrived: 70 },
+  });
+  const { conclusion, totals } = summaryOf(report);
+  expect(conclusion).toMatchObject({ label: "failed", notes: [reason] });
+  expect(totals).toContain("Not arrived: 20 missing, 1 with only a warning, 9 undecided.");
+});
+
+test("a cause with several errors counts each, and has the words of the most costly", () => {
+  const causeCode = "committed-after-error";
+  const lossAt = (error: string, count: number): Finding => ({
+    ...LOST,
+    ...{ kind: "missing", causeCode, count, cause: `It failed with ${error}.` },
+    signatures: [{ finding: "missing", process: "app", cause: causeCode, error }],
+  });
+  const screen = screenOf([lossAt("40P01", 4), lossAt("57P03", 3), lossAt("57P03", 2)]);
+  expect(screen).toContain("9 accepted records missing (57P03: 5, 40P01: 4)");
+  expect(screen).toContain("Cause: It failed with 57P03.");
+});
+
 test("a consumer has no count of the records that it has sent", () => {
   const totals = { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 7 };
   expect(formatScreen(summaryOf(auditReport({ totals })), [])).toContain("Records: 7 delivered.");
