@@ -11,6 +11,8 @@ export interface Recipe {
   readonly text?: string;
   /** When the configs are needed, if the requests do not show it. They then follow the text. */
   readonly condition?: string;
+  /** What the application must do once the configs are set. */
+  readonly sequel?: string;
 }
 
 /** The words for a change. `unknown` has Kafka's names, and serves each library that is not listed. A framework's words come first. */
@@ -58,8 +60,12 @@ function set(name: string, value: string, text = ""): Recipe {
 }
 
 /** An application's own timer looks the same on the wire as auto-commit. */
-function noAutoCommit(name: string, value: string, text = COMMIT_LATER): Recipe {
-  return { ...set(name, value, text), condition: "If auto-commit is on" };
+function noAutoCommit(name: string, value: string): Recipe {
+  return {
+    ...set(name, value, COMMIT_LATER),
+    condition: "If auto-commit is on",
+    sequel: "Then commit in your own code.",
+  };
 }
 
 const RETRY_OR_STOP =
@@ -260,7 +266,7 @@ export const CLIENT_CHANGES = {
     },
     "kafka-python": noAutoCommit("enable_auto_commit", "False"),
     aiokafka: noAutoCommit("enable_auto_commit", "False"),
-    spring: noAutoCommit("enable.auto.commit", "false", SPRING_WAITS),
+    spring: { ...noAutoCommit("enable.auto.commit", "false"), text: SPRING_WAITS, sequel: "" },
     camel: { configs: CAMEL_MANUAL_COMMIT, text: CAMEL_COMMITS },
     faststream: {
       configs: FASTSTREAM_NACKS,

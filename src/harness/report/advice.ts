@@ -27,6 +27,7 @@ export function describeFix(fix: Fix): Advice {
   const settings = [
     describeConfigs(verb, configs, CONFIG_PLACES[fix.framework ?? library]),
     library === "unknown" && configs.some(({ scope }) => scope !== "topic") ? UNKNOWN_LIBRARY : "",
+    ...recipes.map(({ sequel = "" }) => sequel),
   ];
   const texts = recipes.map(({ text = "" }) => text);
   const sentences = condition === undefined ? [...settings, ...texts] : [...texts, ...settings];

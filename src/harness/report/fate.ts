@@ -110,8 +110,8 @@ function describeFailure(fate: Fate): string {
   const result = error ? `failed with ${describeError(error)}` : "got no response";
   if (lastSeen === "transaction") return `Its ${nameOf(fate)} ${result}, and it was not repeated.`;
   if (lastSeen !== "write") return `At that time, its ${nameOf(fate)} ${result}.`;
-  const sequel = retries === undefined ? ", and no retry succeeded" : RETRIES[retries];
-  return `The ${nameOf(fate)} with these records ${result}${ending === "exited" ? "" : sequel}.`;
+  const sequel = retries === undefined || ending === "exited" ? "" : RETRIES[retries];
+  return `The ${nameOf(fate)} with these records ${result}${sequel}.`;
 }
 
 export function nameOf({ call, api }: Pick<Fate, "call" | "api">): string {

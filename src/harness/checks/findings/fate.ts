@@ -88,9 +88,16 @@ function outageAround(evidence: Evidence, trail: Trail, [, toMs]: Flight): Sight
   const [lastSeen, endMs] = [lastSeenOf(trail), trail.source?.commitMs ?? toMs];
   const { failures, failuresWithoutId } = evidence.activity;
   const suspects = trail.calls.length === 0 ? failures : failuresWithoutId;
-  const call = suspects[partitionPoint(suspects, ({ timeMs }) => timeMs <= endMs) - 1];
-  if (call === undefined || call.timeMs < receivedMsOf(trail) - SAMPLING_MS || lastSeen === "topic")
-    return undefined;
+  const next = partitionPoint(suspects, ({ timeMs }) => timeMs <= endMs);
+  // An application that does not wait for a call may commit just before it fails.
+  const [sinceMs, untilMs] = [
+    receivedMsOf(trail) - SAMPLING_MS,
+    Math.min(toMs, endMs + TIMES.recordingLagMs),
+  ];
+  const call = suspects
+    .slice(Math.max(next - 1, 0), next + 1)
+    .find(({ timeMs }) => sinceMs <= timeMs && timeMs <= untilMs);
+  if (call === undefined || lastSeen === "topic") return undefined;
   const sighting = sightingOfCall(evidence, call);
   return { ...sighting, facts: { ...sighting.facts, lastSeen }, clues: [{ otherCall: call }] };
 }

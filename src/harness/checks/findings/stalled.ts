@@ -1,6 +1,7 @@
 import type { LedgerFault } from "../../timeline/source.ts";
 import { hasFailed } from "../calls.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
+import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { journeysOf } from "../evidence/journeys.ts";
 import { type Trail, Trails } from "../evidence/trails.ts";
@@ -120,10 +121,14 @@ function sightingOfWait(evidence: Evidence, trail: Trail, stall: Stall): Sightin
   return { facts: { lastSeen, event: "offset-gap" }, timeMs, fault: null, clues };
 }
 
+/** Input waits from a restart on. If the scenario then hits the new process, that fault is the one that it has not survived. */
 function closestTo(timeMs: number, faults: readonly LedgerFault[]): LedgerFault | null {
-  return (
-    faults.findLast(({ startMs }) => startMs <= timeMs + TIMES.recordingLagMs) ?? faults[0] ?? null
-  );
+  const closest =
+    faults.findLast(({ startMs }) => startMs <= timeMs + TIMES.recordingLagMs) ?? faults[0];
+  if (closest === undefined) return null;
+  const next = faults[faults.indexOf(closest) + 1];
+  const isFollowed = closest.scenario !== null && next?.scenario === closest.scenario;
+  return isFollowed && isOnApplication(closest) && !isOnApplication(next) ? next : closest;
 }
 
 /** Without ids, only the last request of the process shows what has happened. */

@@ -247,7 +247,7 @@ async function playIdle(
     await run.pause(run.durationMs);
     await run.pause(isPrompt ? OUTPUT_DELAY_MS : 0, () => feed.haveArrived(last));
     const hasDelivered = isPrompt && feed.haveArrived(last);
-    run.log(`The feed was silent for ${run.durationMs} ms.`);
+    run.log(`The feed was silent${run.durationMs > 0 ? ` for ${run.durationMs} ms` : ""}.`);
     if (!feed.haveArrived(last) && !(await run.isCancelled())) run.warn(HELD_WHILE_IDLE);
     if (!(await fault.inject({ clientPort }))) return;
     if (hasDelivered && !(await deliversOne())) await run.waitWhileIdle();

@@ -12,10 +12,20 @@ export function stepsOfCalls(calls: readonly Call[], decisive: readonly Call[]):
   const shown = [...calls.entries()].filter(
     ([index, call]) => index < MAX_FIRST_CALLS || always.includes(call),
   );
-  return shown.map(([index, call], position) => {
+  return shown.flatMap(([index, call], position) => {
     const omittedCount = index - (shown[position - 1]?.[0] ?? -1) - 1;
-    return stepOfCall(call, omittedCount > 0 ? `, after ${omittedCount} more of its calls` : "");
+    const end = stepOfCall(
+      call,
+      omittedCount > 0 ? `, after ${omittedCount} more of its calls` : "",
+    );
+    return decisive.includes(call) && isDelayed(call) ? [beginningOf(call), end] : end;
   });
+}
+
+/** Shows which steps came while a call was held. `startMs` is rounded down, and would precede the step that led to it. */
+function beginningOf(call: Call): TraceStep {
+  const timeMs = Math.min(call.startMs + 1, endOf(call));
+  return { kind: "call", timeMs, text: `${subjectOf(call)} began.`, isDecisive: true };
 }
 
 export function stepOfCall(call: Call, remark: string): TraceStep {

@@ -193,7 +193,9 @@ describe("what the requests show", () => {
     expect(configsOf(advice)).toEqual(configs);
     expect(advice.text).toMatch(/^Commit only after .* lowest unfinished offset/);
     for (const config of configs)
-      expect(advice.text).toContain(`If auto-commit is on, set ${config}`);
+      expect(advice.text).toContain(
+        `If auto-commit is on, set ${config} on the consumer. Then commit in your own code.`,
+      );
   });
 });
 

@@ -10,7 +10,7 @@ const SHUTDOWN = { status: "57P01", fault: "down", effect: "none" } as const;
  * Audits a consumer that makes these calls with id 102 while its database is down, and commits all ids 40 ms later.
  * It is killed soon afterwards. Returns the only finding.
  */
-async function findingOf(calls: readonly Partial<Call>[], arrived = [0, 2, 3]) {
+async function findingOf(calls: readonly Partial<Call>[], arrived = [0, 2, 3], durationMs = 0) {
   const script = new Script();
   script.send(IDS, { clientId: FEED_CLIENT_ID });
   script.join();
@@ -19,13 +19,13 @@ async function findingOf(calls: readonly Partial<Call>[], arrived = [0, 2, 3]) {
   const timeMs = script.nowMs;
   const events = calls.map((call): Call => ({
     ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: "INSERT" },
-    ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs },
+    ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs: timeMs + durationMs },
     ...{ status: "00000", fault: null, effect: "applied" },
     ...call,
   }));
   script.wait(30);
   script.commit(4);
-  script.wait(3_000);
+  script.wait(durationMs + 3_000);
   script.fault("application-crash");
   const { runEvents } = delivered(arrived);
   const { findings } = await script.audit({ runEvents: [...runEvents, ...events] });
@@ -81,6 +81,32 @@ describe("a missing id", () => {
     expect(trace.steps.map(({ text }) => text)).toContain(
       "connect at db failed with server shutdown (57P01).",
     );
+  });
+
+  test.for([
+    [100, true],
+    [2_000, false],
+  ] as const)(
+    "that was committed before a connection failed at %i ms is blamed on that: %s",
+    async ([durationMs, isBlamed]) => {
+      const rejected = { ...SHUTDOWN, operation: "connect", inputs: [] };
+      const { cause } = await findingOf([rejected], [0, 2, 3], durationMs);
+      expect(cause.includes("57P01")).toBe(isBlamed);
+    },
+  );
+
+  test("has a cause that claims no retry", async () => {
+    expect((await findingOf([SHUTDOWN])).cause).toContain("(57P01). The group then committed");
+  });
+
+  test("shows in its trace that the commit came while its call hung", async () => {
+    const hung = { status: null, fault: "stall", effect: "none" } as const;
+    const { trace } = await findingOf([hung], [0, 2, 3], 2_000);
+    expect(trace.steps.filter(({ kind }) => kind === "call" || kind === "commit")).toMatchObject([
+      { text: "INSERT at db began." },
+      { kind: "commit" },
+      { text: "INSERT at db hung for 2.0 s, and got no response." },
+    ]);
   });
 
   test("is not blamed on another input's call if its own has succeeded", async () => {

@@ -310,6 +310,20 @@ describe("stalled", () => {
     expect(fault?.kind).toBe("move-coordinator");
   });
 
+  test.for([
+    ["starting/slow-metadata", "delay-response"],
+    ["lost-ack", "application-restart"],
+  ] as const)("after a restart and a delay in %s names %s", async ([scenario, kind]) => {
+    const script = pipeline();
+    script.fault("application-restart", [], { scenario: "starting/slow-metadata" });
+    script.wait(20_000);
+    script.fault("delay-response", [], { scenario });
+    const { findings } = await script.audit(
+      delivered([1], { input: { isTopic: true }, runEvents: eventsOfRun({ isStalled: true }) }),
+    );
+    expect(findings.find((each) => each.kind === "stalled")?.fault?.kind).toBe(kind);
+  });
+
   test("does not say that its absent records have arrived", async () => {
     const run = new ScriptedRun({}, 1_100);
     run.send("Fetch", { group: "billing" });
