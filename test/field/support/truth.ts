@@ -165,7 +165,8 @@ function truthOfCount({ inputs, outputs }: Observed): Truth {
 
 /**
  * A row is stale if its key has an input with a higher id, unless that has an older timestamp. The ids of a feed grow, also
- * after a move to another partition. A row may have an aborted input, which is in no committed record.
+ * after a move to another partition. A row with an aborted input is never stale: its transaction may have written it after
+ * higher ids, and the truth reads no aborted record.
  */
 function truthOfLatest({ inputs, outputs }: Observed): Truth {
   const keyed = sightingsIn(inputs, validIds).filter(({ key }) => key !== null);
@@ -176,7 +177,7 @@ function truthOfLatest({ inputs, outputs }: Observed): Truth {
   const isMissing = ({ key, id, timeMs }: Sighting): boolean => {
     const storedId = rows.get(key!);
     if (storedId === undefined) return true;
-    return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? 0);
+    return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? Infinity);
   };
   const countKeys = (sightings: Sighting[]) => new Set(sightings.map(({ key }) => key)).size;
   return { ...AGGREGATE, accepted: countKeys(keyed), missing: countKeys(keyed.filter(isMissing)) };

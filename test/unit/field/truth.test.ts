@@ -97,6 +97,7 @@ describe("the truth about a feed", () => {
     ["an earlier input", `a|${FIRST}`, 1, 1],
     ["an earlier input with a newer timestamp", `a|${FIRST}`, 3, 0],
     ["an aborted input", `a|${THIRD}`, 1, 0],
+    ["an aborted input with a lower id", `a|${Number(FIRST) - 1}`, 1, 0],
     ["no input", "", 1, 1],
   ] as const)("checks a key whose row has %s", ([, row, firstMs, missing]) => {
     const inputs = [...at(firstMs, FIRST), ...at(2, SECOND)];
