@@ -58,7 +58,7 @@ export interface Fate {
   readonly releasedBy?: "commit" | "acceptance" | "own-position" | undefined;
   /** Whether the id came in several records, and the exit or the rebalance fell between their commits. */
   readonly isJoin?: boolean | undefined;
-  /** What the sink has instead: only some of the outputs, or the next record's more than once. */
+  /** The output that the sink has instead: only some of the outputs, or the next record's more than once. */
   readonly instead?: "fewer-outputs" | "next-record" | undefined;
   readonly stalls?: readonly Stall[] | undefined;
 }

@@ -6,7 +6,7 @@ import type { Fate } from "./fate.ts";
 export interface Repetition extends Pick<Fate, "call" | "api" | "error"> {
   /** What happened to the first output, which took effect all the same. A neighbour is another batch of its producer. */
   readonly event: "nothing" | "error" | "no-response" | "late-response" | "neighbour-failed";
-  /** What came between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
+  /** The event between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
   readonly between: keyof typeof CODES;
   /** Why the broker did not recognize a producer's retry. */
   readonly retry?: "no-idempotence" | "other-partition" | "new-sequence" | undefined;

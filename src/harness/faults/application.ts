@@ -95,7 +95,7 @@ export interface FeedControl {
   whileDrained(action: () => Promise<void>): Promise<void>;
 }
 
-/** What an operator deletes: the records of a topic, or the topic, which is then created again. */
+/** The object that an operator deletes: the records of a topic, or the topic, which is then created again. */
 export type Removal = "records" | "topic";
 
 /** The application's output so far, and the commits of its input, according to the timeline. */

@@ -11,7 +11,7 @@ export interface Recipe {
   readonly text?: string;
   /** When the configs are needed, if the requests do not show it. They then follow the text. */
   readonly condition?: string;
-  /** What the application must do once the configs are set. */
+  /** The change that the application needs once the configs are set. */
   readonly sequel?: string;
 }
 

@@ -21,7 +21,7 @@ interface Use {
   readonly partition: number;
 }
 
-/** What the application's processes did, from one pass over the run's events. Only explanations need it. */
+/** The activity of the application's processes, from one pass over the run's events. Only explanations need it. */
 export class Activity {
   readonly exits: Exit[] = [];
   /** The calls that a dependency or a fault has made fail, oldest first. */

@@ -60,7 +60,7 @@ function fateOfPassed(trail: Trail, { facts, timeMs }: Sighting): Fate {
   return { ...facts, ending: "committed", releasedBy: isEarly ? "commit" : undefined };
 }
 
-/** Where a record without a failed write was last seen. */
+/** Returns where a record without a failed write was last seen. */
 export function lastSeenOf(trail: Trail): LastSeen {
   if (storingCallOf(trail) !== undefined) return "stored";
   if (trail.source === undefined) return "accepted";

@@ -20,7 +20,7 @@ const REGISTRY_MS = 8_000;
 /** The typical time until an application works again. */
 const RECOVERY_MS = 2_000;
 
-/** What sets a combination apart from the others. With a `name`, reports show that instead of `STATE/FAULT`. */
+/** The properties that set a combination apart from the others. With a `name`, reports show that instead of `STATE/FAULT`. */
 type Choice = Partial<Pick<Combination, "isDefault" | "durationMs" | "isForSchemaRegistry">> & {
   readonly name?: string;
   readonly clause?: string;

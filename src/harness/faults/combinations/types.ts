@@ -5,7 +5,7 @@ import type { DependencyFault } from "../plan.ts";
 import type { HeldRequest, LastingFault, TriggerApi } from "../target.ts";
 import type { Hold, Scenario, ScenarioRun, Situation } from "../types.ts";
 
-/** What a fault acts on. A fault on an `output`, a `commit` or `metadata` waits for such a request or call by itself. */
+/** The target of a fault. A fault on an `output`, a `commit` or `metadata` waits for such a request or call by itself. */
 export type Subject = "nothing" | "process" | "group" | "broker" | "output" | "commit" | "metadata";
 
 /** The fault for each protocol of a dependency in which it is possible. */
