@@ -1,7 +1,6 @@
 // The known bugs of client libraries and frameworks, each with the evidence that a timeline must have for it.
 import { groupBy } from "../../base/group-by.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
-import { batchLastOffset, batchProducerId, isControl } from "../../protocol/records/batch.ts";
 import { hasFailed } from "../checks/calls.ts";
 import { type Fix, type Framework, type Library, stallsOf } from "../checks/cause.ts";
 import type { Evidence } from "../checks/evidence/evidence.ts";
@@ -269,17 +268,11 @@ function isSettled({ timestampMs }: RequestLogEntry, { endMs }: CodedFinding): b
 
 /** Whether another producer's transaction has ended within that of a finding's first record. */
 function hasOverlappingTransaction(
-  { source }: Evidence,
+  { logs }: Evidence,
   { topic, partition, offsets }: CodedFinding,
 ): boolean {
-  const log = source.finalLogs.find((each) => each.topic === topic && each.partition === partition);
-  let producerId: number | undefined;
-  for (const { batch } of log?.batches() ?? []) {
-    if (batchLastOffset(batch) < (offsets[0]?.first ?? Infinity)) continue;
-    producerId ??= batchProducerId(batch);
-    if (isControl(batch)) return batchProducerId(batch) !== producerId;
-  }
-  return false;
+  const log = logs.all.find((each) => each.topic === topic && each.partition === partition);
+  return log?.hasOtherMarkerWithin(offsets[0]?.first ?? Infinity) === true;
 }
 
 function hasRequest(

@@ -83,6 +83,17 @@ export class LogIndex {
       compaction === "configured" || (compaction === "if-gaps" && this.#slots.includes(0));
   }
 
+  /** Whether the marker of another producer lies between a record and the end of its transaction. It reads the log again. */
+  hasOtherMarkerWithin(offset: number): boolean {
+    let producerId: number | undefined;
+    for (const { batch } of this.#log.batches()) {
+      if (batchLastOffset(batch) < offset) continue;
+      producerId ??= batchProducerId(batch);
+      if (isControl(batch)) return batchProducerId(batch) !== producerId;
+    }
+    return false;
+  }
+
   recordCount(): number {
     return this.#recordCount;
   }
