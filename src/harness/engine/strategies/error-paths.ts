@@ -11,25 +11,29 @@ const MAX_POINT_COUNT = 6;
 
 /** Learns from a timeline which writes the steps provoke, and makes the points that fail them. */
 export class ErrorPaths implements EventReader {
-  /** The kinds of write so far, as JSON. */
-  readonly #seen = new Set<string>();
+  /** The kinds of write that came before the first step, and those that have got a point, as JSON. */
+  readonly #known = new Set<string>();
+  #hasBegun = false;
   /** The new points, by the id of the point that has provoked their last writes. */
   readonly #points = new Map<string, ScenarioPoint>();
-  /** The point in progress, if it fails an output. */
+  /** The point in progress, if it fails an output. One that restarts would deliver the abandoned input again. */
   #cause: ScenarioPoint | null = null;
 
   begin(point: ScenarioPoint, scenario: AnyScenario): void {
     const failsOutput =
       "state" in scenario && (scenario.state.failsOutput ?? scenario.fault.subject === "output");
-    this.#cause = failsOutput ? point : null;
+    this.#cause = failsOutput && scenario.stage !== "restarting" ? point : null;
+    this.#hasBegun = true;
   }
 
   read(event: RunEvent): void {
     if (event.kind === "step-end") this.#cause = null;
+    // Any fault may provoke such a write, as a hold that outlasts a timeout does. That must not make it an ordinary one.
+    if (this.#hasBegun && this.#cause === null) return;
     for (const write of writesIn(event)) {
       const key = JSON.stringify(write);
-      if (!this.#seen.has(key) && this.#cause !== null) this.#follow(this.#cause, write);
-      this.#seen.add(key);
+      if (!this.#known.has(key) && this.#cause !== null) this.#follow(this.#cause, write);
+      this.#known.add(key);
     }
   }
 

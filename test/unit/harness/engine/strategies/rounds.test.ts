@@ -443,6 +443,13 @@ describe("a dependency", () => {
       ]);
     });
 
+    test("is followed in the first step that fails an output and restarts nothing, although earlier steps provoke it too", () => {
+      const names = "steady/sigterm,retrying/kill,dependency-down";
+      const paths = pathsOf(names, ({ send }) => send("Produce", { topic: "retries" }));
+      expect(paths.filter((path) => path !== undefined)).toEqual([[{ topic: "retries" }]]);
+      expect(paths.at(-1)).toBeDefined();
+    });
+
     test("is followed at most six times", () => {
       const paths = pathsOf("write-outage", ({ send }, index) =>
         send("Produce", { topic: `retry-${index}` }),
