@@ -83,8 +83,8 @@ async function play(
   };
   const request = step.endpoint === undefined ? await run.next(apis) : undefined;
   if (request === null) return false;
-  await state.play(run, bound, { clientPort: request?.clientPort ?? null, request });
-  return hasResult;
+  const first = { clientPort: request?.clientPort ?? null, request };
+  return (await state.play(run, bound, first)) === true || hasResult;
 }
 
 /** Plays the step once for each process that has called the registry, which then is its only dependency. */

@@ -187,10 +187,13 @@ async function firstWorkOf(run: StepRun, instance: string): Promise<HeldRequest 
   return null;
 }
 
-/** A request or a call is held across the signal, so that the shutdown has something in flight. */
-async function playStopping(run: StepRun, fault: BoundFault, first: Moment): Promise<void> {
+/**
+ * A request or a call is held across the signal, so that the shutdown has something in flight. A held call then fails,
+ * which tests the shutdown even if no further call follows.
+ */
+async function playStopping(run: StepRun, fault: BoundFault, first: Moment): Promise<boolean> {
   const call = first.request === undefined ? await run.holdOutput() : undefined;
-  if (call === null) return;
+  if (call === null) return false;
   const whileStopping = async (hasExited: () => boolean): Promise<void> => {
     await run.pause(FLUSH_DELAY_MS, hasExited);
     const [hasHit] = await Promise.all([
@@ -198,11 +201,12 @@ async function playStopping(run: StepRun, fault: BoundFault, first: Moment): Pro
       call?.end("discard"),
     ]);
     if (call !== undefined) run.log(call.describe("discard"));
-    if (!hasHit) run.skip("It exited before it sent anything that could get the fault.");
+    else if (!hasHit) run.skip("It exited before it sent anything that could get the fault.");
   };
-  await run
+  const hasStopped = await run
     .restart({ clientPort: (call ?? first).clientPort }, { whileStopping })
     .finally(() => call?.end("release"));
+  return hasStopped && call !== undefined;
 }
 
 /** The fetches of a topic are held while the input piles up, so the application's speed does not shrink the pile. */

@@ -68,7 +68,10 @@ export interface State {
   /** For each subject on which no fault is possible in this state, the reason. */
   readonly rulesOut: Partial<Record<Subject, string>>;
   readonly appliesTo?: (situation: Situation) => boolean;
-  /** Brings the application into the state, and injects the fault there. `first` has the request that began the step. */
+  /**
+   * Brings the application into the state, and injects the fault there. `first` has the request that began the step.
+   * Resolves with true if the step has hit the application whatever became of the fault.
+   */
   play(run: StepRun, fault: BoundFault, first: Moment): Promise<unknown>;
 }
 

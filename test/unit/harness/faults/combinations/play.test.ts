@@ -155,6 +155,21 @@ test.for<[string, TriggerApi[], number, string]>([
   },
 );
 
+test("a call that fails during a shutdown is a hit, although the process exits before any further call", async () => {
+  const db = { name: "db", protocol: "postgresql" } as const;
+  const call = { ...db, id: 1, clientPort: 5, endpoint: "db", operation: "INSERT", inputs: [7] };
+  const dependencies: ApplicationControl["dependencies"] = {
+    list: () => [db],
+    add({ fault }) {
+      const hits = fault.action === "stall" ? [call] : [];
+      return { hits, waitForHit: () => Promise.resolve(hits[0] ?? null), end: () => undefined };
+    },
+  };
+  const result = await play("stopping/dependency-error", [], { application: { dependencies } });
+  expect(result.hasPlayed).toBe(true);
+  expect(result.calls).not.toContain("skip");
+});
+
 describe("a request whose sender is a driver, or has exited,", () => {
   function playWithoutSender(scenario: string, requests: TriggerApi[]) {
     const target = new FakeTarget(requests);
