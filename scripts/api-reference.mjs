@@ -10,7 +10,7 @@ const HEADER = `# API reference
 
 <!-- Generated from the doc comments by \`npm run generate\`. Do not edit. -->
 
-Everything that \`holdfast\` exports. For an introduction, see [the testing guide](../testing/clusters.md).
+Everything that \`holdfast-kafka\` exports. For an introduction, see [the testing guide](../testing/clusters.md).
 
 `;
 

@@ -1,6 +1,6 @@
 // Writes the same orders to two clusters that differ in one config. All three nodes of each then lose
 // power at once, which discards every write that was not fsynced.
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import { clientOf, countOrders, writeOrders } from "./orders.mjs";
 
 /** Kafka's default for `log.flush.interval.messages`, which leaves flushing to the operating system. */

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import { Kafka, logLevel } from "kafkajs";
 import { runBilling } from "./billing.js";
 

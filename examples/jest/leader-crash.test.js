@@ -1,5 +1,5 @@
 const { afterEach, beforeEach, expect, test } = require("@jest/globals");
-const { connectCluster } = require("holdfast");
+const { connectCluster } = require("holdfast-kafka");
 const { Kafka, logLevel } = require("kafkajs");
 
 const kafka = new Kafka({

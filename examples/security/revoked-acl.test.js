@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 await test("a producer that ignores errors drops an order while its ACL is revoked", async (t) => {

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { connectCluster } from "holdfast";
+import { connectCluster } from "holdfast-kafka";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 

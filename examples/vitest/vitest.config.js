@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 
 export default defineConfig({
   test: {
-    globalSetup: ["holdfast/vitest"],
+    globalSetup: ["holdfast-kafka/vitest"],
     provide: { holdfast: { nodes: 3 } },
     testTimeout: 60_000,
   },

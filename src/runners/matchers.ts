@@ -2,7 +2,7 @@ import type { AuditOptions } from "../harness/checks/types.ts";
 import type { AuditReport } from "../harness/report/types.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 
-/** The matchers that `holdfast/matchers` adds to an assertion on a value of type `Received`. */
+/** The matchers that `holdfast-kafka/matchers` adds to an assertion on a value of type `Received`. */
 export interface HoldfastMatchers<Received> {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
-import { run } from "holdfast";
+import { run } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 const BATCH_RECORDS = 1_000;

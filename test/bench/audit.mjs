@@ -6,7 +6,7 @@
 // cluster.audit(). Prints one JSON object.
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 const BATCH_RECORDS = 500;

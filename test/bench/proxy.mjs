@@ -6,7 +6,7 @@
 import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 const [rdperf, records, size, requests = 2000] = process.argv.slice(2);

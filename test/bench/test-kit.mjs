@@ -7,7 +7,7 @@
 import { execFile } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import { promisify } from "node:util";
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 const RETRY_MS = 10;

@@ -42,7 +42,7 @@ export class PackedProject {
 
   /** Copies a folder of the installed package's examples into the project. Returns its name. */
   async copyExample(name: string): Promise<string> {
-    const shipped = join(this.directory, "node_modules/holdfast/examples", name);
+    const shipped = join(this.directory, "node_modules/holdfast-kafka/examples", name);
     await cp(shipped, join(this.directory, name), { recursive: true });
     return name;
   }

@@ -103,6 +103,20 @@ describe("documents", () => {
     expect(wrong).toEqual([]);
   });
 
+  test("no page fetches the package `holdfast`, which is unrelated software on npm and PyPI", () => {
+    const runs = /\b(npx|bunx|uvx|dlx|npm exec|pipx run)( -[\w-]+)* holdfast(?![\w-])/g;
+    const installs =
+      /\b(p?npm|yarn|pip[3x]?|uv|uv tool|poetry) (install|add|i)( [\w@./=-]+)* holdfast(?![\w-])/g;
+    const commands = pages.flatMap((page) => {
+      const text = readFileSync(page, "utf8");
+      return [...text.matchAll(runs), ...text.matchAll(installs)].map(([command]) => ({
+        page,
+        command,
+      }));
+    });
+    expect(commands).toEqual([]);
+  });
+
   test("the protocol page lists exactly the APIs that have a handler, with their versions", () => {
     const served = readdirSync("src/server/api/handlers")
       .filter((name) => /^\d+-/.test(name))

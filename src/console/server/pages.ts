@@ -18,7 +18,7 @@ const ASSET_NAME = /^[\w-][\w.-]{0,200}$/;
 
 /** Returns dist/console, whether this code runs from src or from a bundle. */
 export function pagesDirectory(): string {
-  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return join(dirname(manifest), "dist", "console");
 }
 

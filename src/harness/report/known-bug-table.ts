@@ -38,7 +38,7 @@ const TRANSACTION_APIS = new Set([
   "TxnOffsetCommit",
   "EndTxn",
 ]);
-const STUDY = "holdfast/docs/reference/found.md";
+const STUDY = "holdfast-kafka/docs/reference/found.md";
 const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
 

@@ -132,6 +132,8 @@ function usageError(reason: string): CommandLine {
 
 function packageVersion(): string {
   // Resolve by package name, because this module is at different depths in src and in the bundle.
-  const manifest = createRequire(import.meta.url)("holdfast/package.json") as { version: string };
+  const manifest = createRequire(import.meta.url)("holdfast-kafka/package.json") as {
+    version: string;
+  };
   return manifest.version;
 }

@@ -24,7 +24,7 @@ function statOf(pid: number): { state: string; parentPid: number } | null {
 test.for(["owner", "supervisor"])(
   "a paused JVM does not survive SIGKILL of the %s",
   async (victim, { onTestFinished }) => {
-    const script = `require("holdfast").startCluster(${JSON.stringify(ONE_NODE)})
+    const script = `require("holdfast-kafka").startCluster(${JSON.stringify(ONE_NODE)})
       .then((cluster) => { console.log(cluster.controlUrl); process.stdin.resume(); })`;
     const owner = spawn(process.execPath, ["-e", script], { stdio: ["pipe", "pipe", "inherit"] });
     onTestFinished(() => void owner.kill("SIGKILL"));

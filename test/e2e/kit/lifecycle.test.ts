@@ -202,7 +202,7 @@ describe("a failed start leaves nothing behind", () => {
 describe("no process or directory survives", () => {
   test("kill -9 of the test process, with a paused node", async () => {
     const script = `
-      const cluster = await require("holdfast").startCluster({ nodes: 2 });
+      const cluster = await require("holdfast-kafka").startCluster({ nodes: 2 });
       console.log(cluster.controlUrl);
       process.stdin.resume();`;
     const owner = spawn(process.execPath, ["-e", `(async () => {${script}})()`], {

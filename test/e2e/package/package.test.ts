@@ -25,7 +25,7 @@ beforeAll(async () => {
     return `${name}@${devDependencies[name]}`;
   });
   project = await PackedProject.install(await Promise.all(runners));
-  installed = join(project.directory, "node_modules/holdfast");
+  installed = join(project.directory, "node_modules/holdfast-kafka");
   await cp("test/e2e/package/fixtures", project.directory, { recursive: true });
 });
 
@@ -82,21 +82,21 @@ describe("the tarball", () => {
 describe("the library", () => {
   test("import and require share one implementation, and load no broker or other package", async () => {
     const script = `
-      const required = require("holdfast");
-      import("holdfast").then((imported) => console.log(JSON.stringify({
+      const required = require("holdfast-kafka");
+      import("holdfast-kafka").then((imported) => console.log(JSON.stringify({
         differing: Object.keys(required).filter((name) => required[name] !== imported[name]),
         loaded: Object.keys(require.cache),
       })));`;
     const output = await project.outputOf("node", ["--eval", script]);
     expect(JSON.parse(output)).toEqual({
       differing: [],
-      loaded: [expect.stringMatching(/holdfast\/dist\/lib\/index\.cjs$/)],
+      loaded: [expect.stringMatching(/holdfast-kafka\/dist\/lib\/index\.cjs$/)],
     });
   });
 
   test("a TypeScript program compiles and runs as an ES module and as CommonJS", async () => {
     const source = `
-      import { ClusterError, createBroker, startCluster, type Cluster } from "holdfast";
+      import { ClusterError, createBroker, startCluster, type Cluster } from "holdfast-kafka";
       import { Kafka } from "kafkajs";
 
       export async function usesTypes(cluster: Cluster): Promise<number> {
@@ -127,8 +127,8 @@ describe("the library", () => {
   });
 
   test.each([
-    ["module", 'import { ClusterError, run } from "holdfast";'],
-    ["commonjs", 'const { ClusterError, run } = require("holdfast");'],
+    ["module", 'import { ClusterError, run } from "holdfast-kafka";'],
+    ["commonjs", 'const { ClusterError, run } = require("holdfast-kafka");'],
   ])(
     "run() works from a %s, with a module of scenarios and saved reports",
     async (type, header) => {
@@ -144,7 +144,7 @@ describe("the library", () => {
       expect(output).toBe("true Played. true\n");
       const audit = await project.outputOf("npx", [
         "--no",
-        "holdfast",
+        "holdfast-kafka",
         "audit",
         "--from",
         options.report,
@@ -158,8 +158,8 @@ describe("the library", () => {
     ["@jest/globals", "matcher.cts"],
   ])("toHaveNoDataLoss has types in %s", async (runner, file) => {
     const source = `
-      import type { AuditReport, Cluster } from "holdfast";
-      import { toHaveNoDataLoss } from "holdfast/matchers";
+      import type { AuditReport, Cluster } from "holdfast-kafka";
+      import { toHaveNoDataLoss } from "holdfast-kafka/matchers";
       import { expect } from "${runner}";
 
       expect.extend({ toHaveNoDataLoss });
@@ -209,10 +209,10 @@ describe("the examples", () => {
   });
 });
 
-describe("npx holdfast", () => {
+describe("npx holdfast-kafka", () => {
   test("prints the version", async () => {
     const { version } = await readJson<Manifest>("package.json");
-    expect(await project.outputOf("npx", ["--no", "--", "holdfast", "--version"])).toContain(
+    expect(await project.outputOf("npx", ["--no", "--", "holdfast-kafka", "--version"])).toContain(
       version,
     );
   });
@@ -220,7 +220,7 @@ describe("npx holdfast", () => {
   test("writes an HTML report that contains uPlot and its license", async () => {
     const cluster = await startCluster({ nodes: 1 });
     try {
-      const args = ["holdfast", "audit", "--url", cluster.controlUrl, "--report", "audit"];
+      const args = ["holdfast-kafka", "audit", "--url", cluster.controlUrl, "--report", "audit"];
       // No client has used the cluster, so the audit is inconclusive.
       expect(await project.run("npx", ["--no", "--", ...args])).toMatchObject({ exitCode: 4 });
     } finally {
@@ -232,7 +232,7 @@ describe("npx holdfast", () => {
 
   test("serves the console, for a test cluster and for any other", async () => {
     const { startCluster: startPacked } = createRequire(join(project.directory, "index.js"))(
-      "holdfast",
+      "holdfast-kafka",
     ) as { startCluster: typeof startCluster };
     const cluster = await startPacked({ nodes: 1, topics: { orders: {} } });
     onTestFinished(() => cluster.close());
@@ -245,13 +245,13 @@ describe("npx holdfast", () => {
   });
 
   test("runs the simulator", async () => {
-    const args = ["--no", "--", "holdfast", "sim", "--workload", "node", "--seeds", "1"];
+    const args = ["--no", "--", "holdfast-kafka", "sim", "--workload", "node", "--seeds", "1"];
     expect(await project.outputOf("npx", args)).toMatch(/^1 seeds .* 0 failed$/m);
   });
 
   test("finishes a simulation whose output pipe is closed early", async () => {
     const script =
-      "npx --no -- holdfast sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
+      "npx --no -- holdfast-kafka sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
     expect((await project.outputOf("bash", ["-c", script])).trim()).toBe("0");
   });
 });

@@ -1,5 +1,5 @@
 // Before a crash and before a power loss, writes a record to a topic with fsync and to one without. Prints how many remain.
-import { startCluster } from "holdfast";
+import { startCluster } from "holdfast-kafka";
 import kafkajs from "kafkajs";
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1";

@@ -21,7 +21,7 @@ test.each(["startCluster", "run", "explore", "createBroker"])(
   (name) => {
     const script = `
     ${PRETEND}
-    const holdfast = await import("holdfast");
+    const holdfast = await import("holdfast-kafka");
     await holdfast.${name}({}).catch((error) => console.log(error.message));`;
     const result = spawnSync(process.execPath, ["--input-type=module", "-e", script], {
       encoding: "utf8",

@@ -1,5 +1,5 @@
 // Calls the bundled library with the command in its arguments, and prints one line of its own.
-const { run } = require("holdfast");
+const { run } = require("holdfast-kafka");
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"];
 

@@ -141,6 +141,6 @@ export class Forwarder {
 /** The program is passed as an argument, because Docker Desktop can mount only some directories. */
 function readProgram(): Promise<string> {
   // Resolve by package name, because this module is at different depths in src and in the bundle.
-  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return readFile(join(dirname(manifest), "dist", "bin", "forwarder.cjs"), "utf8");
 }

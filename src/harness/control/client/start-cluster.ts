@@ -120,7 +120,7 @@ export async function connectCluster(
   if (url === undefined) {
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      "connectCluster: no control URL. Pass one, set HOLDFAST_CONTROL_URL, or use the global set-up holdfast/vitest or holdfast/jest.",
+      "connectCluster: no control URL. Pass one, set HOLDFAST_CONTROL_URL, or use the global set-up holdfast-kafka/vitest or holdfast-kafka/jest.",
     );
   }
   return Cluster.open(await HttpConnection.open(url, token));

@@ -19,7 +19,7 @@ type Channel = Record<keyof SupervisorCalls, (args: Arguments) => unknown>;
 
 /** Returns the path of the supervisor's bundle, whether this code runs from src or from a bundle. */
 function supervisorScript(): string {
-  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return join(dirname(manifest), "dist", "bin", "supervisor.js");
 }
 

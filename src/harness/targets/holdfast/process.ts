@@ -238,6 +238,6 @@ function environmentOf({ isSupervised }: NodeProcessOptions): NodeJS.ProcessEnv 
 
 function ownProgram(): string {
   // Resolve by package name, because this module is at different depths in src and in the bundle.
-  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return join(dirname(manifest), "bin", "broker");
 }

@@ -47,6 +47,6 @@ async function runProcess(job: AuditMessage, signal: AbortSignal): Promise<Audit
 
 function auditScript(): string {
   // Resolve by package name, because this module is at different depths in src and in the bundle.
-  const manifest = createRequire(import.meta.url).resolve("holdfast/package.json");
+  const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return join(dirname(manifest), "dist", "bin", "audit.js");
 }
