@@ -4,7 +4,7 @@ import type { IrregularVariant } from "../timeline/variants.ts";
 import type { CallName } from "./calls.ts";
 import type { Stall } from "./liveness/types.ts";
 
-/** Where a record was last seen: accepted, in a topic, fetched, in a write or call, in an open transaction, or stored by a dependency. */
+/** The last known location of a record: accepted, in a topic, fetched, in a write or call, in an open transaction, or stored by a dependency. */
 export type LastSeen = (typeof LAST_SEEN)[number];
 export const LAST_SEEN = [
   "accepted",
@@ -15,7 +15,7 @@ export const LAST_SEEN = [
   "stored",
 ] as const;
 
-/** What happened to a record where it was last seen, and the second half of the cause's code. */
+/** The event that a record met at its last known location, and the second half of the cause's code. */
 export const EVENTS = {
   nothing: "without-output",
   /** No fault was near either. */
@@ -34,7 +34,7 @@ export const EVENTS = {
 } as const;
 
 /**
- * What made the loss final: the group `committed` past the record, the application `dropped` it and went on without such
+ * The end of a lost record: the group `committed` past the record, the application `dropped` it and went on without such
  * a commit, or its process `exited`. In a stall, nothing has yet: the process is `looping`, `crashing` or `silent`.
  */
 type Ending = (typeof ENDINGS)[number];

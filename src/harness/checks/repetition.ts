@@ -4,7 +4,7 @@ import type { Fate } from "./fate.ts";
 
 /** `call` or `api` is where the first output was written. Both are absent if no relay or broker has seen it. */
 export interface Repetition extends Pick<Fate, "call" | "api" | "error"> {
-  /** What happened to the first output, which took effect all the same. A neighbour is another batch of its producer. */
+  /** The fate of the first output, which took effect all the same. A neighbour is another batch of its producer. */
   readonly event: "nothing" | "error" | "no-response" | "late-response" | "neighbour-failed";
   /** The event between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
   readonly between: keyof typeof CODES;

@@ -15,7 +15,7 @@ export interface Focus {
   readonly id?: string | undefined;
   readonly fromMs: number;
   readonly toMs: number;
-  /** Of two messages of one rank, the one that is nearer to any of these times comes first. */
+  /** The times of interest. Messages of equal rank are ordered by their distance to the nearest one. */
   readonly momentsMs: readonly number[];
   /** The last of the ranks that are quoted. */
   readonly lastRank: Rank;

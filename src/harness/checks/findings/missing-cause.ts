@@ -33,17 +33,16 @@ export function explainerOf(
     .map(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
   const unprovoked = groupBy(quiet.flat(), ({ fate }) => fate.lastSeen);
   const instead = areReplaced(trails, quiet.flat()) ? "next-record" : undefined;
-  const maxQuiet = quiet.reduce((max, { length }) => Math.max(max, length), 0);
-  // Where records also vanish without a fault, an exit must have cost more in a row, up to the end of their commit.
-  const isCostOfExit = (members: readonly Absentee[]): boolean =>
-    maxQuiet === 0 ||
-    (members.length > maxQuiet && !members.some(({ trail }) => isCommittedWithNext(trails, trail)));
+  // If records vanish more often without a fault than at an exit, some vanish at an exit by coincidence.
+  const areExitsToBlame =
+    series.filter(([, members]) => members.some(hasExited)).length >=
+    quiet.filter(({ length }) => length > 0).length;
   const models = new Map(
     series.map(([key, members]) => [
       key,
       // The loss of a record by the cluster says nothing about what the application did with its neighbours.
       members.find((each) => isProven(each) && each.known?.incident.kind !== "lost") ??
-        (isCostOfExit(members) ? members.find(hasExited) : undefined),
+        (areExitsToBlame ? members.find(hasExited) : undefined),
     ]),
   );
 
@@ -79,10 +78,6 @@ function isUneventful({ event, ending }: Fate): boolean {
 
 function hasExited({ fate }: Absentee): boolean {
   return fate.ending === "exited";
-}
-
-function isCommittedWithNext(trails: Trails, { source, next = -1 }: Trail): boolean {
-  return source?.commitMs !== undefined && source.commitMs === trails.fedRecordOf(next)?.commitMs;
 }
 
 /** Whether most of these records have a neighbour that has arrived more than once. */
