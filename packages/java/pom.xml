@@ -2,7 +2,8 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>dev.holdfast</groupId>
   <artifactId>holdfast-junit</artifactId>
-  <version>0.1.0</version>
+  <!-- `npm run artifacts` fills in the version of package.json. -->
+  <version>${revision}</version>
   <name>Holdfast for JUnit</name>
   <description>A JUnit extension that tells whether a Kafka application loses data</description>
   <licenses>

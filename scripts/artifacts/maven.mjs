@@ -30,12 +30,8 @@ export async function buildMavenRepository(context) {
 
 /** Builds a copy of the package, so that no class of an earlier build gets into the jar. */
 async function buildExtension(directory, version, platform) {
-  const pom = await readFile(join(PACKAGE, "pom.xml"), "utf8");
-  if (/<version>(.*?)</.exec(pom)[1] !== version) {
-    throw new BuildError(
-      `Set the version in ${PACKAGE}/pom.xml to ${version}, as in package.json.`,
-    );
-  }
+  const template = await readFile(join(PACKAGE, "pom.xml"), "utf8");
+  const pom = template.replace(/\$\{revision\}/, version);
   await cp(join(PACKAGE, "src/main"), join(directory, "src/main"), { recursive: true });
   await cp("LICENSE", join(directory, "src/main/resources/META-INF/LICENSE"));
   const name = `holdfast-junit-${version}`;

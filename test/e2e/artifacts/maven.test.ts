@@ -1,11 +1,13 @@
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { artifact, type CommandOptions, UserWithoutNode } from "./user.ts";
 
+const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { version: string };
+
 const TIMEOUT_MS = 600_000;
-const MAVEN_FLAGS = ["--batch-mode", "--no-transfer-progress"];
+const MAVEN_FLAGS = ["--batch-mode", "--no-transfer-progress", `-Drevision=${version}`];
 
 let user: UserWithoutNode;
 

@@ -20,7 +20,7 @@
     <dependency>
       <groupId>dev.holdfast</groupId>
       <artifactId>holdfast-junit</artifactId>
-      <version>0.1.0</version>
+      <version>${revision}</version>
       <scope>test</scope>
     </dependency>
     <!-- The package's own tests and the Spring example use JUnit 5. -->

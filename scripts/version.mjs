@@ -1,0 +1,23 @@
+// Run by `npm version X`, after it has changed package.json and before it commits. Builds read the version from
+// package.json. This script updates the text that users copy, and names the release in the changelog.
+import { readFileSync, writeFileSync } from "node:fs";
+
+const FILES_THAT_SHOW_THE_VERSION = [
+  "docs/testing/install.md",
+  "docs/testing/start-java.md",
+  "docs/testing/start-node.md",
+  "examples/spring-junit/pom.xml",
+];
+
+const { npm_old_version: previous, npm_new_version: version } = process.env;
+if (previous === undefined) throw new Error("No new version is set. Run: npm version X.Y.Z");
+
+const previousVersion = new RegExp(`(?<![\\d.])${previous.replaceAll(".", "\\.")}(?!\\d)`, "g");
+for (const file of FILES_THAT_SHOW_THE_VERSION) replaceIn(file, previousVersion, version);
+
+const today = new Date().toISOString().slice(0, 10);
+replaceIn("CHANGELOG.md", "## [Unreleased]", `$&\n\n## [${version}] - ${today}`);
+
+function replaceIn(file, pattern, replacement) {
+  writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement));
+}
