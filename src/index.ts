@@ -57,21 +57,11 @@ export type { StackFrame } from "./harness/checks/output/stack-frames.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type {
   DistinctFailure,
-  ExplorationProgress,
   FaultPoint,
   PointState,
 } from "./harness/report/exploration/types.ts";
-export type {
-  Part,
-  Reporter,
-  Reproduction,
-  RunDetails,
-  RunPhase,
-  RunProgress,
-  Shard,
-} from "./harness/report/reporter.ts";
+export type { Part, Reproduction, RunDetails, Shard } from "./harness/report/reporter.ts";
 export type { AcceptEntry, FindingSignature } from "./harness/timeline/accept-entry.ts";
-export type { LikelyFinding } from "./harness/checks/likely-findings.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { DependencyOptions } from "./harness/application/dependency-option.ts";
 export type { RequestStep } from "./harness/application/delivery/common/request-step.ts";
@@ -85,7 +75,6 @@ export type * from "./harness/faults/disk-faults.ts";
 export type { ScenarioName } from "./harness/faults/scenarios/table.ts";
 export type {
   ApplicationFaultKind,
-  Capability,
   TargetKind,
   ClusterFault,
   DependencyFaultKind,
@@ -109,28 +98,8 @@ export type {
   Until,
   Write,
 } from "./harness/faults/plan.ts";
-export type {
-  EarlyCommit,
-  FeedControl,
-  OutputView,
-  Removal,
-} from "./harness/faults/application.ts";
-export type { InputVariant } from "./harness/timeline/run-events.ts";
-export type {
-  ClusterOverview,
-  FailureOptions,
-  HeldCall,
-  HeldRequest,
-  HoldFate,
-  LastingFault,
-  PartitionLeader,
-  PartitionReplicas,
-  SessionSteps,
-  TopicCondition,
-  TopicOverview,
-  TriggerApi,
-} from "./harness/faults/target.ts";
-export type * from "./harness/faults/types.ts";
+export type { TopicCondition, TriggerApi } from "./harness/faults/target.ts";
+export type { ScenarioAim, ScenarioResult } from "./harness/faults/types.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,
@@ -142,7 +111,7 @@ export type {
 
 /**
  * Starts a cluster, runs a command against it under faults, and resolves with the report, as
- * `holdfast run` does. It prints nothing and handles no signal: pass `reporters` and `signal`.
+ * `holdfast run` does. It prints nothing and handles no signal: pass `signal` to end it early.
  *
  * Findings, and a command or scenario that fails, are in the report, whose `ok` is then false. It rejects
  * with {@link ClusterError} if an option is invalid or the cluster fails. No process outlives it.
@@ -159,8 +128,8 @@ export async function run(options: RunOptions): Promise<RunReport> {
 
 /**
  * Tries each kind of request that the application sends with each outcome that Kafka can give it, and shrinks every
- * failure to a minimal plan, as `holdfast explore` does. It prints nothing and handles no signal: pass `reporters`
- * and `signal`.
+ * failure to a minimal plan, as `holdfast explore` does. It prints nothing and handles no signal: pass `signal`
+ * to end it early.
  *
  * Failures are in the report, whose `ok` is then false. It rejects with {@link ClusterError} if an option is invalid.
  *
@@ -178,18 +147,6 @@ export async function explore(
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
   const explorer = await import("./harness/engine/explore/explore.ts");
   return explorer.explore(options);
-}
-
-/**
- * Combines the `report` directories of the shards of a run or an exploration into one report in `destination`, as
- * `holdfast merge` does. Rejects with {@link ClusterError} if a directory holds no such shard.
- */
-export async function merge(
-  directories: readonly string[],
-  destination: string,
-): Promise<RunReport> {
-  const explorer = await import("./harness/engine/explore/explore.ts");
-  return explorer.merge(directories, destination);
 }
 
 /**

@@ -1,7 +1,8 @@
 import { resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
-import { run, type RunOptions, type Scenario } from "../../src/index.ts";
+import type { Scenario } from "../../src/harness/faults/types.ts";
+import { run, type RunOptions } from "../../src/index.ts";
 import { APIS } from "../../src/protocol/apis.ts";
 import { SCENARIOS } from "../../src/harness/faults/scenarios/table.ts";
 import { kindsOf } from "../e2e/run/support.ts";
@@ -106,6 +107,7 @@ test("a lagging broker reports the former leader until it catches up", TIMEOUT, 
   await run({
     ...forwarder(),
     scenarios: { lag },
+    faults: ["lag"],
     reporters: [{ onBegin: ({ bootstrapServers }) => (addresses = bootstrapServers.split(",")) }],
   });
   expect(seen).toEqual(expected);
@@ -133,8 +135,8 @@ test("an interrupted run does not wait for the end of an outage", TIMEOUT, async
     ...forwarder(),
     nodes: 1,
     scenarios: { outage },
+    faults: ["outage"],
     outageMs: 3_600_000,
-    scenarioTimeoutMs: Infinity,
     signal: interrupted.signal,
   });
   expect(report.run.scenarios).toMatchObject([

@@ -102,8 +102,7 @@ export function addRunFlags(command: Command, { report, ...own }: OptionTable): 
 
 /** Builds `holdfast replay`. */
 export function replayCommand(): Command {
-  const { report, target, scenarios, config, security, headers, dependencies, schemaRegistry } =
-    RUN_OPTIONS;
+  const { report, target, config, security, headers, dependencies, schemaRegistry } = RUN_OPTIONS;
   const command = new Command("replay")
     .summary("Run a saved run's command again, under the same faults")
     .description(
@@ -121,7 +120,6 @@ export function replayCommand(): Command {
     ...TARGET_OPTIONS,
     target: { ...target, defaultHelp: "that of the saved run" },
     ...Object.fromEntries(timeLimits),
-    scenarios,
     config,
     security,
     headers,

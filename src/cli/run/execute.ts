@@ -12,7 +12,6 @@ import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
 import type { RequestStep } from "../../harness/application/delivery/common/request-step.ts";
 import { longFormOf } from "../../harness/application/dependency-option.ts";
 import { originOf } from "../../harness/application/location.ts";
-import { isModuleList } from "../../harness/engine/option-table/saving.ts";
 import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { type Replay, retargeted, withTimeLimits } from "../../harness/engine/replay.ts";
@@ -99,7 +98,6 @@ export async function replayInTerminal(
     ...restoredSecrets(saved, given),
     setup: omitted.includes("setup") ? (given.setup ?? rejectMissingSetup()) : undefined,
     report: replayDirectoryOf(directory, given.report),
-    scenarios: given.scenarios ?? saved.scenarios,
     schemaRegistry: given.schemaRegistry ?? saved.schemaRegistry,
     config: given.config === undefined ? saved.config : { ...saved.config, ...given.config },
     security:
@@ -136,8 +134,6 @@ function describeReplay(directory: string, options: RunOptions): string[] {
   }))
     for (const value of [values].flat())
       if (value !== undefined) lines.push(`With ${name}: ${value}`);
-  if (isModuleList(options.scenarios))
-    lines.push(`Loading scenarios: ${options.scenarios.join(", ")}`);
   if (options.kafkaHome !== undefined) lines.push(`Running Apache Kafka from ${options.kafkaHome}`);
   return lines;
 }
@@ -178,7 +174,7 @@ export async function runUntilSignal(
     if (!signal.aborted || error !== signal.reason) throw error;
     process.exitCode = signalExitCode();
   } finally {
-    // A user's scenario may have left a timer or a socket behind.
+    // A timer or a socket that is still open must not keep the command from exiting.
     exitAfterOutput();
   }
 }

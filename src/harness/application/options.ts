@@ -52,7 +52,7 @@ export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {
   /** Variables to add to the command's environment. They are not saved. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
-   * Where the command's output goes: with `"pipe"` to the reporters' `onOutput`, with `"inherit"` to this
+   * Where the command's output goes: with `"pipe"` only to the saved run, with `"inherit"` to this
    * process's stdout and stderr, and with `"stderr"` all to its stderr. The last two also pass on stdin to a
    * single instance, and so does `"stdin"`, which is otherwise like `"pipe"`. With several instances, each line starts with the name of its instance.
    * Default: `"pipe"`.

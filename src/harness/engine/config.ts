@@ -1,31 +1,26 @@
 // Turns the options of a run into its configuration: validated, with defaults, and with its files loaded.
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { resolve } from "node:path";
 import type * as z from "zod";
 import { randomBelow, SystemRandom } from "../../base/random.ts";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import { within } from "../../client/wait.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import { reportedNameOf } from "../faults/combinations/table.ts";
 import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
-import { parsePlan, parseScenarios } from "../faults/plan-schema.ts";
+import { parsePlan } from "../faults/plan-schema.ts";
 import type { Plan, PlanStep } from "../faults/plan.ts";
 import {
   checkAims,
-  SCENARIO_SETS,
   type Scenarios,
   selectScenarios,
   unknownScenario,
 } from "../faults/selection.ts";
 import { stepNameOf, unsupportedScenariosOf } from "../faults/target-limits.ts";
 import type { TargetInfo } from "../faults/target.ts";
-import type { Scenario, Situation } from "../faults/types.ts";
+import type { Situation } from "../faults/types.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
-import { isModuleList } from "./option-table/saving.ts";
 import type { RunOptions } from "./options.ts";
 import { checkPortPlaceholder, jobCountOf, newJob, sampleJob } from "./placeholders.ts";
 import { isService, mainCommandOf, processesOf, targetsOf } from "../application/processes/spec.ts";
@@ -54,7 +49,6 @@ export interface RunConfig extends Description {
   readonly target: TargetInfo;
   /** The names of the scenarios that the target cannot do. */
   readonly unsupportedScenarios: readonly string[];
-  /** The built-in scenarios and the user's. */
   readonly scenarios: Scenarios;
   readonly schedule: Schedule;
   /** Whether each pause lasts until all input has reached the sink, as `Plan.catchUp` asks of a service. */
@@ -126,7 +120,7 @@ export function checkOptions(subject: string, options: unknown): asserts options
   parse(subject, schema, options);
 }
 
-/** Throws INVALID_ARGUMENT if an option, the plan or a scenario is invalid. */
+/** Throws INVALID_ARGUMENT if an option or the plan is invalid. */
 export function configOf(options: RunOptions): RunConfig {
   checkOptions("run", options);
   checkPortPlaceholder(options);
@@ -135,12 +129,8 @@ export function configOf(options: RunOptions): RunConfig {
   const target = targetOf(options);
   const audit = { failOn: options.failOn, guarantee: options.guarantee };
   const situation = situationOf(description, target, audit);
-  const own = ownScenariosOf(options.scenarios ?? {});
-  const scenarios = withBuiltInScenarios(own, options);
-  const schedule = scheduleOf(
-    options,
-    own.map(([name]) => name),
-  );
+  const scenarios = new Map([...BUILT_IN_SCENARIOS, ...Object.entries(options.scenarios ?? {})]);
+  const schedule = scheduleOf(options);
   // This only validates the names. The members of a set depend on the application's traffic.
   if (schedule.kind === "rounds") selectScenarios(schedule.names, scenarios, situation);
   const requested = requestedStepsOf({ schedule, scenarios });
@@ -226,25 +216,7 @@ function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
   return isService && schedule.kind === "plan" && schedule.plan.catchUp === true;
 }
 
-function withBuiltInScenarios(
-  own: readonly [string, Scenario][],
-  { scenarioTimeoutMs = RUN_OPTIONS.scenarioTimeoutMs.default }: RunOptions,
-): Scenarios {
-  const scenarios = new Map(BUILT_IN_SCENARIOS);
-  for (const [name, scenario] of own) {
-    if (name.includes("/"))
-      throw invalid(
-        `run: the scenario name "${name}" has a "/", which is reserved for STATE/FAULT. Choose another name.`,
-      );
-    if (scenarios.has(name) || SCENARIO_SETS.has(name)) {
-      throw invalid(`run: the scenario name "${name}" is already in use. Choose another name.`);
-    }
-    scenarios.set(name, guarded(name, scenario, scenarioTimeoutMs));
-  }
-  return scenarios;
-}
-
-function scheduleOf(options: RunOptions, ownNames: readonly string[]): Schedule {
+function scheduleOf(options: RunOptions): Schedule {
   const { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) } = options;
   if (typeof plan === "string") {
     const value = readJsonFile(plan, "Pass a JSON file with a plan.");
@@ -256,12 +228,7 @@ function scheduleOf(options: RunOptions, ownNames: readonly string[]): Schedule 
       plan: withOutage(parsePlan("run: plan", plan), options),
       ...(options.lastFailed === true && { isLastFailed: true }),
     };
-  const names =
-    faults?.map(reportedNameOf) ??
-    (ownNames.length > 0
-      ? ownNames.filter((name) => options.skip?.includes(name) !== true)
-      : ["default"]);
-  return { kind: "rounds", names, seed };
+  return { kind: "rounds", names: faults?.map(reportedNameOf) ?? ["default"], seed };
 }
 
 /** Gives the option `outageMs` to the scenarios that have no value of their own. */
@@ -271,48 +238,6 @@ function withOutage(plan: Plan, { outageMs }: RunOptions): Plan {
     "scenario" in step ? { ...step, outageMs: step.outageMs ?? outageMs } : step,
   );
   return { ...plan, steps };
-}
-
-function ownScenariosOf(option: NonNullable<RunOptions["scenarios"]>): [string, Scenario][] {
-  if (!isModuleList(option)) return Object.entries(parseScenarios("run: scenarios", option));
-  return option.flatMap((file) => {
-    const entries = Object.entries(
-      parseScenarios(`${file}: default export`, defaultExportOf(file)),
-    );
-    if (entries.length > 0) return entries;
-    throw invalid(`${file} exports no scenario. Export an object with a scenario for each name.`);
-  });
-}
-
-/** Uses `require`, which also loads ES modules, because the library's CommonJS bundle has no `import()`. */
-function defaultExportOf(file: string): unknown {
-  try {
-    const exported: unknown = createRequire(import.meta.url)(resolve(file));
-    const { default: value = exported }: { readonly default?: unknown } = new Object(exported);
-    return value;
-  } catch (cause) {
-    const [reason] = messageOf(cause).split("\n");
-    throw invalid(`Cannot load scenarios from ${file}: ${reason}`, cause);
-  }
-}
-
-/** Gives a user's scenario a time limit. It holds the application's requests, so a hang would stall the run. */
-function guarded(name: string, scenario: Scenario, timeoutMs: number): Scenario {
-  const play: Scenario["play"] = async (run, request) => {
-    const playing = async (): Promise<true> => {
-      await scenario.play(run, request);
-      return true;
-    };
-    const hasFinished = await within(timeoutMs, playing()).catch((cause: unknown) => {
-      throw invalid(`The scenario "${name}" failed: ${messageOf(cause)}`, cause);
-    });
-    if (hasFinished) return;
-    throw new ClusterError(
-      "TIMEOUT",
-      `The scenario "${name}" did not finish within ${timeoutMs} ms. If it needs longer, raise --scenario-timeout (scenarioTimeoutMs).`,
-    );
-  };
-  return { ...scenario, play };
 }
 
 function invalid(message: string, cause?: unknown): ClusterError {

@@ -11,7 +11,7 @@ import type { AcceptEntry } from "../timeline/accept-entry.ts";
 export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {
   /**
    * The scenarios to inject in rounds, by name or as the sets `"default"`, `"all"` and `"none"`.
-   * Default: those of `scenarios` if there are any, or else `["default"]`.
+   * Default: `["default"]`.
    */
   readonly faults?: readonly string[] | undefined;
   /** The scenarios to leave out, because you accept their risk. The scope of a pass names them. */
@@ -22,18 +22,19 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly outageMs?: number | undefined;
   /** The steps to play once instead of rounds, or the path of a JSON file with them. It excludes `faults` and `seed`. */
   readonly plan?: Plan | string | undefined;
-  /** Scenarios of your own by name, or the paths of modules whose default export is such an object. */
-  readonly scenarios?: Readonly<Record<string, Scenario>> | readonly string[] | undefined;
+  /**
+   * Further scenarios that `faults` and `plan` can name, with which Holdfast's tests act at an exact moment of a run.
+   * @internal
+   */
+  readonly scenarios?: Readonly<Record<string, Scenario>> | undefined;
   /**
    * The number of clusters at a time, each with its own copy of the application. In the options that describe the
    * application, `{job}` is the number of a job, from 1 on, and `{port}` a free port. The copies must share no state,
    * so give each its own files, ports and database. Default: 1.
    */
   readonly jobs?: number | undefined;
-  /** The share of the scenarios or points to play. {@link merge} combines the shards. Default: all of them. */
+  /** The share of the scenarios or points to play. `holdfast merge` combines the shards. Default: all of them. */
   readonly shard?: Shard | undefined;
-  /** How long one of `scenarios` may play before it fails the run, in milliseconds. Default: 120,000. */
-  readonly scenarioTimeoutMs?: number | undefined;
   /**
    * Adds rounds of scenarios until this many milliseconds have passed since the first fault. `Infinity` goes
    * on until the command exits or `signal` aborts. Default: 0, which is one round.
@@ -58,6 +59,9 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly report?: string | undefined;
   /** The max size of the evidence in `report`. Evidence that is larger is not saved. Default: 256 MiB. */
   readonly maxEvidenceBytes?: number | undefined;
-  /** They receive the events of the run. Default: none. */
+  /**
+   * The receivers of the run's events, such as the terminal output of the command line.
+   * @internal
+   */
   readonly reporters?: readonly Reporter[] | undefined;
 }

@@ -5,7 +5,6 @@ import { parse } from "../../client/validate.ts";
 import { ACTION_NAMES } from "../../intercept/faults/actions.ts";
 import { reportedNameOf } from "./combinations/table.ts";
 import { actionVariants, selector } from "./fault-schemas.ts";
-import { CAPABILITIES } from "./faults.ts";
 import {
   type DependencyStep,
   type FaultStep,
@@ -16,7 +15,6 @@ import {
   type RequestFault,
   type ScenarioStep,
 } from "./plan.ts";
-import { STAGES } from "./selection.ts";
 import { problemOf } from "./plan-rules.ts";
 import {
   APPLICATION_FAULTS,
@@ -27,7 +25,6 @@ import {
   kindsOf,
 } from "./table.ts";
 import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
-import type { Scenario } from "./types.ts";
 
 const count = z.int32().min(0);
 const name = z.string().min(1);
@@ -188,41 +185,4 @@ export function parsePlan(subject: string, value: unknown): Plan {
   }
   const { catchUp } = plan;
   return { version: PLAN_VERSION, steps, ...(catchUp === undefined ? {} : { catchUp }) };
-}
-
-const functionOf = <T>() =>
-  z.custom<T>((value) => typeof value === "function", "must be a function");
-const predicate = functionOf<Scenario["appliesTo"]>();
-const condition = z.union([z.boolean(), predicate], "must be a boolean or a function");
-
-const scenarios = z.record(
-  name,
-  input({
-    apis: z.array(api).min(1),
-    needs: z.array(oneOf("capability", CAPABILITIES)),
-    isBrief: z.boolean().optional(),
-    description: z.string().optional(),
-    estimatedMs: z
-      .union(
-        [z.number().min(0), functionOf<(outageMs: number) => number>()],
-        "must be a number of milliseconds or a function",
-      )
-      .optional(),
-    isExplored: condition.optional(),
-    isDefault: condition.optional(),
-    isDefaultForTopic: functionOf<Scenario["isDefaultForTopic"]>().optional(),
-    isOnInput: z.boolean().optional(),
-    stage: z.enum(STAGES).optional(),
-    appliesTo: predicate.optional(),
-    play: functionOf<Scenario["play"]>(),
-  }),
-  "must be an object with a scenario for each name",
-);
-
-/** Validates a user's scenarios by name. Throws like `parsePlan`. */
-export function parseScenarios(
-  subject: string,
-  value: unknown,
-): Readonly<Record<string, Scenario>> {
-  return parse(subject, scenarios, value);
 }

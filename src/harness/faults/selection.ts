@@ -335,7 +335,6 @@ function scenarioProblemOf(
   if (scenario === undefined || isForSchemaRegistry(scenario)) return null;
   if ("state" in scenario && (scenario.fault.outcomes ?? endpoint) !== undefined)
     return endpointProblemOf(name, endpoint, aims);
-  // `isOnInput` alone does not imply a feed: a user's scenario may supply its own input.
   const needsFeed = scenario.isOnInput === true && scenario.appliesTo?.(situation) === false;
   return needsFeed && !situation.hasFeed
     ? `${name} needs a feed, but the run has none. Add --feed.`

@@ -129,29 +129,24 @@ describe("the library", () => {
   test.each([
     ["module", 'import { ClusterError, run } from "holdfast-kafka";'],
     ["commonjs", 'const { ClusterError, run } = require("holdfast-kafka");'],
-  ])(
-    "run() works from a %s, with a module of scenarios and saved reports",
-    async (type, header) => {
-      const scenarios = `export default { mine: { apis: ["Produce"], needs: [], play: async (run) => run.log("Played.") } };`;
-      await writeFile(join(project.directory, "scenarios.mjs"), scenarios);
-      await cp("test/e2e/run/sample-producer.mjs", join(installed, "examples/producer.mjs"));
-      const command = ["node", join(installed, "examples/producer.mjs"), "--count", "1"];
-      const options = { command, nodes: 1, scenarios: ["scenarios.mjs"], report: `report-${type}` };
-      const script = `${header}
+  ])("run() works from a %s, with a fault and saved reports", async (type, header) => {
+    await cp("test/e2e/run/sample-producer.mjs", join(installed, "examples/producer.mjs"));
+    const command = ["node", join(installed, "examples/producer.mjs"), "--count", "1"];
+    const options = { command, nodes: 1, faults: ["lost-ack"], report: `report-${type}` };
+    const script = `${header}
       Promise.all([run(${JSON.stringify(options)}), run({}).catch((error) => error)]).then(([report, error]) =>
-        console.log(report.ok, report.run.scenarios[0].steps[0], error instanceof ClusterError));`;
-      const output = await project.outputOf("node", [`--input-type=${type}`, "--eval", script]);
-      expect(output).toBe("true Played. true\n");
-      const audit = await project.outputOf("npx", [
-        "--no",
-        "holdfast-kafka",
-        "audit",
-        "--from",
-        options.report,
-      ]);
-      expect(audit).toContain("1 acknowledged");
-    },
-  );
+        console.log(report.ok, report.run.scenarios[0].name, error instanceof ClusterError));`;
+    const output = await project.outputOf("node", [`--input-type=${type}`, "--eval", script]);
+    expect(output).toBe("true lost-ack true\n");
+    const audit = await project.outputOf("npx", [
+      "--no",
+      "holdfast-kafka",
+      "audit",
+      "--from",
+      options.report,
+    ]);
+    expect(audit).toContain("1 acknowledged");
+  });
 
   test.each([
     ["vitest", "matcher.mts"],

@@ -2,7 +2,9 @@ import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
-import type { Reporter, RunOptions, Scenario } from "../../../src/index.ts";
+import type { Reporter } from "../../../src/harness/report/reporter.ts";
+import type { Scenario } from "../../../src/harness/faults/types.ts";
+import type { RunOptions } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { PRODUCER_WORDS, run, test } from "./support.ts";
 
@@ -100,7 +102,12 @@ describe.concurrent("run()", () => {
         scenario.log("Served.");
       },
     };
-    const options = { ...ONE_NODE, command, scenarios: { first: write, second: write } };
+    const options = {
+      ...ONE_NODE,
+      command,
+      scenarios: { first: write, second: write },
+      faults: ["first", "second"],
+    };
     const [once, repeated] = await Promise.all([run(options), run({ ...options, repeat: true })]);
     expect([once.verdict, once.doubts]).toMatchObject([
       "inconclusive",

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { Plan } from "../../../src/index.ts";
-import { holdfast, textWith, unwrapped } from "../../support/cli.ts";
+import { holdfast, textWith } from "../../support/cli.ts";
 import { PRODUCER, reportIn, test } from "./support.ts";
 
 /** Runs the command line in a folder with these files. */
@@ -12,11 +12,6 @@ async function runWith(folder: string, files: Readonly<Record<string, string>>, 
   const result = await holdfast(`run --topic orders --report out ${line}`, { folder });
   expect(result.stdout, result.stderr).toContain("Report: ");
   return { ...result, directory: join(folder, "out"), report: reportIn(join(folder, "out")) };
-}
-
-function moduleWith(play: string): Record<string, string> {
-  const scenario = `{ apis: ["Produce"], needs: ["requests", "processes"], async play(run, write) { ${play} } }`;
-  return { "mine.mjs": `export default { mine: ${scenario} };` };
 }
 
 describe.concurrent("holdfast run --plan", () => {
@@ -74,49 +69,4 @@ describe.concurrent("holdfast run --plan", () => {
     expect(stderr).toContain("drop-request: No request to aim at arrived.");
     expect(JSON.parse(readFileSync(join(directory, "plan.json"), "utf8"))).toEqual(plan);
   });
-});
-
-describe.concurrent("holdfast run --scenario", () => {
-  test("plays only the user's scenario", async ({ folder }) => {
-    const files = moduleWith(
-      'await run.failRequest(write, { action: "drop-response" }); run.log("Dropped.");',
-    );
-    const { code, report } = await runWith(
-      folder,
-      files,
-      `--seed 1 --scenario mine.mjs -- ${PRODUCER} --count 3`,
-    );
-    expect([code, report.run.faults]).toEqual([0, ["mine"]]);
-    expect(report.run.scenarios[0]).toEqual({
-      name: "mine",
-      metTraffic: true,
-      steps: ["Dropped."],
-    });
-    expect(report.findings).toMatchObject([{ kind: "duplicated", fault: { scenario: "mine" } }]);
-  });
-
-  test.for([
-    [
-      "throws",
-      "",
-      'await run.inject({ kind: "kill", nodes: ["all"] }); throw new Error("Oops");',
-      'The scenario "mine" failed: Oops',
-    ],
-    [
-      "hangs",
-      "--scenario-timeout 100ms ",
-      "await new Promise(() => setInterval(() => {}, 1000));",
-      'The scenario "mine" did not finish within 100 ms',
-    ],
-  ])(
-    "fails, restores the cluster and exits if the scenario %s",
-    async ([, options, play, failure], { folder }) => {
-      const line = `--seed 1 --scenario mine.mjs ${options}--service -- ${PRODUCER}`;
-      const { code, stdout, report } = await runWith(folder, moduleWith(play!), line);
-      expect([code, breakdownsIn(report)]).toEqual([1, [textWith(failure!)]]);
-      // A node that is still down would leave the evidence incomplete, which is a further doubt.
-      expect(report.doubts).toHaveLength(1);
-      expect(unwrapped(stdout)).toContain(`BROKEN: The faults could not be completed. ${failure}`);
-    },
-  );
 });

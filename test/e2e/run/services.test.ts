@@ -2,7 +2,9 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import type { RunOptions, RunPhase, Scenario } from "../../../src/index.ts";
+import type { RunPhase } from "../../../src/harness/report/reporter.ts";
+import type { Scenario } from "../../../src/harness/faults/types.ts";
+import type { RunOptions } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { textWith } from "../../support/cli.ts";
 import {
@@ -174,6 +176,7 @@ describe.concurrent("a sink command that worked at first is inconclusive, and no
       feed: `file:${input}`,
       expect: [`exec:if test -e ${broken}; then echo $$ >> ${pids}; ${failure}; fi; cat ${input}`],
       scenarios: { breakSink },
+      faults: ["breakSink"],
       recoveryTimeoutMs: 2_000,
     });
     expect(report).toMatchObject({ verdict: "inconclusive", findings: [] });

@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { aroundEach, onTestFinished, test as plainTest } from "vitest";
 import { formatSummary } from "../../../src/harness/report/summary.ts";
+import type { ExplorationDetails } from "../../../src/harness/report/exploration/types.ts";
 import {
   type AuditReport,
-  type ExplorationDetails,
   type FindingKind,
   run as plainRun,
   type RunOptions,

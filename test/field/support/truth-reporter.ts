@@ -1,6 +1,7 @@
 // Reads the truth of a run while its cluster is still up, and compares the report with it.
 import { appendFileSync, writeFileSync } from "node:fs";
-import type { FindingKind, Reporter, RunOptions, RunPhase, RunReport } from "../../../src/index.ts";
+import type { Reporter, RunPhase } from "../../../src/harness/report/reporter.ts";
+import type { FindingKind, RunOptions, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
 import { LineStore } from "./line-store.ts";
 import { startReading } from "./topic-reader.ts";

@@ -16,7 +16,6 @@ import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
 import { redactorOf, secretsOf } from "../secrets.ts";
 import { SCHEMA_KIT, schemasOf } from "../option-table/schema-kit.ts";
-import { isModuleList } from "../option-table/saving.ts";
 import { EXPLORE_OPTIONS } from "./option-table.ts";
 import type { ExploreOptions } from "./options.ts";
 import { stepsOfOutcome } from "../../faults/outcomes/catalogue.ts";
@@ -47,7 +46,7 @@ const schema = z.looseObject({
   plan: excluded("Pass it to run instead"),
   lastFailed: excluded("Replay one of its failures instead"),
   durationMs: excluded("Use budgetMs instead"),
-  stdio: excluded("Take the output with a reporter's onRun instead"),
+  stdio: excluded("Read evidence/output.log of a failure instead"),
 });
 
 /** Throws INVALID_ARGUMENT if an option is invalid. */
@@ -133,7 +132,6 @@ function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Finge
   const paths = [
     ...(options.compose ?? []),
     ...processesOf(options).flatMap(([, { command }]) => command),
-    ...(isModuleList(options.scenarios) ? options.scenarios : []),
   ].filter((path) => isProgramFile(path) && !outputs.includes(resolve(path)));
   const target = options.target === "holdfast" ? undefined : options.target;
   // Even a hash would expose a secret to guessing.

@@ -15,8 +15,6 @@ import type { ExploreOptions } from "./options.ts";
 import { reportOf } from "./report.ts";
 import { initialState, type State } from "./state.ts";
 
-export { merge } from "./shards.ts";
-
 const clock = new SystemClock();
 
 /** Tries the fault points of an application, and resolves with the report. src/index.ts documents it. */

@@ -210,7 +210,7 @@ export const PLAN_OPTIONS = {
     type: values.names,
     flag: "--faults <names>",
     help: `The steps to play: STATE/FAULT, the names in docs/testing/scenarios.md, or a set: ${[...SCENARIO_SETS.keys()].join(", ")}`,
-    defaultHelp: "those of --scenario, or else default",
+    defaultHelp: "default",
     overrides: ["plan"],
     save: save.never,
   },
@@ -255,13 +255,6 @@ export const PLAN_OPTIONS = {
 
 /** The time limits of a run. They depend on the speed of the machine, so a replay takes them too. */
 export const TIME_LIMIT_OPTIONS = {
-  scenarioTimeoutMs: {
-    type: values.duration,
-    flag: "--scenario-timeout <time>",
-    help: "How long a scenario of your own may take",
-    default: 120_000,
-    save: save.asIs,
-  },
   startTimeoutMs: {
     type: values.duration,
     flag: "--start-timeout <time>",
@@ -328,17 +321,8 @@ export const FAULT_OPTIONS = {
     save: save.asIs,
   },
   scenarios: {
-    type: {
-      ...values.texts,
-      schema: (kit: SchemaKit) =>
-        kit.z.union(
-          [values.texts.schema(kit), values.objectOf<Record<string, Scenario>>(kit)],
-          "must be scenarios by name, or a list of paths",
-        ),
-    },
-    flag: "--scenario <file>",
-    help: "Load scenarios of your own from this JavaScript module",
-    save: save.modulesOnly,
+    type: { schema: (kit: SchemaKit) => values.objectOf<Record<string, Scenario>>(kit) },
+    save: save.withheld,
   },
   ...TIME_LIMIT_OPTIONS,
 };

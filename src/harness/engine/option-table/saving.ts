@@ -24,12 +24,6 @@ export function withheld(_value: unknown, withhold: Withhold): undefined {
   return undefined;
 }
 
-export function modulesOnly(scenarios: Value<"scenarios">, withhold: Withhold) {
-  if (isModuleList(scenarios)) return scenarios;
-  withhold(" (functions)");
-  return undefined;
-}
-
 export function withoutEnv(processes: Value<"processes">, withhold: Withhold): Value<"processes"> {
   return Object.fromEntries(
     Object.entries(processes).map(([name, { env, ...rest }]) => {
@@ -89,11 +83,6 @@ export function withoutPasswords(security: Value<"security">, withhold: Withhold
   if (users === undefined || Array.isArray(users)) return security;
   withhold(".users (passwords)");
   return { ...security, users: Object.keys(users) };
-}
-
-/** Whether the option `scenarios` lists modules. */
-export function isModuleList(scenarios: RunOptions["scenarios"]): scenarios is readonly string[] {
-  return Array.isArray(scenarios);
 }
 
 function entriesWhere<T>(

@@ -97,7 +97,7 @@ export class Recovery {
     return state === "recovered";
   }
 
-  /** A timeline has one wait at a time, so those that a user's scenario begins together are queued. */
+  /** A timeline has one wait at a time, so those that begin together are queued. */
   #wait(goal: WaitGoal, signal: AbortSignal, hooks: WaitHooks = {}): Promise<WaitStatus> {
     const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, hooks));
     this.#lastWait = wait.catch(ignore);

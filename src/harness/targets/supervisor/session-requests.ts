@@ -197,7 +197,6 @@ export class SessionRequests {
     return false;
   }
 
-  /** A user's scenario supplies the action, so the rule is validated like the input of the control API. */
   #reserve(rule: object): Promise<ReservedFault> {
     return this.#dependencies.reserveFault(parseInput("injectRequestFault", rule));
   }

@@ -1,5 +1,4 @@
 import { SystemClock } from "../../../base/clock.ts";
-import { ClusterError } from "../../../client/errors.ts";
 import { Deadline, DEFAULT_TIMEOUT_MS, Pending, sleep } from "../../../client/wait.ts";
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
@@ -141,16 +140,8 @@ export class ClusterSession implements TargetSession {
     return this.#requests.waitFor(request, event);
   }
 
-  /** A user's scenario supplies the fault, so it is validated like the input of the control API. */
   async inject(fault: ClusterFault): Promise<void> {
     const { kind, ...input } = fault;
-    if (!Object.hasOwn(CLUSTER_FAULTS, kind)) {
-      const choices = Object.keys(CLUSTER_FAULTS).join(", ");
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `inject: unknown kind ${JSON.stringify(kind)}; the choices are ${choices}`,
-      );
-    }
     this.#needsRecovery ||= disturbsNodes(fault);
     if (kind === "rebalance") return this.#rebalance(parseInput("rebalance", input).group);
     if (kind === "disk-fault") {

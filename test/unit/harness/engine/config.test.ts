@@ -57,20 +57,14 @@ describe("the options of run()", () => {
     [{ ledger: false }, "the audit needs the ledger"],
     [{ reporters: ["html"] }, "must be an object with methods"],
     [{ signal: {} }, "must be an AbortSignal"],
-    [{ scenarios: ["missing.mjs"] }, "Cannot load scenarios from missing.mjs"],
-    [{ scenarios: { mine: { ...mine, play: 1 } } }, "mine.play: must be a function"],
-    [{ scenarios: { "lost-ack": mine } }, '"lost-ack" is already in use'],
     [{ skip: ["lost-akc"] }, 'Unknown scenario "lost-akc" in --skip'],
     [{ skip: ["lost-ack"], faults: ["lost-ack"] }, "--skip leaves out lost-ack, but --faults"],
-    [{ scenarios: { "team/mine": mine } }, "reserved for STATE/FAULT"],
-    [{ scenarios: { all: mine } }, '"all" is already in use'],
   ])("reject %j", ([options, message]) => {
     expect(() => configOf({ command, ...options })).toThrow(message);
   });
 
   test.for<[Partial<RunOptions>, string[]]>([
     [{}, ["default"]],
-    [{ scenarios: { mine } }, ["mine"]],
     [{ scenarios: { mine }, faults: ["lost-ack", "mine"] }, ["lost-ack", "mine"]],
   ])("select the scenarios of %j", ([options, names]) => {
     expect(configOf({ command, ...options }).schedule).toMatchObject({ kind: "rounds", names });

@@ -132,7 +132,7 @@ test("given time limits replace the saved ones, also in the step that waits for 
   const step = { scenario: "lost-ack", timeoutMs: 1_000 };
   const plan = { version: 1, steps: [step, step] } as const;
   const saved = { command, plan, startTimeoutMs: 1_000, recoveryTimeoutMs: 2_000 };
-  const given = { startTimeoutMs: 7_000, commandTimeoutMs: 8_000, scenarioTimeoutMs: 9_000 };
+  const given = { startTimeoutMs: 7_000, commandTimeoutMs: 8_000 };
   expect(withTimeLimits(saved, { report: "out" })).toEqual(saved);
   expect(withTimeLimits(saved, given)).toEqual({
     ...saved,

@@ -142,7 +142,7 @@ describe("the saved options", () => {
       },
       omitted: [
         "env",
-        "scenarios (functions)",
+        "scenarios",
         "security.users (passwords)",
         "config ssl.key.password",
         "nodes[0].config listener.name.x.ssl.keystore.key",

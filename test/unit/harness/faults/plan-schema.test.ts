@@ -5,9 +5,9 @@ import {
   FAULT_NAMES,
   STATE_NAMES,
 } from "../../../../src/harness/faults/combinations/table.ts";
-import { SCENARIO_NAMES, SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
+import { SCENARIO_NAMES } from "../../../../src/harness/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
-import { parsePlan, parseScenarios } from "../../../../src/harness/faults/plan-schema.ts";
+import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
 
 const guide = readFileSync("docs/testing/plans.md", "utf8");
 const write = { operation: "Produce" };
@@ -106,16 +106,6 @@ describe("parsePlan", () => {
       "plan.json: the plan has version 2, but this Holdfast reads only version 1. Upgrade Holdfast.",
     );
   });
-});
-
-test("parseScenarios names the scenario and the property at fault", () => {
-  expect(() => parseScenarios("own.mjs", { mine: { apis: ["Produce"], needs: [] } })).toThrow(
-    "own.mjs: mine.play: must be a function",
-  );
-});
-
-test("parseScenarios accepts every property that a built-in scenario has", () => {
-  expect(parseScenarios("own.mjs", SCENARIOS)).toEqual(SCENARIOS);
 });
 
 test("the guides list every fault and every scenario", () => {
