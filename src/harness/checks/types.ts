@@ -1,7 +1,7 @@
 import type { FaultKind } from "../faults/faults.ts";
 import type { Library } from "./cause.ts";
 
-/** The kinds of finding, in the order in which a report lists them. docs/testing/findings.md defines each. */
+/** The kinds of finding, in the order in which a report lists them. docs/reference/findings.md defines each. */
 export const FINDING_KINDS = [
   "missing",
   "wrong-output",

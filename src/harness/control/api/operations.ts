@@ -54,7 +54,7 @@ export interface Operation {
   readonly commandDefaults?: Readonly<Record<string, string | number>>;
   /** Whether the route also responds to GET, for curl and browsers. Only for a query without input or secrets. */
   readonly allowsGet?: boolean;
-  /** A valid input, for docs/testing/control-api.md. Required unless `{}` is valid. */
+  /** A valid input, for docs/reference/control-api.md. Required unless `{}` is valid. */
   readonly example?: object;
 }
 

@@ -9,7 +9,7 @@ import { type HttpServer, inputOf, PUBLIC_ROUTE, startHttpServer } from "./http.
 import { openApiDocument } from "./openapi.ts";
 
 /**
- * Serves `operations` over HTTP (docs/testing/control-api.md). Rejects with INVALID_ARGUMENT if the
+ * Serves `operations` over HTTP (docs/reference/control-api.md). Rejects with INVALID_ARGUMENT if the
  * address is not a loopback address and there is no token, and with START_FAILED if it cannot be bound.
  */
 export async function startControlServer(

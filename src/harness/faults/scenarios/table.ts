@@ -14,7 +14,7 @@ import * as writes from "./writes.ts";
 /**
  * The scenarios that are a sequence of their own, and not a state with a fault. A first round plays them in this order,
  * except for `DEFAULT_ORDER`.
- * docs/testing/scenarios.md says what each exposes.
+ * docs/reference/scenarios.md says what each exposes.
  */
 export const SCENARIOS = {
   "lost-ack": writes.LOST_ACK,

@@ -108,11 +108,11 @@ describe("parsePlan", () => {
   });
 });
 
-test("the guides list every fault and every scenario", () => {
+test("the reference lists every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
-    names.filter((name) => !page.includes(`\`${name}\``));
-  expect(missingIn(guide, Object.keys(CLUSTER_FAULTS))).toEqual([]);
+    names.filter((name) => !readFileSync(page, "utf8").includes(`\`${name}\``));
+  expect(missingIn("docs/reference/faults.md", Object.keys(CLUSTER_FAULTS))).toEqual([]);
   const names = [...SCENARIO_NAMES, ...STATE_NAMES, ...FAULT_NAMES, ...COMBINATIONS.keys()];
   const withoutPairs = names.filter((name) => !name.includes("/"));
-  expect(missingIn(readFileSync("docs/testing/scenarios.md", "utf8"), withoutPairs)).toEqual([]);
+  expect(missingIn("docs/reference/scenarios.md", withoutPairs)).toEqual([]);
 });

@@ -11,7 +11,7 @@ import type { ClusterFault } from "../../../../../src/harness/faults/faults.ts";
 import { parsePlan } from "../../../../../src/harness/faults/plan-schema.ts";
 import { PLAN_VERSION } from "../../../../../src/harness/faults/plan.ts";
 
-const GUIDE = "docs/testing/control-api.md";
+const PAGE = "docs/reference/control-api.md";
 const GENERATED_TABLE = /(?<=with UPDATE=1\. -->\n)[^]*(?=<!-- End of the generated table)/;
 
 const nodes = [1, "controller"] as const;
@@ -65,18 +65,18 @@ test.each(OPERATION_NAMES)("%s has a valid example, and describes each property"
   expect(fieldsOf(input).filter(({ description }) => description === "")).toEqual([]);
 });
 
-test("the guide lists the operations", () => {
+test("the reference lists the operations", () => {
   const rows = OPERATION_NAMES.map((name) => {
     const { summary, example, allowsGet = false } = OPERATIONS[name];
     const input = example === undefined ? "" : `\`${JSON.stringify(example)}\``;
     return `| \`${kebabCase(name)}\`${allowsGet ? " (also with GET)" : ""} | ${summary} | ${input} |`;
   });
   const table = ["| Operation | Effect | Example input |", "| --- | --- | --- |", ...rows];
-  const page = readFileSync(GUIDE, "utf8").replace(
+  const page = readFileSync(PAGE, "utf8").replace(
     GENERATED_TABLE,
     () => `\n${table.join("\n")}\n\n`,
   );
-  if (process.env["UPDATE"] === "1") writeFileSync(GUIDE, page);
+  if (process.env["UPDATE"] === "1") writeFileSync(PAGE, page);
   expect(page).toMatch(GENERATED_TABLE);
-  expect(readFileSync(GUIDE, "utf8")).toBe(page);
+  expect(readFileSync(PAGE, "utf8")).toBe(page);
 });
