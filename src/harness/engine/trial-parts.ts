@@ -101,7 +101,7 @@ export function partsOf(
 ): TrialParts {
   const { config, owned } = cluster;
   const { timeline, announcer } = outputs;
-  const { traffic, deliveries, liveness } = outputs.views;
+  const { liveness } = outputs.views;
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
@@ -109,7 +109,8 @@ export function partsOf(
   const operator = operatorOf(cluster, { application, tracker, state, notify });
   const recovery = new Recovery(state, liveness, operator);
   if (config.situation.isService) announceTimeout(outputs);
-  const { sink, survivesKill } = config.situation;
+  // This reader takes the entries of `accept` from the first event.
+  const likely = likelyFindingsOf(cluster, outputs);
   timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
     {
@@ -117,15 +118,15 @@ export function partsOf(
       state,
       recovery,
       strategy,
-      likely: likelyFindingsOf(cluster, outputs),
+      likely,
       waitForCheck: (signal) => waitForCheck({ state, tracker, recovery }, signal),
       target: aimedAt(state, owned.target),
       application: {
         ...withDraining(application.control, tracker),
         dependencies: dependencies.control,
         schemaRegistry,
-        output: sink === null ? undefined : timeline.follow(new EarlyCommits(deliveries, traffic)),
-        survivesKill,
+        output: earlyCommitsOf(cluster, outputs),
+        survivesKill: config.situation.survivesKill,
         soleBootstrapNode: soleBootstrapNodeOf(config, owned.cluster.nodes),
         warn: notify,
       },
@@ -166,6 +167,14 @@ function announceTimeout({ timeline, announcer, views: { liveness } }: TrialOutp
       announcer.reporters.emit((each) => each.onRecoveryTimeout?.(announcedMs));
     },
   });
+}
+
+function earlyCommitsOf(
+  { config }: TrialCluster,
+  { timeline, views }: TrialOutputs,
+): EarlyCommits | undefined {
+  if (config.situation.sink === null) return undefined;
+  return timeline.follow(new EarlyCommits(views.deliveries, views.traffic));
 }
 
 function likelyFindingsOf(

@@ -19,7 +19,7 @@ test(
   { timeout: 600_000 },
   async ({ folder }) => {
     const run = async (flags: string) => {
-      const { code, stdout } = await holdfast(`run ${flags}`, { folder });
+      const { code, stdout, stderr } = await holdfast(`run ${flags}`, { folder });
       const { findings, coverage } = reportIn(join(folder, "holdfast-report"));
       const stepsOf = (severity: Severity) => [
         ...new Set(
@@ -29,6 +29,7 @@ test(
       return {
         code,
         stdout,
+        stderr,
         hit: coverage?.hit,
         failed: stepsOf("error"),
         accepted: stepsOf("accepted"),
@@ -54,5 +55,6 @@ test(
     const last = await run(`--seed 5 -- ${NOTIFIER} --fixed`);
     expect(last).toMatchObject({ code: 0, failed: [], accepted });
     expect(last.stdout).toContain("PASSED: No error other than the accepted findings");
+    expect(last.stderr).not.toContain("Likely finding");
   },
 );
