@@ -24,7 +24,7 @@ function filesIn(folder: string): string[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
     if (!entry.isDirectory()) return [path];
-    return ["node_modules", "software"].includes(entry.name) ? [] : filesIn(path);
+    return [".venv", "node_modules", "software"].includes(entry.name) ? [] : filesIn(path);
   });
 }
 

@@ -1,0 +1,33 @@
+// Runs each reproduction as a maintainer would: from a copy of its folder, on a new Apache Kafka broker.
+import { cp, readdir } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { expect, test } from "vitest";
+import { withTemporaryFolder } from "../support/broker-process.ts";
+import { KafkaProcess } from "../support/kafka-process.ts";
+import { runProgram } from "../support/programs.ts";
+
+const BUGS = "test/field/bugs";
+/** The folders into which an earlier run by hand has installed dependencies. */
+const INSTALLED = [".venv", "node_modules", "target"];
+
+const names = (await readdir(BUGS, { withFileTypes: true }))
+  .filter((entry) => entry.isDirectory())
+  .map((entry) => entry.name);
+
+test.each(names)("%s shows its bug on Apache Kafka", (name) =>
+  withTemporaryFolder(async (folder) => {
+    const kafka = await KafkaProcess.create({ folder: join(folder, "kafka") });
+    await cp(join(BUGS, name), join(folder, name), {
+      recursive: true,
+      filter: (path) => !INSTALLED.includes(basename(path)),
+    });
+
+    const { exitCode, stdout, stderr } = await runProgram("env", [
+      `BOOTSTRAP_SERVERS=${kafka.bootstrap}`,
+      join(folder, name, "run.sh"),
+    ]);
+
+    expect(exitCode, stdout + stderr).toBe(1);
+    expect(stdout.trimEnd().split("\n").at(-1)).toMatch(/^BUG: /);
+  }),
+);
