@@ -160,7 +160,11 @@ export class Exploration {
     if (verdict === "passed") {
       // A file that a run changes, such as a database, is not a part of the program.
       state.fingerprint = withoutChangedFiles(state.fingerprint);
-      state.survey = reader.surveyOf(this.#config.run, result.capabilities);
+      state.survey = reader.surveyOf(
+        this.#config.run,
+        result.capabilities,
+        state.settings.names ?? [],
+      );
       this.#search.update();
     } else if (verdict === "failed") {
       state.end = "failed-without-faults";

@@ -185,9 +185,11 @@ export class SurveyReader implements EventReader {
     (event.request.timestampMs < this.#stopMs ? this.#running : this.#stopping).add(event.request);
   }
 
+  /** A scenario that the user has `named` is included even if an exploration leaves it out by default. */
   surveyOf(
     { situation, scenarios, skip, outageMs = DEFAULT_OUTAGE_MS }: RunConfig,
     ofTarget: readonly Capability[],
+    named: readonly string[],
   ): Survey {
     const capabilities: Capability[] = [...ofTarget, "application"];
     const steady = this.#running.steady(this.#traffic);
@@ -205,7 +207,8 @@ export class SurveyReader implements EventReader {
             apis.length === 0 || steady.some(({ traits }) => apis.includes(traits.api)),
         )
         .filter(([name]) => !skip.includes(name))
-        .filter(([, scenario]) => isExplored(scenario, situation))
+        .filter(([, { appliesTo }]) => appliesTo?.(situation) !== false)
+        .filter(([name, scenario]) => named.includes(name) || isExplored(scenario, situation))
         .flatMap(([name, scenario]) => stepsOf(name, scenario, this.#traffic, situation, outagesMs))
         .filter(
           ({ isOptional, endpoint }) =>
@@ -215,13 +218,8 @@ export class SurveyReader implements EventReader {
   }
 }
 
-function isExplored(
-  { appliesTo, isExplored: option = true }: AnyScenario,
-  situation: Situation,
-): boolean {
-  return (
-    appliesTo?.(situation) !== false && (typeof option === "boolean" ? option : option(situation))
-  );
+function isExplored({ isExplored: option = true }: AnyScenario, situation: Situation): boolean {
+  return typeof option === "boolean" ? option : option(situation);
 }
 
 /** Returns the outages that end just past each timeout which a client has announced, and past Java's delivery timeout. */

@@ -368,3 +368,8 @@ test.for([
     );
   },
 );
+
+test("plays a scenario that it leaves out by default, if the user names it", async () => {
+  const { report } = await exploreModel({}, { faults: ["lost-ack"] });
+  expect(report.exploration.points).toMatchObject([{ outcome: "lost-ack", state: "survived" }]);
+});
