@@ -63,10 +63,10 @@ export function faultBehindCall({ cluster }: Evidence, call: Call): LedgerFault 
   if (call.fault === null) return null;
   const fits = (fault: LedgerFault): boolean =>
     isDependencyFault(fault) && !(isDelayed(call) && fault.kind === "dependency-error");
-  return (
-    cluster.faults.find((fault) => fits(fault) && overlaps(fault, call.startMs, call.timeMs)) ??
-    null
-  );
+  const isAwaited = (fault: LedgerFault): boolean =>
+    call.fault === "stall" && isOnApplication(fault) && fault.startMs < call.timeMs;
+  const faults = cluster.faults.filter((fault) => overlaps(fault, call.startMs, call.timeMs));
+  return faults.find(fits) ?? faults.findLast(isAwaited) ?? null;
 }
 
 /** A fault is recorded just after its first effect. */

@@ -167,6 +167,26 @@ describe("a missing id", () => {
   });
 });
 
+test("a missing id whose call was held for a shutdown names that shutdown as its fault", async () => {
+  const [script, scenario] = [new Script(), "stopping/dependency-error"];
+  script.send(IDS, { clientId: FEED_CLIENT_ID });
+  script.join();
+  script.fetch(0, 3);
+  const startMs = script.nowMs;
+  script.fault("application-restart", [], { scenario, durationMs: 1_000 });
+  script.wait(700);
+  script.commit(4);
+  const call: Call = {
+    ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
+    ...{ inputs: [1], clientPort: 1, startMs, timeMs: startMs + 200 },
+    ...{ status: null, fault: "stall", effect: "none" },
+  };
+
+  const { findings } = await script.audit({ runEvents: [...delivered([0, 2, 3]).runEvents, call] });
+
+  expect(findings).toMatchObject([{ causeCode: "committed-after-error", fault: { scenario } }]);
+});
+
 describe("a missing id whose client has disconnected from a hung call", () => {
   /** The call hangs from 0 to 12 s. The process gets SIGTERM, or its group rebalances, from 1 to 6 s. A later commit follows a redelivery. */
   async function pairOf(
