@@ -84,6 +84,12 @@ export default defineConfig({
         include: ["test/e2e/docs/starts.test.ts"],
         globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"],
       }),
+      project("e2e/docs", {
+        ...SERIAL,
+        name: "tutorial",
+        include: ["test/e2e/docs/tutorial.test.ts"],
+        globalSetup: [BUILD],
+      }),
       project("e2e/monitoring", {
         ...SERIAL,
         globalSetup: [BUILD, "test/e2e/monitoring/install.ts"],

@@ -213,6 +213,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job(
     "distribution",
     suite("artifacts", { needs: ["kafka", "go"] }),
+    suite("tutorial"),
     suite("readme", { needs: ["kafka", "docker"] }),
     suite("starts", { needs: ["kafka"] }),
     program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba"),
