@@ -2,18 +2,19 @@ import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
-import { type CodeBlock, codeBlocksOf } from "../../support/markdown.ts";
+import { codeBlocksOf } from "../../support/markdown.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";
+import { expectExcerpts } from "./excerpts.ts";
 import { follow } from "./follow.ts";
 
-// Runs every command of the README in a copy of the repository, and compares its output with the page. Only ports and
+// Runs every code block of the README in a copy of the repository, and compares its output with the page. Only ports and
 // names are replaced, so that a developer's own cluster is left alone. test/unit/docs.test.ts checks the links.
 
 const blocks = codeBlocksOf("README.md");
 const blocksIn = (name: string) => blocks.filter(({ language }) => language === name);
-const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
-const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
+const [start, fail, fix, kill, powerLoss] = blocksIn("sh");
+const [failOutput, fixOutput, killOutput, powerLossOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
 /** Two default runs of a service, of which one waits for records that never arrive. */
@@ -37,7 +38,7 @@ afterAll(() => rm(checkout, { recursive: true, force: true }));
 
 test("the README has no other commands than those below", () => {
   const languages = blocks.map(({ language }) => language).join(" ");
-  expect(languages).toBe("sh sh text sh text js sh text sh text");
+  expect(languages).toBe("sh js sh text sh text sh text sh text");
   expect(otherCommands).toEqual([]);
 });
 
@@ -83,15 +84,3 @@ test("the kafkajs service loses records as shown, and passes with the fix", TWO_
   expectExcerpts(await follow([fail!], checkout), failOutput!);
   expectExcerpts(await follow([fix!], checkout), fixOutput!);
 });
-
-/** Expects each line of a block in the output, apart from its numbers. "…" stands for omitted text. */
-function expectExcerpts(output: string, shown: CodeBlock): void {
-  for (const excerpt of shown.text.split(/[\n…]/)) {
-    expect(withoutNumbers(output)).toContain(withoutNumbers(excerpt).trim());
-  }
-}
-
-/** Hides what differs between two runs: times, ids, offsets, nodes and counts. */
-function withoutNumbers(text: string): string {
-  return text.replace(/ *\d+([.,]\d+)*/g, " N").replaceAll("records", "record");
-}
