@@ -4,7 +4,7 @@ import { describe, expect } from "vitest";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { Reporter } from "../../../src/harness/report/reporter.ts";
 import type { Scenario } from "../../../src/harness/faults/types.ts";
-import type { RunOptions } from "../../../src/index.ts";
+import { ClusterError, type RunOptions } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { PRODUCER_WORDS, run, test } from "./support.ts";
 
@@ -89,6 +89,27 @@ describe.concurrent("run()", () => {
     // On a busy machine, even the producer may not have connected in time.
     expect(breakdownsIn(report)).toEqual([textWith(new RegExp(`${failure}|never connected`))]);
     expect(report.verdict).toBe("inconclusive");
+  });
+
+  test("restores the cluster, and reports a broken run, if a scenario fails", async () => {
+    const failing: Scenario = {
+      apis: ["Produce"],
+      needs: ["processes"],
+      async play(scenario) {
+        await scenario.inject({ kind: "kill", nodes: ["all"] });
+        throw new ClusterError("TIMEOUT", "Oops");
+      },
+    };
+    const report = await run({
+      topics: ONE_NODE.topics,
+      command: PRODUCER_WORDS,
+      service: true,
+      scenarios: { failing },
+      faults: ["failing"],
+    });
+    expect(breakdownsIn(report)).toEqual([textWith("The faults could not be completed. Oops")]);
+    // A node that is still down would leave the evidence incomplete, which is a further doubt.
+    expect(report.doubts).toHaveLength(1);
   });
 
   test("is inconclusive if a command ends before a fault, and passes with repeat", async () => {
