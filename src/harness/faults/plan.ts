@@ -26,7 +26,7 @@ export interface Plan {
 /** A step of a {@link Plan}: a named scenario, or one fault. */
 export type PlanStep = ScenarioStep | FaultStep | DependencyStep;
 
-/** A step that plays a scenario: `STATE/FAULT`, a built-in name, or one of the user's. It waits 6 seconds for a request by default. */
+/** A step that plays a scenario: `STATE/FAULT` or a built-in name. It waits 6 seconds for a request by default. */
 export interface ScenarioStep extends ScenarioAim {
   readonly scenario: string;
   /** How long the fault of a `STATE/FAULT` step lasts, or the state in which it comes. Default: the step's own. */

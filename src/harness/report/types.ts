@@ -8,8 +8,8 @@ import type { StackFrame } from "../checks/output/stack-frames.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
-// The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it. Its codes
-// are stable. Its sentences are for people, and may change.
+// The result of an audit. It is plain JSON: `cluster.audit()` returns it, and report.json contains it.
+// docs/reference/stability.md lists the fields that are stable.
 
 /** The verdict on an application, from what the brokers saw and what their logs hold in the end. */
 export interface AuditReport {

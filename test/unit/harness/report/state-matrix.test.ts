@@ -90,7 +90,7 @@ test("in a split run, the part that has played a step decides", () => {
   expect(renderHtml(whole)).toContain('href="#finding-2">✕ failed');
 });
 
-test("escapes the name of a user's scenario, and an audit without a run has no table", () => {
+test("escapes the name of a scenario, and an audit without a run has no table", () => {
   expect(renderHtml(runOf([HOSTILE]))).not.toContain("<img");
   expect(renderHtml(auditReport())).not.toContain("States and faults");
 });
