@@ -89,12 +89,14 @@ const OUTCOMES: Readonly<Record<CellFaultKind, (state: State, fault: CellFault) 
     return isAlone ? { ...outcome, availability: "continues" } : outcome;
   },
   "leader-pause": (state) => withoutLeader(state, ISOLATION),
+  // Any write shows that the log directory is full, so a leader resigns even if it gets none itself.
   "full-disk": afterResignation,
   // The unsynced data counts as lost (rule `fsync-failure-is-final`).
   "fsync-error": (state) => withoutLeader(state, POWER_LOSS),
   "bit-flip": afterCorruption,
   "slow-disk": (state, { variant }) => {
-    if (variant === "short" && acceptsWrites(state)) return noLoss("continues");
+    if (!acceptsWrites(state)) return noLoss("stops");
+    if (variant === "short") return noLoss("continues");
     // Kafka's leader keeps its role. Holdfast's resigns (rule `resign-on-disk-failure`), and by then
     // its followers have had seconds to replicate everything that it wrote.
     return noLoss(state.profile === "kafka" ? "stops" : afterResignation(state).availability);
@@ -137,7 +139,6 @@ function withoutLeader(state: State, { losesUnsynced, isIsolated }: LeaderLoss):
  * Predicts the outcome when the leader resigns but stays up. This never causes an unclean election.
  */
 function afterResignation(state: State): Expectation {
-  if (!acceptsWrites(state)) return noLoss("stops");
   const config = { ...state.config, isUncleanElectionEnabled: false };
   return withoutLeader({ ...state, config }, CLEAN_STOP);
 }
@@ -155,8 +156,8 @@ function afterPreferredElection(state: State): Expectation {
 }
 
 /**
- * Whether the leader accepts writes. Below min ISR it rejects acks=all, so no write can hit a disk
- * fault.
+ * Whether the leader accepts writes. Below min ISR it rejects acks=all, so none of its writes can
+ * stall.
  */
 function acceptsWrites({ config: { acks, minInsyncReplicas }, startIsr }: State): boolean {
   return acks !== "all" || startIsr >= minInsyncReplicas;

@@ -102,3 +102,12 @@ test("repeats a run exactly", TIMEOUT, async () => {
   const [[first], [again]] = [await run(cell, 1), await run(cell, 1)];
   expect(again!.hash).toBe(first!.hash);
 });
+
+test(
+  "a leader below min ISR hands over when other partitions find its disk full",
+  TIMEOUT,
+  async () => {
+    const runs = await run("acks=all,min-isr=2,flush=never,only-leader-in-sync/full-disk", 1);
+    expect(losing(runs)).toEqual([]);
+  },
+);
