@@ -1,11 +1,12 @@
 import { shellQuoted } from "./text.ts";
 
 /**
- * Returns the word that starts Holdfast in the user's shell, for the command lines that the user is to copy. The
- * archive's launcher sets HOLDFAST_COMMAND to its own path if `holdfast` is not on the PATH. It is never
- * `npx holdfast`, which would download an unrelated package wherever Holdfast is not installed.
+ * Returns the words that start Holdfast in the user's shell, for the command lines that the user is to copy. The
+ * archive's launcher sets HOLDFAST_COMMAND to its own path if `holdfast` is not on the PATH. If npx or an npm script
+ * has started the command, it is only on npm's PATH.
  */
-export function holdfastCommand(): string {
-  const { HOLDFAST_COMMAND: command = "" } = process.env;
-  return command === "" ? "holdfast" : shellQuoted(command);
+export function holdfastCommand(env = process.env): string {
+  const { HOLDFAST_COMMAND: command = "", npm_lifecycle_script: script = "" } = env;
+  if (command !== "") return shellQuoted(command);
+  return /^["']?holdfast\b/.test(script) ? "npx holdfast-kafka" : "holdfast";
 }
