@@ -78,11 +78,9 @@ export default defineConfig({
         include: ["test/e2e/docs/readme.test.ts"],
         globalSetup: [BUILD, "test/e2e/docker/engine.ts"],
       }),
-      project("e2e/docs", {
+      project("e2e/rehearsal", {
         ...SERIAL,
-        name: "starts",
-        include: ["test/e2e/docs/starts.test.ts"],
-        globalSetup: [BUILD, "test/e2e/artifacts/setup.ts"],
+        globalSetup: [BUILD, "test/e2e/artifacts/setup.ts", "test/e2e/docker/engine.ts"],
       }),
       project("e2e/docs", {
         ...SERIAL,

@@ -2,12 +2,7 @@
 // package.json. This script updates the text that users copy, and names the release in the changelog.
 import { readFileSync, writeFileSync } from "node:fs";
 
-const FILES_THAT_SHOW_THE_VERSION = [
-  "docs/testing/install.md",
-  "docs/testing/start-java.md",
-  "docs/testing/start-node.md",
-  "examples/spring-junit/pom.xml",
-];
+const FILES_THAT_SHOW_THE_VERSION = ["docs/testing/start-java.md", "examples/spring-junit/pom.xml"];
 
 const { npm_old_version: previous, npm_new_version: version } = process.env;
 if (previous === undefined) throw new Error("No new version is set. Run: npm version X.Y.Z");

@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_call:
 
 permissions:
   contents: read
@@ -40,8 +41,10 @@ jobs:
           name: commit
           path: test-results
 
-  # The suites that need neither Linux nor other toolchains.
+  # The suites that need neither Linux nor other toolchains. A release does not wait for them: it tests each platform's
+  # artifacts, and leaves out a platform that fails.
   macos:
+    if: github.workflow != 'Release'
     runs-on: macos-latest
     timeout-minutes: 45
     steps:

@@ -3,7 +3,7 @@
 # The number of nodes: 1, 3 or 5. Each is a broker and a controller. It cannot change after the installation.
 replicas: 3
 
-# Build the image from docker/Dockerfile and push it to a registry that your cluster can reach.
+# A released chart names the released image. In a checkout, build docker/Dockerfile and push it to your own registry.
 image:
   repository: holdfast
   # Defaults to the chart's appVersion.

@@ -11,17 +11,19 @@ import { promisify } from "node:util";
 import { BuildError } from "./build-error.mjs";
 
 const PACKAGE = "packages/java";
+const POM = await readFile(join(PACKAGE, "pom.xml"), "utf8");
+const GROUP_ID = /<groupId>(.+?)</.exec(POM)[1];
 
 export async function buildMavenRepository(context) {
   const { outputDirectory, version, platform } = context;
-  const repository = join(outputDirectory, "maven");
+  const group = join(outputDirectory, "maven", ...GROUP_ID.split("."));
   const staging = await mkdtemp(join(tmpdir(), "holdfast-maven-"));
   try {
     const extension = await buildExtension(join(staging, "junit"), version, platform);
     const engine = await buildEngine(join(staging, "engine"), context);
     return [
-      ...(await deploy(extension, join(repository, "dev/holdfast/holdfast-junit", version))),
-      ...(await deploy(engine, join(repository, "dev/holdfast/holdfast-engine", version))),
+      ...(await deploy(extension, join(group, "holdfast-junit", version))),
+      ...(await deploy(engine, join(group, "holdfast-engine", version))),
     ];
   } finally {
     await rm(staging, { recursive: true, force: true });
@@ -30,8 +32,7 @@ export async function buildMavenRepository(context) {
 
 /** Builds a copy of the package, so that no class of an earlier build gets into the jar. */
 async function buildExtension(directory, version, platform) {
-  const template = await readFile(join(PACKAGE, "pom.xml"), "utf8");
-  const pom = template.replace(/\$\{revision\}/, version);
+  const pom = POM.replace(/\$\{revision\}/, version);
   await cp(join(PACKAGE, "src/main"), join(directory, "src/main"), { recursive: true });
   await cp("LICENSE", join(directory, "src/main/resources/META-INF/LICENSE"));
   const name = `holdfast-junit-${version}`;
@@ -39,8 +40,8 @@ async function buildExtension(directory, version, platform) {
   // The platform's profile is off, because it depends on the engine's jar, which is in no repository yet.
   const flags = ["--batch-mode", "--quiet", `--file=${name}.pom`, `-P!${platform}`];
   await runTool("mvn", [...flags, "-Dmaven.test.skip", "package"], directory);
-  const files = [`${name}.pom`, `target/${name}.jar`, `target/${name}-sources.jar`];
-  return files.map((file) => join(directory, file));
+  const jars = ["", "-sources", "-javadoc"].map((suffix) => `target/${name}${suffix}.jar`);
+  return [`${name}.pom`, ...jars].map((file) => join(directory, file));
 }
 
 /** Packs the engine directory in the layout that Engine.java reads. */
@@ -75,7 +76,7 @@ async function indexOf(directory) {
 function enginePom(version) {
   return `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>dev.holdfast</groupId>
+  <groupId>${GROUP_ID}</groupId>
   <artifactId>holdfast-engine</artifactId>
   <version>${version}</version>
   <packaging>pom</packaging>

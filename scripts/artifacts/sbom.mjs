@@ -36,12 +36,10 @@ export async function buildSbom({ outputDirectory, version, platform }) {
   return [path];
 }
 
-/** It has no package URL, because `pkg:npm/holdfast` is an unrelated package. */
 function holdfastComponent() {
   const manifest = readJson("package.json");
   const component = components.makeComponent(manifest, Enums.ComponentType.Application);
-  component.bomRef.value = manifest.name;
-  return component;
+  return identified(component, new PackageURL("npm", undefined, manifest.name, manifest.version));
 }
 
 function packageComponent(folder) {

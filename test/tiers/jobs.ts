@@ -215,7 +215,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
     suite("artifacts", { needs: ["kafka", "go"] }),
     suite("tutorial"),
     suite("readme", { needs: ["kafka", "docker"] }),
-    suite("starts", { needs: ["kafka"] }),
+    suite("rehearsal", { needs: ["docker", "kafka", "micromamba", "mounts"] }),
     program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba"),
   ),
   job(

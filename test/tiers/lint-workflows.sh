@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks the GitHub workflows with actionlint, and the scripts that users run with shellcheck. Installs both from
+# Checks the GitHub workflows with actionlint, and the scripts that users and releases run with shellcheck. Installs both from
 # conda-forge.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -8,5 +8,5 @@ prefix=${CACHE:-$HOME/.cache/holdfast-peers}/workflow-linters
 [ -x "$prefix/bin/actionlint" ] || micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${tools[@]}"
 PATH=$prefix/bin:$PATH
 actionlint
-shellcheck scripts/action.sh scripts/artifacts/launcher.sh
+shellcheck scripts/action.sh scripts/artifacts/launcher.sh scripts/release/*.sh
 echo "actionlint and shellcheck found no problem"

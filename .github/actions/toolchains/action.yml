@@ -44,7 +44,7 @@ runs:
     - if: contains(fromJSON(inputs.names), 'prometheus')
       shell: bash
       run: sudo apt-get update
-    # Ubuntu forbids the user namespace in which the tests mount a small tmpfs.
+    # Ubuntu forbids the user namespace in which the tests mount a small tmpfs, or leave the network.
     - if: contains(fromJSON(inputs.names), 'mounts')
       shell: bash
       run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0

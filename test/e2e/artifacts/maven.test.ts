@@ -82,33 +82,17 @@ describe(
   },
 );
 
-describe("with the artifacts copied into the local repository", { timeout: TIMEOUT_MS }, () => {
-  beforeAll(async () => {
-    await rm(join(user.home, ".m2/repository/dev/holdfast"), { recursive: true, force: true });
-    await user.copy(join(user.home, "repository/dev"), ".m2/repository/dev");
-  });
-
-  test("the package's own tests pass, including the check against the OpenAPI document", async () => {
-    const stdout = await testProject("packages/java");
-
-    expect(stdout).toMatch(/Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0.*OpenApiTest/);
-  });
-
-  test("the Spring example catches acks=1 and passes acks=all", async () => {
-    const stdout = await testProject("examples/spring-junit");
-
-    expect(stdout).toContain("Tests run: 2, Failures: 0, Errors: 0, Skipped: 0");
-  });
-});
-
-/** Runs the tests of a project of this repository in a copy, and returns Maven's output. */
-async function testProject(source: string): Promise<string> {
-  const folder = await user.copy(source);
+test("the package's own tests pass, including the check against the OpenAPI document", async () => {
+  // Maven ignores a file that it got from a repository which this project does not name.
+  await user.copy(artifact(/^maven$/), ".m2/repository");
+  await user.outputOf("find", [".m2", "-name", "_remote.repositories", "-delete"]);
+  const folder = await user.copy("packages/java");
   await rm(join(folder, "target"), { recursive: true, force: true });
   const stdout = await user.outputOf("mvn", [...MAVEN_FLAGS, "test"], inFolder(folder));
+
+  expect(stdout).toMatch(/Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0.*OpenApiTest/);
   await user.expectNothingRunning();
-  return stdout;
-}
+});
 
 function inFolder(folder: string, env: Readonly<Record<string, string>> = {}): CommandOptions {
   // Java takes the home directory from the user database, and ignores HOME.

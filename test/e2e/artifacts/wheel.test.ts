@@ -42,19 +42,6 @@ test("the plugin catches the example's lossy producer and passes its twin, under
   expect(output).toContain("2 passed");
 });
 
-test.each([
-  { acks: "1", exitCode: 3, verdict: "FAILED" },
-  { acks: "all", exitCode: 0, verdict: "PASSED" },
-])("holdfast run reports $verdict for acks=$acks", async ({ acks, exitCode, verdict }) => {
-  const options = ["--feed", "stdin", "--expect", "topic:orders", "--faults", "unreplicated-tail"];
-  // A run that loses input waits out the recovery timeout.
-  if (exitCode !== 0) options.push("--recovery-timeout", "5s");
-  const command = ["run", ...options, "--", "python", "gateway.py", acks];
-  const result = await user.run("holdfast", command, { env, folder: EXAMPLE });
-  expect(result).toMatchObject({ exitCode });
-  expect(result.stdout).toContain(verdict);
-});
-
 test("the package passes its own tests, and agrees with the OpenAPI document", async () => {
   const output = await user.outputOf("pytest", ["-W", "error"], { env, folder: SOURCES });
   expect(output).toMatch(/= \d+ passed in /);
