@@ -66,7 +66,10 @@ export function faultBehindCall({ cluster }: Evidence, call: Call): LedgerFault 
   const isAwaited = (fault: LedgerFault): boolean =>
     call.fault === "stall" && isOnApplication(fault) && fault.startMs < call.timeMs;
   const faults = cluster.faults.filter((fault) => overlaps(fault, call.startMs, call.timeMs));
-  return faults.find(fits) ?? faults.findLast(isAwaited) ?? null;
+  // A fault is recorded after the first call that it fails, and a busy machine may take any time for that.
+  const next = cluster.faults.find(({ startMs }) => startMs > call.timeMs);
+  const candidates = next === undefined || isDelayed(call) ? faults : [...faults, next];
+  return candidates.find(fits) ?? faults.findLast(isAwaited) ?? null;
 }
 
 /** A fault is recorded just after its first effect. */

@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
+import type { Call } from "../../../../src/harness/checks/calls.ts";
 import type { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
-import { mainFaultOf } from "../../../../src/harness/checks/findings/nearby-fault.ts";
+import {
+  faultBehindCall,
+  mainFaultOf,
+} from "../../../../src/harness/checks/findings/nearby-fault.ts";
 import type { LedgerFault } from "../../../../src/harness/timeline/source.ts";
 
 function faultOf(kind: string, startMs: number, scenario = "application-crash"): LedgerFault {
@@ -15,4 +19,13 @@ test("a fault on a request has prepared the next kill of its scenario, however l
   const [delay, kill] = [faultOf("delay-response", 0), faultOf("application-crash", 5_000)];
   expect(mainKindOf(delay, kill)).toBe("application-crash");
   expect(mainKindOf(delay, faultOf("kill", 2_000, "leader-crash"), kill)).toBe("delay-response");
+});
+
+test("a call that got an injected error belongs to the next fault, however late that is recorded", () => {
+  const call = { fault: "error", startMs: 0, timeMs: 1 } as Call;
+  const behind = (...faults: LedgerFault[]) =>
+    faultBehindCall({ cluster: { faults } } as unknown as Evidence, call);
+  const error = faultOf("dependency-error", 2_000, "dependency-error");
+  expect(behind(error)).toBe(error);
+  expect(behind(faultOf("application-crash", 1_000), error)).toBeNull();
 });
