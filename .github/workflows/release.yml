@@ -23,7 +23,6 @@ jobs:
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
           REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
           MAVEN_PORTAL_URL: ${{ vars.MAVEN_PORTAL_URL }}
           MAVEN_NAMESPACE: ${{ vars.MAVEN_NAMESPACE }}
@@ -121,6 +120,7 @@ jobs:
     timeout-minutes: 120
     permissions:
       contents: write
+      id-token: write # For npm's trusted publishing
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/release-tools

@@ -3,7 +3,7 @@
 source scripts/release/common.sh
 
 missing=()
-for name in REPOSITORY_URL NPM_TOKEN PYPI_TOKEN MAVEN_{PORTAL_URL,NAMESPACE,DEVELOPER,USERNAME,PASSWORD} \
+for name in REPOSITORY_URL PYPI_TOKEN MAVEN_{PORTAL_URL,NAMESPACE,DEVELOPER,USERNAME,PASSWORD} \
   GPG_{PRIVATE_KEY,PASSPHRASE} OCI_{NAMESPACE,USERNAME,PASSWORD}; do
   [ -n "${!name:-}" ] || missing+=("$name")
 done
@@ -22,7 +22,7 @@ group=$(grep --max-count 1 --only-matching --perl-regexp '<groupId>\K[^<]+' pack
 
 import_signing_key || fail "GPG_PRIVATE_KEY is not a key. Set it to the output of gpg --armor --export-secret-keys."
 signature_of package.json > /dev/null || fail "Cannot sign. Check GPG_PASSPHRASE, and that the key has not expired."
-log_in_to_npm || fail "Cannot log in to npm. Check that NPM_TOKEN has not expired."
+npm view "$package" name > /dev/null || fail "Cannot find $package on npm. Reserve the name as RELEASING.md describes."
 log_in_to_oci_registry || fail "Cannot log in to ${OCI_NAMESPACE%%/*}. Check OCI_USERNAME and OCI_PASSWORD."
 is_on_maven_central > /dev/null || fail "Cannot log in to $MAVEN_PORTAL_URL. Check MAVEN_USERNAME and MAVEN_PASSWORD."
 echo "Ready to release $package $version"

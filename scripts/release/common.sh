@@ -26,14 +26,6 @@ signature_of() {
   gpg --batch --pinentry-mode loopback --passphrase-fd 0 --armor --output - --detach-sign "$1" <<< "$GPG_PASSPHRASE"
 }
 
-log_in_to_npm() {
-  local registry
-  registry=$(npm config get registry)
-  export NPM_CONFIG_USERCONFIG=$scratch/npmrc
-  printf '%s\n' "registry=$registry" "${registry#*:}:_authToken=$NPM_TOKEN" > "$NPM_CONFIG_USERCONFIG"
-  npm whoami
-}
-
 # Logs in both skopeo and Helm, which share a file.
 log_in_to_oci_registry() {
   skopeo login --username "$OCI_USERNAME" --password-stdin "${OCI_NAMESPACE%%/*}" <<< "$OCI_PASSWORD"

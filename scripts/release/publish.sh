@@ -42,8 +42,8 @@ publish_pypi() {
   done
 }
 
+# npm logs in by itself, as a trusted publisher.
 publish_npm() {
-  log_in_to_npm
   if npm view "$package@$version" version &> /dev/null; then
     skip "the npm package"
   else

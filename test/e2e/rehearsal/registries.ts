@@ -42,8 +42,10 @@ export async function startVerdaccio(folder: string, port: number): Promise<Regi
     body: JSON.stringify({ name: USERNAME, password: PASSWORD }),
   });
   const { token } = (await response.json()) as { token: string };
+  // Verdaccio has no trusted publishing, so the owner is logged in.
+  await write(join(folder, ".npmrc"), `//127.0.0.1:${port}/:_authToken=${token}\n`);
   const user = { npm_config_registry: url, npm_config_audit: "false" };
-  return { owner: { ...user, NPM_TOKEN: token }, user, stop };
+  return { owner: user, user, stop };
 }
 
 export async function startPypiserver(folder: string, port: number): Promise<Registry> {

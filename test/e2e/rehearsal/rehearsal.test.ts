@@ -17,6 +17,8 @@ let rehearsal: Rehearsal;
 
 beforeAll(async () => {
   rehearsal = await startRehearsal();
+  const reserveName = codeBlocksOf("RELEASING.md").find(({ text }) => text.includes("npm publish"));
+  await rehearsal.asOwner(reserveName!.text, { TMPDIR: rehearsal.folder });
 });
 afterAll(() => rehearsal.stop());
 
@@ -39,7 +41,7 @@ describe("the check before a release", () => {
     [{ OCI_NAMESPACE: "oci.example/Owner" }, "in lower case"],
     [{ GPG_PRIVATE_KEY: "wrong" }, "GPG_PRIVATE_KEY is not a key"],
     [{ GPG_PASSPHRASE: "wrong" }, "Check GPG_PASSPHRASE"],
-    [{ NPM_TOKEN: "wrong" }, "Check that NPM_TOKEN"],
+    [{ npm_config_offline: "true", npm_config_cache: "~/empty" }, "Reserve the name"],
     [{ OCI_PASSWORD: "wrong" }, "Check OCI_USERNAME and OCI_PASSWORD"],
     [{ MAVEN_PASSWORD: "wrong" }, "Check MAVEN_USERNAME and MAVEN_PASSWORD"],
   ])("rejects %o", async (variables, message) => {

@@ -39,6 +39,8 @@ export async function startRehearsal(): Promise<Rehearsal> {
   const owner = {
     HOME: folder,
     PATH: `${TOOLS}/bin:${process.env["PATH"]}`,
+    // Otherwise the confined client, and not the Docker engine, would fetch the token for the base image.
+    BUILDKIT_NO_CLIENT_TOKEN: "true",
     MAVEN_NAMESPACE: /<groupId>(.+?)</.exec(await readFile("packages/java/pom.xml", "utf8"))![1]!,
     MAVEN_DEVELOPER: "Owner & Co",
     ...variablesOf("owner"),
