@@ -14,6 +14,9 @@ runs:
       with:
         node-version: "20"
         cache: npm
+    # The `npm pack` of Node 20's npm 10 ignores --ignore-scripts, and so rebuilds dist while other suites use it.
+    - shell: bash
+      run: npm install --global npm@11
     - if: contains(fromJSON(inputs.names), 'git-history')
       shell: bash
       run: git fetch --unshallow
