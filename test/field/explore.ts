@@ -1,10 +1,12 @@
 // Explores one variant from its description alone, and compares each run with the truth. See README.md.
+import { writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import * as z from "zod";
 import type { Plan } from "../../src/index.ts";
 import { type Variant, variantsOf } from "./support/cases.ts";
 import { holdfast } from "./support/library.ts";
+import { ACCEPTED_LOG } from "./support/servers.ts";
 import { budgetOption, countOption, Study } from "./support/study.ts";
 import { runChecked, TruthReporter } from "./support/truth-reporter.ts";
 import { type Harm, hasHarm } from "./support/truth.ts";
@@ -58,6 +60,8 @@ await study.attempt(variant.name, async () => {
 
 function onRun(): TruthReporter {
   const log = `run-${++runCount}.log`;
+  // Each run has its own input.
+  writeFileSync(ACCEPTED_LOG, "");
   return new TruthReporter(variant.truth, log, (run) => {
     for (const harm of run.confirmed) confirmed.add(harm);
     for (const harm of run.unconfirmed)

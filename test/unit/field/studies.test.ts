@@ -11,6 +11,7 @@ import {
   type Entry,
   FOUND_PAGE,
   foundPage,
+  type Run,
 } from "../../field/study/support/page.ts";
 import type { Program } from "../../field/study/support/programs.ts";
 
@@ -162,15 +163,21 @@ describe("the page about what Holdfast has found", () => {
     const texts = { id: "b", title: "It loses", seen: "Loss.", cause: "A typo." };
     const plan = planOf("lost-ack");
     const bug: Entry = { ...texts, class: "bug", foundBy: "run", plan, program, holdfast, kafka };
-    return foundPage([], [{ ...bug, ...extra }]);
+    const run: Partial<Run> = {
+      program,
+      outcome: "found",
+      errors: ["missing dual-write"],
+      commit: "c",
+    };
+    return foundPage([run as Run], [{ ...bug, ...extra }]);
   };
 
   test.each([
-    [{}, 1],
-    [{ report: "https://example.com/1" }, 0],
-    [{ notNew: "Partly known" }, 0],
-  ])("counts a bug with %j as %i new", (extra, count) => {
-    expect(pageOf(LOST, LOST, extra)).toContain(`We count ${count} of these 1 bugs as new`);
+    [{ error: "missing dual-write" }, 1],
+    [{ error: "missing id-reused" }, 0],
+    [{}, 0],
+  ])("credits the default run only with a bug whose error it had (%j)", (extra, count) => {
+    expect(pageOf(LOST, LOST, extra)).toContain(`found ${count} of these 1 bugs unaided`);
   });
 
   test("is what the results generate (npm run study:programs -- page)", () => {

@@ -3,6 +3,7 @@
   class: bug
   component: kombu 5.7.0
   foundBy: earlier
+  error: missing exited-after-commit
   plan: { version: 1, steps: [{ scenario: application-crash }] }
   expected: >-
     With [`acks_late`](https://docs.celeryq.dev/en/stable/faq.html#should-i-use-retry-or-acks-late), a task is acknowledged after it
@@ -14,12 +15,4 @@
     `QoS.ack` in `kombu/transport/confluentkafka.py` calls `consumer.commit()` without offsets. That commits every message that has
     been polled, on all partitions, including the tasks that are still running or only prefetched.
     `worker_pool="solo"` with `worker_prefetch_multiplier=1` avoids it.
-  isReproducedWithoutHoldfast: true
-- id: stall-beside-a-loss
-  title: A run that had lost tasks was also reported as stalled
-  class: holdfast
-  foundBy: check
-  seen: The verdict was right, but `stalled` was not. The worker had run its last task, and committed it only when it was stopped.
-  cause: >-
-    Any lag of the group counted as a sign that the missing inputs were still waiting. Now it does not if the group has committed
-    past all of them, and no later stage reads another topic.
+  reproduction: kombu-commit-past-running-task

@@ -41,27 +41,3 @@
     the task, and without heartbeats the consumer does not learn that it needs one. Release 0.15.0 has the same code.
   notNew: >-
     Partly known: a comment in aiokafka's source considers that the error may repeat
-- id: hit-called-idle
-  title: The report warned that no fault had met any traffic, although one had
-  class: holdfast
-  foundBy: check
-  seen: >-
-    The replays of `list-offsets-at-old-leader` had this warning, although their step had hit a ListOffsets request.
-  cause: >-
-    The warning counts only writes, reads and commits near the fault. This is not fixed.
-- id: stall-of-wrong-process
-  title: The report blamed the wrong process for a stall
-  class: holdfast
-  foundBy: check
-  seen: >-
-    Two of three replays of `list-offsets-at-old-leader` named the healthy process, not the one whose ListOffsets requests kept failing.
-  cause: >-
-    The audit chose the process with the oldest Fetch or write. It now prefers one that keeps getting an error, and names that error.
-- id: stopped-heartbeats-not-named
-  title: The cause of a stall did not say that the heartbeats had stopped
-  class: holdfast
-  foundBy: check
-  seen: >-
-    For `heartbeat-error-repeats`, the verdict was right, but the cause named only the last request, an OffsetCommit.
-  cause: >-
-    The audit does not look for a kind of request that has stopped after a single error. This is not fixed.

@@ -62,7 +62,7 @@
     `GroupCoordinator._do_fetch_commit_offsets` in `aiokafka/consumer/group_coordinator.py` checks only the error codes of the
     partitions. Since version 2 of OffsetFetch, a coordinator error is at the top level of a response without partitions.
     By the source, this is a regression of 0.13.0, which negotiates up to version 3. Release 0.12.0 always sent version 1.
-  isReproducedWithoutHoldfast: true
+  reproduction: aiokafka-offset-fetch-error
 - id: commit-past-failed-send
   title: After the broker has rejected one batch, a worker drops all its later output for that partition, and commits the input
   class: bug
@@ -81,19 +81,3 @@
     batch used up ([aiokafka #1017](https://github.com/aio-libs/aiokafka/issues/1017) shows that symptom).
   notNew: >-
     Partly known: [aiokafka#1017](https://github.com/aio-libs/aiokafka/issues/1017) reports the lasting sequence errors
-- id: long-wait-for-dropped-records
-  title: The default run took 37 minutes, of which it waited 30 for records that had been dropped
-  class: holdfast
-  foundBy: run
-  seen: The verdict was right. No fault was played during the wait.
-  cause: >-
-    Faust announces a Produce timeout of 20 minutes, so the recovery timeout was at its maximum of 15, and periodic Metadata
-    requests doubled that. A request timeout now counts beyond a minute only if a fault withholds a response. The next run took 5 minutes.
-- id: duplicate-blamed-on-retry
-  title: Records that were processed again after a rebalance were explained as retries to another partition
-  class: holdfast
-  foundBy: check
-  seen: The verdict was right, but the advice for some of the duplicates was to give each record a key.
-  cause: >-
-    A failed request near the first write was taken as a reason to retry it. Now a copy of an acknowledged record is explained by
-    the redelivery of input, if there was one in between.

@@ -21,4 +21,4 @@
     `filterAbortedMessages.js` compares each record only with the first entry of the response's `abortedTransactions`, as if
     that list were sorted by first offset. Brokers list the transactions in the order of their abort markers. If the transaction that
     began later is aborted first, the earlier one's records pass the filter. The Java consumer sorts the list in a priority queue.
-  isReproducedWithoutHoldfast: true
+  reproduction: kafkajs-overlapping-aborted-transactions

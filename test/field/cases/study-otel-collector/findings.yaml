@@ -33,23 +33,6 @@
   cause: >-
     The exporter takes each error that franz-go calls not retriable for permanent, and
     [the persistent queue discards such a batch](https://github.com/open-telemetry/opentelemetry-collector/blob/main/exporter/exporterhelper/README.md#persistent-queue).
-- id: gateway-never-killed
-  title: The default run never killed the first of two processes
-  class: holdfast
-  foundBy: run
-  seen: >-
-    The run passed, but it had killed and restarted only the forwarder. The gateway's persistent queue, which is the claim, was not tested.
-  cause: >-
-    `application-crash` aimed only at the process in front of the sink. It now kills each process of an application that has several.
-- id: stall-called-missing
-  title: Records that waited in a paused partition were reported as missing
-  class: holdfast
-  foundBy: check
-  seen: >-
-    The plan of `paused-after-rebalance` rightly failed, but with `missing` instead of `stalled`. Its recorded replays are from before the fix.
-  cause: >-
-    With an HTTP feed, the run does not know which partition has an input, so it saw no stall while the other partitions went on.
-    The audit now counts an absent id as stalled if it is in the lag of a group.
 - id: next-batch-dropped
   title: When the broker rejects a batch as too large, the Kafka exporter also drops the valid batches behind it
   class: bug
@@ -75,11 +58,3 @@
     `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
   notNew: >-
     Not counted: it needs a topic whose size limit is below the exporter's
-- id: sequence-error-blamed
-  title: The report blamed a sequence error that only followed from another error
-  class: holdfast
-  foundBy: check
-  seen: >-
-    For `next-batch-dropped`, the cause named OUT_OF_ORDER_SEQUENCE_NUMBER, but not the MESSAGE_TOO_LARGE of the preceding batch.
-  cause: >-
-    The audit looked only at the record's own request. It now names the error that left the gap in the sequence numbers.

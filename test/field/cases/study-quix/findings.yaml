@@ -23,8 +23,8 @@
     offset of a partition that it no longer had, and the new owner wrote the same output. If it got the same partitions, it exited
     with `InvalidStoredOffset` instead. The plan repeats its step because the assignment is random: 2 of 8 steps duplicated records
     on Apache Kafka. The instance must rejoin before its checkpoint is due, by default within 5 seconds. The plan removes a live
-    member. A session timeout would need a `commit_interval` above `session.timeout.ms`, which was not tried.
+    member. A session timeout does the same if `commit_interval` is above `session.timeout.ms`.
   cause: >-
     `Application._on_lost` in `quixstreams/app.py` neither aborts the open transaction nor discards the checkpoint. The next commit
     has the new member id and generation, so the broker does not fence it.
-  isReproducedWithoutHoldfast: true
+  reproduction: quix-lost-partitions-committed

@@ -22,19 +22,4 @@
     and `DefaultAfterRollbackProcessor` seeks back to the record. After a timeout the outcome is unknown, and `KafkaProducer`
     asks for another call of `commitTransaction()`. Instead, `CloseSafeProducer` discards the producer, and the container does
     not look up the group's committed offset.
-- id: cause-of-repeated-commit
-  title: The report gave a wrong cause, and no fix, for the duplicate after a commit's timeout
-  class: holdfast
-  foundBy: check
-  seen: The verdict was right, but the report said that the consumer had resumed at its last committed offset.
-  cause: >-
-    The audit had no cause for a commit that takes effect and is never acknowledged. It now names that commit.
-- id: withheld-response-delivered
-  title: On Apache Kafka, a broker that was to crash before its response still delivered that response
-  class: holdfast
-  foundBy: check
-  seen: >-
-    A plan killed all brokers after an EndTxn request had taken effect. The producer received the response all the same, so the
-    replay passed without the fault that it named.
-  cause: >-
-    The proxy ended the delay of a response when the broker's connection closed, and passed the response on. It now drops it.
+  reproduction: spring-kafka-commit-timeout

@@ -1,5 +1,7 @@
 // Generates docs/reference/found.md from the findings and the results.
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { isRight, type Result } from "../../support/grade.ts";
 import {
   describeReplay,
   hasSameHarm,
@@ -7,11 +9,13 @@ import {
   type Replay,
   showsHarm,
 } from "../../support/replay.ts";
+import { readScores } from "../../support/scores.ts";
 import { markdownTable } from "../../support/study.ts";
 import { type Finding, loadProgram, type Program, programNames, STUDY_FOLDER } from "./programs.ts";
-import { type ExplorationResult, readResult, type RunResult } from "./results.ts";
+import { readResult } from "./results.ts";
 
 export const FOUND_PAGE = join(STUDY_FOLDER, "../../../docs/reference/found.md");
+const BUGS_FOLDER = join(STUDY_FOLDER, "../bugs");
 
 /** A finding with its program, and the replays of its plan. */
 export interface Entry extends Finding {
@@ -20,38 +24,41 @@ export interface Entry extends Finding {
   readonly kafka: Replay | undefined;
 }
 
-export interface Tries {
+/** A program's default run, as the score has recorded it. */
+export interface Run extends Result {
   readonly program: Program;
-  readonly runs: readonly RunResult[];
-  readonly explorations: readonly ExplorationResult[];
 }
 
 const INTRODUCTION = `# What Holdfast has found
 
 We installed the newest releases that we could get of 16 programs and frameworks, unpatched. Each has the config that its own documents call
-safe, or ours where they leave a default that can lose records.
-A try is one default [\`holdfast run\`](../testing/run.md), or ten minutes of [\`holdfast explore\`](../testing/explore.md), in one job.
-The list and the protocol in \`test/field/study/README.md\` were fixed before the first run. That file marks the eight programs that we had
-tested before, whose results are not blind. Every verdict was compared with a
-*truth* that does not use the audit: the topics as kcat reads them, the database's rows, or an HTTP service's own log. It shows stalls only in topics.
+safe, or ours where they leave a default that can lose records. Every verdict was compared with a *truth* that does not use the audit:
+the topics as kcat reads them, the database's rows, or an HTTP service's own log.
 
-\`npm run study:programs -- page\` generates this page from \`test/field/study\`. \`npm run study:programs\` repeats the explorations and
-the replays. The default runs below are the study's own; [the score](score.md) has later ones.`;
+The list and the protocol are in \`test/field/study\` in the repository. \`npm run study:programs -- page\` generates this page.`;
+
+const RUNS = `## The default runs
+
+Each program got one [\`holdfast run\`](../testing/run.md) with its description and default options, two at a time on two busy cores.
+*Missed* means that the run did not provoke the program's known bugs, so that no harm was done.
+
+These runs are not blind. A first round on 2026-12-30 gave each program a default run and a ten-minute exploration with an earlier build.
+It had no false pass and no false failure, and showed 14 mistakes in Holdfast's waits, faults and explanations. The default steps were
+redesigned after that round.`;
 
 const BUGS = `## Bugs
 
 A bug is listed only if its plan did harm again in a run of its own, by the truth, and we have found its cause in the source.
-On Apache Kafka, a proxy injects a plan's errors. We have filed none of these reports.
-Where the table says "also without Holdfast", a reviewer has reproduced the bug with a script that is not in this repository.`;
+On Apache Kafka, a proxy injects a plan's errors.`;
 
-const FIRST_TRIES = `## First tries
+const NEW_BUGS = `## New bugs
 
-Up to four programs ran at a time on two busy cores, so the runs were slow, and an exploration tried few of its points. One that finds no failure before its
-budget ends is inconclusive by design, and is not counted as a wrong verdict. Those of the runs without faults, which came first, are.`;
+A bug counts as new if our searches have found no earlier report. A search can miss one. Each has a folder in \`test/field/bugs\`
+with a report for its maintainers, and a script that reproduces it on Apache Kafka without Holdfast. We have filed none of these reports.`;
 
 const FINDERS: Readonly<Record<Finding["foundBy"], string>> = {
-  run: "The default run",
-  exploration: "The exploration",
+  run: "A default run",
+  exploration: "An exploration",
   check: "A plan that we wrote after reading the source",
   earlier: "Our earlier tests",
 };
@@ -65,11 +72,15 @@ const OTHER_CLASSES = {
 /** Returns the page for the committed files. */
 export function currentFoundPage(): string {
   const programs = programNames().map((name) => loadProgram(name));
-  const tries = programs.map((program) => ({
-    program,
-    runs: readResult(program.name, "run") ?? [],
-    explorations: readResult(program.name, "exploration") ?? [],
-  }));
+  const { latest } = readScores();
+  const runs = programs.map((program) => {
+    const result = latest[program.variant.name];
+    if (result === undefined)
+      throw new Error(
+        `${program.title} has no result. Run: npm run score -- ${program.variant.name} --record`,
+      );
+    return { ...result, program };
+  });
   const entries = programs.flatMap((program) =>
     program.findings.map((finding) => ({
       ...finding,
@@ -78,10 +89,10 @@ export function currentFoundPage(): string {
       kafka: readResult(program.name, `${finding.id}.kafka`),
     })),
   );
-  return foundPage(tries, entries);
+  return foundPage(runs, entries);
 }
 
-export function foundPage(tries: readonly Tries[], entries: readonly Entry[]): string {
+export function foundPage(runs: readonly Run[], entries: readonly Entry[]): string {
   const suspected = entries.filter((each) => each.class === "bug");
   const bugs = suspected.filter(({ holdfast }) => holdfast !== undefined && showsHarm(holdfast));
   const lists = Object.entries(OTHER_CLASSES).map(([name, heading]) =>
@@ -94,85 +105,70 @@ export function foundPage(tries: readonly Tries[], entries: readonly Entry[]): s
     "Seen, but not confirmed",
     suspected.filter((each) => !bugs.includes(each)),
   );
-  const explored = tries.filter(({ explorations }) => explorations.length > 0);
   const parts = [
-    INTRODUCTION,
-    BUGS,
-    countsOf(bugs),
-    bugTableOf(bugs),
-    FIRST_TRIES,
-    `${explored.length} of the ${tries.length} programs have been explored.`,
-    triesTableOf(tries),
-    ...disagreementsOf(tries),
+    [INTRODUCTION, RUNS, runTableOf(runs)],
+    [BUGS, ...bugTableOf(bugs, runs)],
+    [NEW_BUGS, ...newBugTableOf(bugs)],
+    ...lists,
+    unconfirmed,
+    ["## The bugs in detail", ...bugs.map((each) => reportOf(each))],
   ];
-  const reports = ["## Bug reports", ...bugs.map((each) => reportOf(each))];
-  return `${[...parts, ...lists.flat(), ...unconfirmed, ...reports].join("\n\n")}\n`;
+  return `${parts.flat().join("\n\n")}\n`;
 }
 
-function countsOf(bugs: readonly Entry[]): string {
-  const fresh = bugs.filter(({ report, notNew }) => report === undefined && notNew === undefined);
-  const foundBy = (stage: Finding["foundBy"]): number =>
-    bugs.filter((each) => each.foundBy === stage).length;
-  return `**We count ${fresh.length} of these ${bugs.length} bugs as new**, because our searches have found no earlier report. A search can miss one.
-Of all ${bugs.length}, default runs found ${foundBy("run")} and explorations ${foundBy("exploration")}. For ${foundBy("check")}, we chose the faults after reading the source, and we knew ${foundBy("earlier")} from our earlier tests.`;
+function runTableOf(runs: readonly Run[]): string {
+  const rows = runs.map(({ program, outcome, errors, hasTrueCounts, seconds, commit }) => [
+    `${program.title} ${program.version}`,
+    isRight(outcome) ? outcome : `**${outcome}**`,
+    errors.map((each) => `\`${each}\``).join(", "),
+    hasTrueCounts === null ? "" : hasTrueCounts ? "right" : "**wrong**",
+    String(seconds),
+    commit,
+  ]);
+  return markdownTable(["Program", "Outcome", "Errors", "Counts", "Seconds", "Commit"], rows);
 }
 
-function bugTableOf(bugs: readonly Entry[]): string {
+function bugTableOf(bugs: readonly Entry[], runs: readonly Run[]): string[] {
+  const found = bugs.filter(({ program, error = "" }) =>
+    runs.some((run) => run.program === program && run.errors.includes(error)),
+  );
   const rows = bugs.map((bug) => [
     bug.component ?? "",
     `[${bug.title}](#${bug.program.name}-${bug.id})`,
+    found.includes(bug) ? "**Found**" : "Missed",
     FINDERS[bug.foundBy],
     kafkaCellOf(bug),
     noveltyCellOf(bug),
   ]);
-  return markdownTable(["In", "Bug", "Found by", "On Apache Kafka", "New"], rows);
+  return [
+    `**The default runs found ${found.length} of these ${bugs.length} bugs unaided.**`,
+    markdownTable(["In", "Bug", "Default run", "First found by", "On Apache Kafka", "New"], rows),
+  ];
 }
 
-function kafkaCellOf({ holdfast, kafka, isReproducedWithoutHoldfast = false }: Entry): string {
+function newBugTableOf(bugs: readonly Entry[]): string[] {
+  const folders = readdirSync(BUGS_FOLDER, { withFileTypes: true }).filter((each) =>
+    each.isDirectory(),
+  );
+  const shown = bugs.flatMap(({ reproduction }) => reproduction ?? []);
+  const rows = folders.map(({ name }) => {
+    const report = readFileSync(join(BUGS_FOLDER, name, "README.md"), "utf8");
+    const [, title, release] = /^# (.+)$[^]*?^- Versions: ([^,]+)/m.exec(report)!;
+    return [release!, title!, `\`${name}\``, shown.includes(name) ? "Yes" : "No"];
+  });
+  return [
+    `**Holdfast has shown ${shown.length} of these ${rows.length} bugs.** We found the others by reading the source, and have not run Holdfast on them.`,
+    markdownTable(["In", "Bug", "Folder", "Shown by Holdfast"], rows),
+  ];
+}
+
+function kafkaCellOf({ holdfast, kafka }: Entry): string {
   if (kafka === undefined || kafka.runCount === 0) return "Not run";
-  if (!hasSameHarm(holdfast!, kafka)) return "Not reproduced";
-  return isReproducedWithoutHoldfast ? "Reproduced, also without Holdfast" : "Reproduced";
+  return hasSameHarm(holdfast!, kafka) ? "Reproduced" : "Not reproduced";
 }
 
 function noveltyCellOf({ report, notNew }: Entry): string {
   return report === undefined ? (notNew ?? "**Yes**") : `No: [reported earlier](${report})`;
-}
-
-function triesTableOf(tries: readonly Tries[]): string {
-  const rows = tries.map(({ program, runs, explorations }) => [
-    `${program.title} ${program.version}`,
-    runs.map((each) => runTextOf(each)).join("; then ") || "Not run",
-    explorations.map((each) => explorationTextOf(each)).join("; then ") || "Not run",
-    runs.length === 0
-      ? ""
-      : program.findings.flatMap(({ wrongVerdict }) => wrongVerdict ?? []).join(", ") || "None",
-  ]);
-  return markdownTable(["Program", "Run", "Exploration", "Wrong verdicts"], rows);
-}
-
-/** The findings are written by hand. This list is not, so no disagreement goes unnoticed. */
-function disagreementsOf(tries: readonly Tries[]): string[] {
-  const items = tries.flatMap(({ program, runs, explorations }) =>
-    [...runs, ...explorations].flatMap(({ disagreements }) =>
-      disagreements.map((each) => `- ${program.title}: ${each}`),
-    ),
-  );
-  return items.length === 0
-    ? []
-    : ["These reports differed from the truth. The lists below explain them.", items.join("\n")];
-}
-
-function runTextOf({ verdict, kinds, seconds }: RunResult): string {
-  const errors = kinds.length === 0 ? "" : ` (${kinds.map((each) => `\`${each}\``).join(", ")})`;
-  return `${verdict}${errors} in ${seconds} s`;
-}
-
-function explorationTextOf({ end, points, failures }: ExplorationResult): string {
-  if (end === "failed-without-faults" || end === "broke") return end.replaceAll("-", " ");
-  const total = Object.values(points).reduce((sum, count) => sum + count, 0);
-  const tried = `${total - points.untried} of ${total} points`;
-  const doubts = points.inconclusive === 0 ? "" : `, ${points.inconclusive} inconclusive`;
-  return `${tried}${doubts}, ${failures.length} ${failures.length === 1 ? "failure" : "failures"}`;
 }
 
 function listOf(heading: string, entries: readonly Entry[]): string[] {

@@ -26,10 +26,10 @@ const finding = z.strictObject({
   class: z.enum(["bug", "limit", "holdfast", "program"]),
   /** For a bug, the project and version whose source has the cause, such as "KafkaJS 2.2.4". */
   component: z.string().optional(),
-  /** The stage that showed it. `check` is a run without faults, or with a plan written from the source. `earlier` is for a bug that we knew. */
+  /** The way in which we first found it. `check` is a run with a plan written from the source. `earlier` is for a bug that we knew. */
   foundBy: z.enum(["check", "run", "exploration", "earlier"]),
-  /** For a mistake, the wrong verdict that it caused in the first try, if any. */
-  wrongVerdict: z.enum(["false failure", "false pass", "inconclusive"]).optional(),
+  /** For a bug, the error of a default run, as "KIND CAUSE", that we have traced to it. */
+  error: z.string().optional(),
   /** The shortest plan that shows it, as in plan.json. A bug needs one. */
   plan: z.custom<Plan>((value) => typeof value === "object").optional(),
   /** The guarantee under which the plan is played, if only a stronger one than the program's shows the harm. */
@@ -43,8 +43,8 @@ const finding = z.strictObject({
   report: z.url().optional(),
   /** For a bug without a report of its own, why it does not count as new. */
   notNew: z.string().optional(),
-  /** Whether a reviewer has also reproduced the bug on Apache Kafka with no part of Holdfast. */
-  isReproducedWithoutHoldfast: z.boolean().optional(),
+  /** For a new bug, its folder in test/field/bugs. */
+  reproduction: z.string().optional(),
 });
 
 export type Finding = z.infer<typeof finding>;
