@@ -15,4 +15,5 @@
     `QoS.ack` in `kombu/transport/confluentkafka.py` calls `consumer.commit()` without offsets. That commits every message that has
     been polled, on all partitions, including the tasks that are still running or only prefetched.
     `worker_pool="solo"` with `worker_prefetch_multiplier=1` avoids it.
+  notNew: "Partly known: [kombu#2209](https://github.com/celery/kombu/issues/2209) asks for out-of-order commits"
   reproduction: kombu-commit-past-running-task

@@ -147,10 +147,12 @@ function bugTableOf(bugs: readonly Entry[], runs: readonly Run[]): string[] {
 }
 
 function newBugTableOf(bugs: readonly Entry[]): string[] {
-  const folders = readdirSync(BUGS_FOLDER, { withFileTypes: true }).filter((each) =>
-    each.isDirectory(),
+  const foldersOf = (some: readonly Entry[]) => some.flatMap((bug) => bug.reproduction ?? []);
+  const shown = foldersOf(bugs.filter((bug) => (bug.report ?? bug.notNew) === undefined));
+  const known = foldersOf(bugs).filter((name) => !shown.includes(name));
+  const folders = readdirSync(BUGS_FOLDER, { withFileTypes: true }).filter(
+    (each) => each.isDirectory() && !known.includes(each.name),
   );
-  const shown = bugs.flatMap(({ reproduction }) => reproduction ?? []);
   const rows = folders.map(({ name }) => {
     const report = readFileSync(join(BUGS_FOLDER, name, "README.md"), "utf8");
     const [, title, release] = /^# (.+)$[^]*?^- Versions: ([^,]+)/m.exec(report)!;
@@ -188,6 +190,7 @@ function reportOf(bug: Entry): string {
     Seen: bug.seen,
     Cause: bug.cause,
     "Earlier report": bug.report && `<${bug.report}>`,
+    "Without Holdfast": bug.reproduction && `\`test/field/bugs/${bug.reproduction}\``,
     "On Holdfast": `${describeReplay(holdfast!)}.`,
     "On Apache Kafka": kafka && `${describeReplay(kafka).replace(/\.$/, "")}.`,
     "To reproduce": `\`npm run study:programs -- confirm ${program.name} --finding ${id}\` plays this [plan](../testing/plans.md):`,

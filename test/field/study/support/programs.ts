@@ -43,7 +43,7 @@ const finding = z.strictObject({
   report: z.url().optional(),
   /** For a bug without a report of its own, why it does not count as new. */
   notNew: z.string().optional(),
-  /** For a new bug, its folder in test/field/bugs. */
+  /** For a bug, its folder in test/field/bugs, if it has one. */
   reproduction: z.string().optional(),
 });
 
