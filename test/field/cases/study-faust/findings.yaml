@@ -3,6 +3,7 @@
   class: bug
   component: faust-streaming 0.15.3
   foundBy: run
+  error: duplicated repeated-after-interruption
   plan: { version: 1, steps: [{ scenario: application-crash }] }
   expected: >-
     With [`processing_guarantee="exactly_once"`](https://faust-streaming.github.io/faust/userguide/settings.html#processing-guarantee),
@@ -21,6 +22,7 @@
   class: bug
   component: faust-streaming 0.15.3
   foundBy: run
+  error: duplicated repeated-after-interruption
   plan:
     version: 1
     catchUp: true
@@ -68,6 +70,7 @@
   class: bug
   component: faust-streaming 0.15.3
   foundBy: run
+  error: missing committed-after-error
   plan: { version: 1, steps: [{ scenario: record-too-large }] }
   expected: >-
     With [`processing_guarantee="exactly_once"`](https://faust-streaming.github.io/faust/userguide/settings.html#processing-guarantee),

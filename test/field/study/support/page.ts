@@ -43,8 +43,8 @@ Each program got one [\`holdfast run\`](../testing/run.md) with its description 
 *Missed* means that the run did not provoke the program's known bugs, so that no harm was done.
 
 These runs are not blind. A first round on 2026-12-30 gave each program a default run and a ten-minute exploration with an earlier build.
-It had no false pass and no false failure, and showed 14 mistakes in Holdfast's waits, faults and explanations. The default steps were
-redesigned after that round.`;
+It had no false pass and no false failure, but Flink and Spark were inconclusive until they got a longer start timeout. It also showed
+14 mistakes in Holdfast's waits, faults and explanations. The default steps were redesigned after that round.`;
 
 const BUGS = `## Bugs
 
@@ -159,7 +159,7 @@ function newBugTableOf(bugs: readonly Entry[]): string[] {
     return [release!, title!, `\`${name}\``, shown.includes(name) ? "Yes" : "No"];
   });
   return [
-    `**Holdfast has shown ${shown.length} of these ${rows.length} bugs.** We found the others by reading the source, and have not run Holdfast on them.`,
+    `**Holdfast has shown ${shown.length} of these ${rows.length} bugs**, some only with a plan that we wrote. We found the others by reading the source, and have not run Holdfast on them.`,
     markdownTable(["In", "Bug", "Folder", "Shown by Holdfast"], rows),
   ];
 }
