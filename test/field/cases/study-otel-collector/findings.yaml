@@ -58,3 +58,13 @@
     `pkg/kgo/sink.go`). `FranzSyncProducer.ExportData` in `internal/kafkaclient/franzgo.go` takes that error for permanent for each of them.
   notNew: >-
     Not counted: it needs a topic whose size limit is below the exporter's
+- id: paused-after-401
+  title: Three seconds of HTTP 401 stop the Kafka receiver's partitions until the Collector restarts
+  class: limit
+  foundBy: run
+  seen: >-
+    This stall failed the default run. The run does not rebalance afterwards, so it did not show the bug that the partitions
+    then stay paused.
+  cause: >-
+    The OTLP exporter takes 401 for a permanent error, and with `message_marking.after`,
+    [such an error blocks its partition](https://github.com/open-telemetry/opentelemetry-collector-contrib/blob/main/receiver/kafkareceiver/README.md).
