@@ -66,7 +66,9 @@ await consumer.run({
       console.error("RangeError: the batch does not fit");
       process.exit(1);
     }
-    let messages = batch.messages.map(({ value }) => ({ value }));
+    // One key keeps a send to one partition. A retry to several can lose records (kafkajs issue 1798).
+    const key = `orders-${batch.partition}`;
+    let messages = batch.messages.map(({ value }) => ({ key, value }));
     if (values.deduplicate)
       messages = messages.filter(({ value }) => copied.size < copied.add(String(value)).size);
     const invalidAt = values["on-invalid"] === undefined ? -1 : messages.findIndex(isInvalid);
