@@ -72,6 +72,8 @@ export interface FeedControl {
   repeat(inputs: readonly number[]): Promise<readonly string[]>;
   /** Resolves with true when these inputs have reached the sinks, or with false when none has for `idleMs`. */
   waitForOutput(inputs: readonly number[], idleMs: number): Promise<boolean>;
+  /** Returns the number of inputs that have reached the sinks. */
+  arrivedCount(): number;
   /** Whether each of these inputs has reached the sinks. Null stands for one that was not accepted. */
   haveArrived(inputs: readonly (number | null)[]): boolean;
   /**

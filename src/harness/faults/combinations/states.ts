@@ -238,24 +238,33 @@ async function playIdle(
   fault: BoundFault,
   { clientPort }: Moment,
 ): Promise<void> {
-  const deliversOne = async (): Promise<boolean> => {
-    const inputs = await feed.send([null]);
-    await run.pause(OUTPUT_DELAY_MS, () => feed.haveArrived(inputs));
-    return feed.haveArrived(inputs);
-  };
+  const deliversOne = async () => waitForArrival(run, feed, await feed.send([null]));
   await run.allowTraffic();
   await feed.whileSilent(async () => {
     const isPrompt = await deliversOne();
     // The cluster may deny the transactions, and an input that was not accepted owes no output.
     const last = (await feed.endWithMarkers()).filter((input) => input !== null);
     await run.pause(run.durationMs);
-    await run.pause(isPrompt ? OUTPUT_DELAY_MS : 0, () => feed.haveArrived(last));
-    const hasDelivered = isPrompt && feed.haveArrived(last);
+    const hasDelivered = isPrompt && (await waitForArrival(run, feed, last));
     run.log(`The feed was silent${run.durationMs > 0 ? ` for ${run.durationMs} ms` : ""}.`);
     if (!feed.haveArrived(last) && !(await run.isCancelled())) run.warn(HELD_WHILE_IDLE);
     if (!(await fault.inject({ clientPort }))) return;
     if (hasDelivered && !(await deliversOne())) await run.waitWhileIdle();
   });
+}
+
+/** Resolves with whether the inputs arrive in a silence. While others arrive, the application is behind, and not yet idle. */
+async function waitForArrival(
+  run: StepRun,
+  feed: FeedControl,
+  inputs: readonly (number | null)[],
+): Promise<boolean> {
+  for (;;) {
+    const countBefore = feed.arrivedCount();
+    await run.pause(OUTPUT_DELAY_MS, () => feed.haveArrived(inputs));
+    if (feed.haveArrived(inputs)) return true;
+    if (feed.arrivedCount() <= countBefore) return false;
+  }
 }
 
 const HELD_WHILE_IDLE =

@@ -16,6 +16,7 @@ async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<s
     repeat: () => Promise.resolve([]),
     waitForOutput: () => Promise.resolve(true),
     send: () => Promise.resolve(target.calls.push("send")).then(() => []),
+    arrivedCount: () => 0,
     haveArrived: () => true,
     pileUp: () => Promise.resolve([]),
     endWithMarkers: () => Promise.resolve([]),

@@ -45,6 +45,7 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
       feeder.isSilent = true;
       await action().finally(() => (feeder.isSilent = false));
     },
+    arrivedCount: () => deliveries.arrivedCount,
     haveArrived: (inputs) =>
       inputs.every((input) => input !== null && deliveries.hasArrived(input)),
     async waitForOutput(inputs, idleMs) {

@@ -247,6 +247,14 @@ describe("the state idle", () => {
     expect((await playIdle(missing)).calls).toBe(`silence | ${expected} | end of silence`);
   });
 
+  test("waits until a slow application has worked off its backlog", async () => {
+    const startMs = Date.now();
+    const arrivedCount = () => Math.floor((Date.now() - startMs) / 1_000);
+    const feed = { arrivedCount, haveArrived: () => arrivedCount() >= 30 };
+    const { calls } = await play("idle/leaders-move", ["Fetch"], { feed });
+    expect(calls).toBe("silence | input | +30 s | markers | move to 1 | input | end of silence");
+  });
+
   test("does not warn of inputs whose transactions were denied", async () => {
     expect((await playIdle([], [null])).calls).toBe("silence | move to 1 | end of silence");
   });

@@ -95,6 +95,7 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
     send: () => log("input").then(() => [1]),
     pileUp: (count, maxWorkMs) => log(`pile up ${count} within ${maxWorkMs}`).then(() => [2, 3]),
     endWithMarkers: () => log("markers").then(() => [4]),
+    arrivedCount: () => 0,
     haveArrived: (inputs) => !inputs.includes(null),
     whileSilent: (action) =>
       log("silence")
