@@ -49,7 +49,7 @@ It had no false pass and no false failure, but Flink and Spark were inconclusive
 const BUGS = `## Bugs
 
 A bug is listed only if its plan did harm again in a run of its own, by the truth, and we have found its cause in the source.
-On Apache Kafka, a proxy injects a plan's errors.`;
+On Apache Kafka, a proxy injects a plan's errors. The plans were played in the first round.`;
 
 const NEW_BUGS = `## New bugs
 
