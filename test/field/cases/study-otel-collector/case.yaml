@@ -8,4 +8,4 @@ variants:
     verdict: failed
     harm: [missing, stalled]
     cause: The exporter drops the batches behind one that is too large, and a paused partition stays paused.
-    causeCodes: [silent-after-error, dropped-after-error, dropped-without-output]
+    causeCodes: [silent-without-output, dropped-after-error, dropped-without-output]

@@ -40,6 +40,7 @@ The list and the protocol are in \`test/field/study\` in the repository. \`npm r
 const RUNS = `## The default runs
 
 Each program got one [\`holdfast run\`](../testing/run.md) with its description and default options, two at a time on two busy cores.
+*Found* means that the run failed for real harm, from a bug or a documented limit.
 *Missed* means that the run did not provoke the program's known bugs, so that no harm was done.
 
 These runs are not blind. A first round on 2026-12-30 gave each program a default run and a ten-minute exploration with an earlier build.
@@ -159,7 +160,7 @@ function newBugTableOf(bugs: readonly Entry[]): string[] {
     return [release!, title!, `\`${name}\``, shown.includes(name) ? "Yes" : "No"];
   });
   return [
-    `**Holdfast has shown ${shown.length} of these ${rows.length} bugs**, some only with a plan that we wrote. We found the others by reading the source, and have not run Holdfast on them.`,
+    `**Holdfast has shown ${shown.length} of these ${rows.length} bugs**, some only with a plan that we wrote. We found the others by reading the source, and no run of Holdfast has shown them.`,
     markdownTable(["In", "Bug", "Folder", "Shown by Holdfast"], rows),
   ];
 }
