@@ -7,5 +7,9 @@ public enum Guarantee {
   /** No record is duplicated. */
   EXACTLY_ONCE,
   /** No record overtakes another in its partition. */
-  ORDERED
+  ORDERED,
+  /** No record is duplicated, even if its input was sent twice. */
+  IDEMPOTENT,
+  /** The application does not stop at an invalid record. */
+  SKIPS_INVALID
 }
