@@ -131,6 +131,8 @@ export interface ClusterOverview {
   readonly topics: readonly TopicOverview[];
   /** The groups that have had a member. */
   readonly groups: readonly string[];
+  /** The nodes that coordinate those groups. */
+  readonly coordinatorIds: readonly number[];
   /** The topics that clients read, and whose offsets no group looks up or commits, as with a changelog or a table. */
   readonly topicsReadWithoutGroup: readonly string[];
 }

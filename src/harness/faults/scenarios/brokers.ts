@@ -8,7 +8,8 @@ import {
   stopFollowers,
   WRITES,
 } from "../steps.ts";
-import type { Scenario, Situation } from "../types.ts";
+import type { HeldRequest } from "../target.ts";
+import type { Scenario, ScenarioRun, Situation } from "../types.ts";
 
 export const UNREPLICATED_TAIL: Scenario = {
   description: "Replication stalls, the leader takes more writes, and then it crashes.",
@@ -16,7 +17,9 @@ export const UNREPLICATED_TAIL: Scenario = {
   apis: WRITES,
   needs: ["network", "processes"],
   isDefault: true,
-  async play(run, write) {
+  async play(run, first) {
+    const write = first.isAcksAll ? first : await awayFromCoordinators(run, first);
+    if (write === null) return;
     await isolateLeader(run, write);
     await killLeader(run, write);
     await run.inject({ kind: "heal" });
@@ -124,4 +127,22 @@ export const ROLLING_RESTART: Scenario = {
 /** Without fsync, no application can prevent the loss of records when all nodes lose power. */
 function hasFsync({ profile }: Situation): boolean {
   return profile !== "kafka";
+}
+
+/**
+ * Moves the partition of a write to a node that coordinates no group, if necessary, and resolves with a write to that node,
+ * or with null if none comes. A coordinator that fails together with the leader also fails the commits of the lost records'
+ * input, which is then delivered again and hides the loss.
+ */
+async function awayFromCoordinators(
+  run: ScenarioRun,
+  write: HeldRequest,
+): Promise<HeldRequest | null> {
+  const { topic, partition, leader, replicas } = write;
+  const { coordinatorIds } = await run.overview();
+  const to = replicas.find((id) => !coordinatorIds.includes(id));
+  if (to === undefined || !coordinatorIds.includes(leader)) return write;
+  await run.inject({ kind: "move-leader", topic, partition, to });
+  await run.release("held");
+  return run.next(WRITES, undefined, { topic, partition });
 }

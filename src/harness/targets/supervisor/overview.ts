@@ -1,3 +1,4 @@
+import { Pending } from "../../../client/wait.ts";
 import type { ClusterOverview } from "../../faults/target.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { NodeInfo } from "../../control/api/types.ts";
@@ -11,7 +12,9 @@ export async function overviewOf(
   nodes: readonly NodeInfo[],
   requests: readonly RequestLogEntry[],
 ): Promise<ClusterOverview> {
-  const partitions = await admin.until("the topics", (snapshot) => snapshot.partitions);
+  const snapshot = await admin.until("the topics", (each) => each);
+  const { partitions } = snapshot;
+  const groups = groupsWithMembers(requests);
   const names = [...new Set(partitions.map(({ topic }) => topic))];
   const configs = await describeTopicConfigs(admin, names);
   const topics = names.map((name, index) => {
@@ -27,7 +30,10 @@ export async function overviewOf(
   return {
     brokerIds: nodes.filter(({ roles }) => roles.includes("broker")).map(({ id }) => id),
     topics,
-    groups: groupsWithMembers(requests),
+    groups,
+    coordinatorIds: groups
+      .map((group) => snapshot.findCoordinator({ group }))
+      .flatMap((node) => (node instanceof Pending ? [] : node.id)),
     topicsReadWithoutGroup: topicsReadWithoutGroup(requests),
   };
 }

@@ -32,6 +32,7 @@ export class FakeTarget implements Target {
       },
     ],
     groups: ["billing"],
+    coordinatorIds: [1],
     topicsReadWithoutGroup: [],
   };
   partitions: readonly PartitionReplicas[] = [
