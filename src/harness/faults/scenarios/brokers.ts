@@ -18,7 +18,7 @@ export const UNREPLICATED_TAIL: Scenario = {
   needs: ["network", "processes"],
   isDefault: true,
   async play(run, first) {
-    const write = first.isAcksAll ? first : await awayFromCoordinators(run, first);
+    const write = await awayFromCoordinators(run, first);
     if (write === null) return;
     await isolateLeader(run, write);
     await killLeader(run, write);
@@ -101,7 +101,9 @@ export const ZOMBIE_LEADER: Scenario = {
   estimatedMs: 6_000,
   apis: WRITES,
   needs: ["network"],
-  async play(run, write) {
+  async play(run, first) {
+    const write = await awayFromCoordinators(run, first);
+    if (write === null) return;
     await isolateLeader(run, write);
     await run.waitForFailover(write);
   },
@@ -138,6 +140,8 @@ async function awayFromCoordinators(
   run: ScenarioRun,
   write: HeldRequest,
 ): Promise<HeldRequest | null> {
+  // A test without a sink may send no second write, and an overlapping step would take the move for the fault.
+  if (write.isAcksAll || run.output === null) return write;
   const { topic, partition, leader, replicas } = write;
   const { coordinatorIds } = await run.overview();
   const to = replicas.find((id) => !coordinatorIds.includes(id));

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { TargetSession } from "../../../../../src/harness/faults/target.ts";
+import { OUTPUT } from "../combinations/support.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";
 
@@ -28,7 +29,7 @@ test.for([
     };
     await playStep(
       { scenario: "unreplicated-tail" },
-      { session, application: target.application, log: () => undefined },
+      { session, application: { ...target.application, output: OUTPUT }, log: () => undefined },
     );
     expect(target.calls).toContain(JSON.stringify({ kind: "kill", nodes: [killed] }));
   },
