@@ -17,7 +17,7 @@ export interface Scenario {
   /** Its typical duration in milliseconds, by which an exploration plans. A function marks an outage. Default: 5,000. */
   readonly estimatedMs?: number | ((outageMs: number) => number) | undefined;
   /**
-   * Whether an exploration tries it unasked where it applies. False for one that loses records whatever the application
+   * Whether an exploration tries it by default where it applies. False for one that loses records whatever the application
    * does. One with `isDefaultForTopic` is tried only for such topics. Default: true.
    */
   readonly isExplored?: boolean | ((situation: Situation) => boolean) | undefined;

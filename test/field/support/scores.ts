@@ -92,25 +92,33 @@ export function summaryOf(variants: readonly Variant[], results: Results): strin
   return markdownTable(Object.keys(cells), [Object.values(cells).map(String)]);
 }
 
+export function outcomeCellOf(outcome: Outcome): string {
+  return isRight(outcome) ? outcome : `**${outcome}**`;
+}
+
+/** Returns the table cell for a cause or for counts. It is empty if they were not graded. */
+export function gradeCellOf(isTrue: boolean | null): string {
+  if (isTrue === null) return "";
+  return isTrue ? "right" : "**wrong**";
+}
+
 function sectionOf(
   title: string,
   variants: readonly Variant[],
   { latest, first }: Scores,
 ): string[] {
   if (variants.length === 0) return [];
-  const mark = (isTrue: boolean | null) => (isTrue === null ? "" : isTrue ? "right" : "**wrong**");
   const rows = variants.flatMap(({ name }) => {
     const [now, then] = [latest[name], first[name]];
     if (now === undefined || then === undefined) return [];
-    const outcome = isRight(now.outcome) ? now.outcome : `**${now.outcome}**`;
     const cost = [now.seconds, now.cpuSeconds].map(String);
     const earliest = `${then.outcome} at ${then.commit}${then.isBlind ? ", blind" : ""}`;
     return [
       [
         name,
-        outcome,
-        mark(now.hasRightCause),
-        mark(now.hasTrueCounts),
+        outcomeCellOf(now.outcome),
+        gradeCellOf(now.hasRightCause),
+        gradeCellOf(now.hasTrueCounts),
         ...cost,
         now.commit,
         earliest,

@@ -253,7 +253,7 @@ async function playIdle(
   });
 }
 
-/** Resolves with whether the inputs arrive in a silence. While others arrive, the application is behind, and not yet idle. */
+/** Resolves with whether the inputs arrive while the feed is silent. The wait goes on as long as earlier inputs keep arriving. */
 async function waitForArrival(
   run: StepRun,
   feed: FeedControl,

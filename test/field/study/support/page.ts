@@ -1,7 +1,7 @@
 // Generates docs/reference/found.md from the findings and the results.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isRight, type Result } from "../../support/grade.ts";
+import type { Result } from "../../support/grade.ts";
 import {
   describeReplay,
   hasSameHarm,
@@ -9,7 +9,7 @@ import {
   type Replay,
   showsHarm,
 } from "../../support/replay.ts";
-import { readScores } from "../../support/scores.ts";
+import { gradeCellOf, outcomeCellOf, readScores } from "../../support/scores.ts";
 import { markdownTable } from "../../support/study.ts";
 import { type Finding, loadProgram, type Program, programNames, STUDY_FOLDER } from "./programs.ts";
 import { readResult } from "./results.ts";
@@ -120,9 +120,9 @@ export function foundPage(runs: readonly Run[], entries: readonly Entry[]): stri
 function runTableOf(runs: readonly Run[]): string {
   const rows = runs.map(({ program, outcome, errors, hasTrueCounts, seconds, commit }) => [
     `${program.title} ${program.version}`,
-    isRight(outcome) ? outcome : `**${outcome}**`,
+    outcomeCellOf(outcome),
     errors.map((each) => `\`${each}\``).join(", "),
-    hasTrueCounts === null ? "" : hasTrueCounts ? "right" : "**wrong**",
+    gradeCellOf(hasTrueCounts),
     String(seconds),
     commit,
   ]);
