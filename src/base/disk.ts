@@ -138,5 +138,11 @@ export interface DiskFile {
    * is undefined if that is unknown: only an emulated page cache can tell (decision 0013).
    */
   readonly hasUnsyncedTruncation?: () => boolean | undefined;
+  /**
+   * Writes the pages from `position` on that a failed fsync, also of an earlier process, has left
+   * only in the kernel's page cache. Until then, writing them again and fsyncing may succeed without
+   * persisting them (rule `fsync-failure-is-final`). Only a file on a real disk needs it.
+   */
+  writeLostPages?(position: number): Promise<void> | undefined;
   close(): Promise<void>;
 }

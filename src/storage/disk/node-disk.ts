@@ -16,6 +16,7 @@ import { skipBytes } from "../../base/vectors.ts";
 import { takeDirectoryLock } from "./directory-lock.ts";
 import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./io-queues.ts";
 import { LOCK_FILES, maybeFlock } from "./lock-files.ts";
+import { writeLostPages } from "./lost-pages.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 import { attemptSync } from "./sync-files.ts";
 
@@ -309,6 +310,10 @@ class NodeFile implements DiskFile {
   async size(): Promise<number> {
     const stats = await this.#run<fs.Stats>("size", (done) => fs.fstat(this.#descriptor, done));
     return stats.size;
+  }
+
+  writeLostPages(position: number): Promise<void> {
+    return writeLostPages(this, position);
   }
 
   async close(): Promise<void> {

@@ -105,6 +105,7 @@ class TailRewriter {
   #chunk = Buffer.alloc(0);
   #byteCount = 0;
   #position = 0;
+  #hasWritten = false;
 
   constructor(file: DiskFile) {
     this.#file = file;
@@ -132,7 +133,10 @@ class TailRewriter {
   async write(): Promise<void> {
     const bytes = this.#chunk.subarray(0, this.#byteCount);
     this.#byteCount = 0;
-    if (bytes.length > 0) await this.#file.writev([bytes], this.#position);
+    if (bytes.length === 0) return;
+    if (!this.#hasWritten) await this.#file.writeLostPages?.(this.#position);
+    this.#hasWritten = true;
+    await this.#file.writev([bytes], this.#position);
   }
 }
 

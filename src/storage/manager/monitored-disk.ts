@@ -152,6 +152,10 @@ class MonitoredFile implements DiskFile {
     return this.#inner.hasUnsyncedTruncation?.();
   }
 
+  writeLostPages(position: number): Promise<void> | undefined {
+    return this.#inner.writeLostPages?.(position);
+  }
+
   close(): Promise<void> {
     this.#isClosed = true;
     return this.#monitor(this.#inner.close());
