@@ -30,19 +30,17 @@ export function explainerOf(
   const series = [...groupBy(all, seriesOf)];
   const quiet = series
     .filter(([, members]) => !members.some((each) => isProven(each) || hasExited(each)))
-    .map(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
-  const unprovoked = groupBy(quiet.flat(), ({ fate }) => fate.lastSeen);
-  const instead = areReplaced(trails, quiet.flat()) ? "next-record" : undefined;
-  // If records vanish more often without a fault than at an exit, some vanish at an exit by coincidence.
-  const areExitsToBlame =
-    series.filter(([, members]) => members.some(hasExited)).length >=
-    quiet.filter(({ length }) => length > 0).length;
+    .flatMap(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
+  const unprovoked = groupBy(quiet, ({ fate }) => fate.lastSeen);
+  // An application that replaces records without a fault also does so during one.
+  const isReplaced = replacementTestOf(trails);
+  const replacesRecords = quiet.filter(isReplaced).length > quiet.length / 2;
   const models = new Map(
     series.map(([key, members]) => [
       key,
       // The loss of a record by the cluster says nothing about what the application did with its neighbours.
       members.find((each) => isProven(each) && each.known?.incident.kind !== "lost") ??
-        (areExitsToBlame ? members.find(hasExited) : undefined),
+        members.find(hasExited),
     ]),
   );
 
@@ -58,13 +56,16 @@ export function explainerOf(
   };
 
   function explainByTrail(absentee: Absentee): Explanation {
-    if (isProven(absentee)) return explainByItself(trails, absentee) ?? explain(trails, absentee);
-    const [model, other] = [
-      models.get(seriesOf(absentee)),
-      unprovoked.get(absentee.fate.lastSeen)?.[0],
-    ];
-    if (model !== undefined || other === undefined) return explain(trails, model ?? absentee);
-    return explain(trails, absentee.fate.event === "no-fault" ? absentee : other, instead);
+    const { fate, known } = absentee;
+    const own = isProven(absentee) ? explainByItself(trails, absentee) : null;
+    if (own !== null) return own;
+    const model = isProven(absentee) ? absentee : models.get(seriesOf(absentee));
+    const other = unprovoked.get(fate.lastSeen)?.[0];
+    const isAlike = replacesRecords && isReplaced(absentee) && known?.incident.kind !== "lost";
+    if (other === undefined || (model !== undefined && !isAlike))
+      return explain(trails, model ?? absentee);
+    const instead = replacesRecords ? "next-record" : undefined;
+    return explain(trails, fate.event === "no-fault" ? absentee : other, instead);
   }
 }
 
@@ -80,16 +81,15 @@ function hasExited({ fate }: Absentee): boolean {
   return fate.ending === "exited";
 }
 
-/** Whether most of these records have a neighbour that has arrived more than once. */
-function areReplaced({ arrivals }: Trails, absentees: readonly Absentee[]): boolean {
-  const repeated = arrivals.sinks
+/** Returns a function that tells whether a neighbour of a record, or one of the same offset commit, has arrived more than once. */
+function replacementTestOf(trails: Trails): (absentee: Absentee) => boolean {
+  const repeated = trails.arrivals.sinks
     .flatMap(({ repeats }) => [...repeats.keys()])
     .sort((a, b) => a - b);
-  const replaced = absentees.filter(
-    ({ trail: { input, previous = input, next = input } }) =>
-      (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next,
-  );
-  return replaced.length > absentees.length / 2;
+  const commitsMs = new Set(repeated.flatMap((input) => trails.fedRecordOf(input)?.commitMs ?? []));
+  return ({ trail: { input, source, previous = input, next = input } }) =>
+    (source?.commitMs !== undefined && commitsMs.has(source.commitMs)) ||
+    (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next;
 }
 
 /** An oversized record may be dropped on purpose. That does not excuse its neighbours. */
