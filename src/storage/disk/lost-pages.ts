@@ -14,12 +14,12 @@ import { codeOf, toDiskError } from "./io-queues.ts";
 /** The alignment of the position and length of direct I/O. */
 const BLOCK_BYTES = 4096;
 const SECTOR_BYTES = 512;
-/** The largest folio with 4 KiB pages. A direct write drops whole folios, so it must cover them. */
+/** The largest folio with 4 KiB pages. A direct write drops whole folios, so it must reach their end. */
 const CHUNK_BYTES = 2 * 1024 * 1024;
 
 /**
- * See `DiskFile.writeLostPages`. It writes nothing where the device agrees with the page cache, or
- * on a file system without direct I/O. Throws DiskError.
+ * See `DiskFile.writeLostPages`. It writes only the chunks that may have a lost page, and does
+ * nothing on a file system without direct I/O. Throws DiskError.
  */
 export async function writeLostPages(file: DiskFile, fromPosition: number): Promise<void> {
   if (process.platform !== "linux") return;
