@@ -19,6 +19,7 @@ export interface Absentee extends Reading {
 /**
  * Returns a function that explains each of these records. A record whose own trail proves nothing shares the fate of one
  * in the same unbroken series of losses whose trail does, or else of one that has vanished without any fault.
+ * A record that a copy of another has replaced prefers the latter, if both were last seen at the same place.
  */
 export function explainerOf(
   trails: Trails,

@@ -40,8 +40,12 @@ export function secondAttemptOf(
   const [firstMs, lastMs] = spanOf(source?.fetchesMs);
   const exit = evidence.activity.exits.find(({ timeMs }) => firstMs < timeMs && timeMs < lastMs);
   const restart = evidence.cluster.applicationFault(firstMs, lastMs);
-  const isForgotten = exit !== undefined && failure !== undefined && failure.timeMs < lastMs;
-  const isUnexplained = failure === undefined || isForgotten || isConflict(failure.facts.error);
+  const isRedelivered = failure !== undefined && failure.timeMs < lastMs;
+  const isForgotten = isRedelivered && exit !== undefined;
+  // A fetch alone may be a prefetch that is discarded. A call shows that the application has started over.
+  const isStartedOver = isRedelivered && calls.some(({ startMs }) => lastMs <= startMs);
+  const isUnexplained =
+    failure === undefined || isForgotten || isStartedOver || isConflict(failure.facts.error);
   const repeat = isUnexplained ? repeatedCallOf(evidence, calls, lastMs) : undefined;
   if (repeat !== undefined) return { ...repeat, fault: restart ?? repeat.fault };
   if (!isForgotten) return undefined;
