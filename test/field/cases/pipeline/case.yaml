@@ -11,7 +11,8 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The offset is committed before the output is acknowledged.
-    causeCodes: [exited-after-commit]
+    causeCodes: [exited-after-commit, committed-after-error]
+    note: The commit races with the response, so a write that is rejected at once fails before it.
     edits:
       pipeline.py:
         "producer.flush()\n    shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n    producer.flush()"
