@@ -57,10 +57,12 @@ export function explainerOf(
   };
 
   function explainByTrail(absentee: Absentee): Explanation {
+    if (!isProven(absentee)) return explainLike(absentee, models.get(seriesOf(absentee)));
+    return explainByItself(trails, absentee) ?? explainLike(absentee, absentee);
+  }
+
+  function explainLike(absentee: Absentee, model: Absentee | undefined): Explanation {
     const { fate, known } = absentee;
-    const own = isProven(absentee) ? explainByItself(trails, absentee) : null;
-    if (own !== null) return own;
-    const model = isProven(absentee) ? absentee : models.get(seriesOf(absentee));
     const other = unprovoked.get(fate.lastSeen)?.[0];
     const isAlike = replacesRecords && isReplaced(absentee) && known?.incident.kind !== "lost";
     if (other === undefined || (model !== undefined && !isAlike))
