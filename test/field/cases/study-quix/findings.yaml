@@ -3,6 +3,7 @@
   class: bug
   component: Quix Streams 3.28.1
   foundBy: check
+  error: duplicated repeated-after-interruption
   plan:
     version: 1
     catchUp: true
