@@ -15,7 +15,7 @@
     With the default `readUncommitted: false`, [the consumer returns no aborted records](https://kafka.js.org/docs/consuming#options).
   seen: >-
     The handler got orders from aborted transactions, and stored them. That takes two producers whose aborted transactions overlap
-    in one partition. The default run stored two such orders too, and passed because at-least-once delivery allows that, so the plan
+    in one partition. The default run stored such an order too, and passed because at-least-once delivery allows that, so the plan
     is played under `exactly-once`. The duplicates of the replay on Apache Kafka are unrelated: an insert timed out on the busy machine.
   cause: >-
     `filterAbortedMessages.js` compares each record only with the first entry of the response's `abortedTransactions`, as if
