@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# Runs a command with a major version of Node first on the PATH. Unless the installed Node has that version, it is
+# Runs a command with a release line of Node first on the PATH. Unless the installed Node belongs to it, it is
 # downloaded once, as the npm package `node`.
 #
-#   with-node.sh MAJOR COMMAND...
+#   with-node.sh 20.19|24|26 COMMAND...
 set -euo pipefail
-major=$1
+line=$1
 shift
-case $major in
+case $line in
+  20.19) version=20.19.0 ;; # The oldest release that package.json allows.
   24) version=24.24.0 ;; # The LTS release that the image and the artifacts carry.
   26) version=26.10.0 ;; # The newest release.
-  *) echo "with-node.sh: Node $major is not known; choose 24 or 26." >&2 && exit 2 ;;
+  *) echo "with-node.sh: Node $line is not known; choose 20.19, 24 or 26." >&2 && exit 2 ;;
 esac
 
-if [[ $(node --version) != "v$major".* ]]; then
+if [[ $(node --version) != "v$line".* ]]; then
   folder=${CACHE:-$HOME/.cache/holdfast-peers}/node-$version
   package=$folder/node_modules/node
   [ -x "$package/bin/node" ] || npm install --silent --no-audit --no-fund --prefix "$folder" "node@$version" >&2

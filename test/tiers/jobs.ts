@@ -82,14 +82,14 @@ const FOR_ANY_LANE = [
 
 /**
  * The commit tier, which should take at most 20 minutes on two cores. Only the seeds and the
- * rotation differ between commits. All checks that install software share a lane, because two
- * installations would compete for the same files and locks.
+ * rotation differ between commits. All checks that install toolchains share a lane, because two
+ * installations would compete for the same files and locks. Each Node has a folder of its own.
  */
 export const COMMIT_JOB: Job = {
   name: "commit",
   lanes: [
     [
-      onNode(24, "smoke"),
+      onNode("24", suite("smoke")),
       suite("audit", {
         files: testFilesIn("test/e2e/audit", [AUDIT_OF_CONNECT, AUDIT_MEMORY]),
         needs: ["kafka"],
@@ -124,7 +124,8 @@ export const COMMIT_JOB: Job = {
       ...FOR_ANY_LANE,
     ],
     [
-      npmTest("nice"),
+      onNode("20.19", npmTest("nice")),
+      onNode("26", npmTest("nice")),
       suite("run", { files: testFilesIn("test/e2e/run", [EXPLORE_SHARDS, GATE]) }),
       ...FOR_ANY_LANE,
     ],
@@ -221,7 +222,7 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   job(
     "processes",
     suite("integration"),
-    onNode(26, "integration"),
+    onNode("26", suite("integration")),
     suite("hostile"),
     suite("platforms", { needs: ["mounts"] }),
     suite("kit", {
@@ -333,10 +334,10 @@ function npmTest(prefix: string): Check {
   return { ...program("test", `${prefix} npm test`), tests };
 }
 
-/** Returns a check that runs a suite, including its brokers, on a major version of Node. */
-function onNode(major: number, project: string): Check {
-  const check = suite(project, { name: `${project}-node-${major}` });
-  return { ...check, command: `bash scripts/with-node.sh ${major} ${check.command}` };
+/** Returns a check that runs, including its brokers, on a release line of Node. */
+function onNode(line: "20.19" | "24" | "26", check: Check): Check {
+  const command = `bash scripts/with-node.sh ${line} ${check.command}`;
+  return { ...check, name: `${check.name}-node-${line}`, command };
 }
 
 /** Returns a check that first installs Java, Maven, Kafka and its clients. Most suites do that themselves. */

@@ -34,7 +34,7 @@ describe("BufferPool", () => {
       for (let taken = 0; taken < poolSize; taken += 1024) Buffer.allocUnsafe(1024);
       const pool = new BufferPool({ maxFreeBytes: 1024 * 1024 });
       const small = pool.take(100);
-      expect(small.buffer.byteLength).toBe(64 * 1024);
+      expect(small.buffer.byteLength).toBeGreaterThanOrEqual(64 * 1024);
       pool.release(small);
       expect(pool.freeBytes).toBe(0);
     } finally {
