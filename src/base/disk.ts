@@ -139,10 +139,11 @@ export interface DiskFile {
    */
   readonly hasUnsyncedTruncation?: () => boolean | undefined;
   /**
-   * Writes the pages from `position` on that a failed fsync, also of an earlier process, has left
+   * Writes the pages between two positions that a failed fsync, also of an earlier process, has left
    * only in the kernel's page cache. Until then, writing them again and fsyncing may succeed without
-   * persisting them (rule `fsync-failure-is-final`). Only a file on a real disk needs it.
+   * persisting them (rule `fsync-failure-is-final`). The end is rounded up to a multiple of 2 MiB,
+   * and may lie beyond the file. Only a file on a real disk needs this.
    */
-  writeLostPages?(position: number): Promise<void> | undefined;
+  writeLostPages?(position: number, endPosition: number): Promise<void> | undefined;
   close(): Promise<void>;
 }

@@ -150,7 +150,7 @@ export class FaultyDisk implements Disk {
         this.#isTransparent && inner.tryWritev?.(buffers, position) === true,
       datasync: () => this.#call("datasync", path, () => inner.datasync()),
       hasUnsyncedTruncation: () => inner.hasUnsyncedTruncation?.(),
-      writeLostPages: (position) => inner.writeLostPages?.(position),
+      writeLostPages: (position, endPosition) => inner.writeLostPages?.(position, endPosition),
       truncate: (length) => this.#call("truncate", path, () => inner.truncate(length)),
       size: () => this.#call("size", path, () => inner.size()),
       close: () => this.#call("close", path, () => inner.close()),

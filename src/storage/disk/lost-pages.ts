@@ -21,12 +21,16 @@ const CHUNK_BYTES = 2 * 1024 * 1024;
  * See `DiskFile.writeLostPages`. It writes only the chunks that may have a lost page, and does
  * nothing on a file system without direct I/O. Throws DiskError.
  */
-export async function writeLostPages(file: DiskFile, fromPosition: number): Promise<void> {
+export async function writeLostPages(
+  file: DiskFile,
+  position: number,
+  endPosition: number,
+): Promise<void> {
   if (process.platform !== "linux") return;
   try {
     const direct = await open(file.path, constants.O_RDWR | constants.O_DIRECT);
     try {
-      await copyToDevice(file, direct, roundDown(fromPosition, BLOCK_BYTES));
+      await copyToDevice(file, direct, roundDown(position, BLOCK_BYTES), endPosition);
     } finally {
       await direct.close();
     }
@@ -35,13 +39,19 @@ export async function writeLostPages(file: DiskFile, fromPosition: number): Prom
   }
 }
 
-async function copyToDevice(file: DiskFile, direct: FileHandle, from: number): Promise<void> {
+async function copyToDevice(
+  file: DiskFile,
+  direct: FileHandle,
+  from: number,
+  to: number,
+): Promise<void> {
   const fileBytes = await file.size();
   if (from >= fileBytes) return;
   const bufferBytes = Math.min(CHUNK_BYTES, roundUp(fileBytes, BLOCK_BYTES));
   const cached = allocatePageAligned(bufferBytes);
   const stored = allocatePageAligned(bufferBytes);
-  for (let chunk = roundDown(from, CHUNK_BYTES); chunk < fileBytes; chunk += CHUNK_BYTES) {
+  const limit = Math.min(to, fileBytes);
+  for (let chunk = roundDown(from, CHUNK_BYTES); chunk < limit; chunk += CHUNK_BYTES) {
     const position = Math.max(chunk, from);
     const end = Math.min(chunk + CHUNK_BYTES, fileBytes);
     const bytes = cached.fill(0).subarray(0, end - position);

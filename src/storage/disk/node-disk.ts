@@ -312,8 +312,8 @@ class NodeFile implements DiskFile {
     return stats.size;
   }
 
-  writeLostPages(position: number): Promise<void> {
-    return writeLostPages(this, position);
+  writeLostPages(position: number, endPosition: number): Promise<void> {
+    return writeLostPages(this, position, endPosition);
   }
 
   async close(): Promise<void> {

@@ -105,7 +105,7 @@ async function restoreSegment(disk: Disk, path: string, extents: readonly Extent
   // The file existed durably before its first entry, so it has been deleted and must stay deleted.
   if (file === null) return;
   try {
-    await file.writeLostPages?.(extents[0]?.position ?? 0);
+    await file.writeLostPages?.(extents[0]?.position ?? 0, Infinity);
     for (const { data, position } of extents) await file.writev([data], position);
     await file.datasync();
   } finally {

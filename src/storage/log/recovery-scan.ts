@@ -11,6 +11,12 @@ import type { SegmentDependencies } from "../segment/segment.ts";
 import { scanIndexes } from "../segment/indexes.ts";
 import { TxnIndex } from "../format/txn-index.ts";
 
+/**
+ * How far the search for lost pages runs ahead of the scan. If it read a whole segment first, the
+ * kernel could evict the pages before the scan reaches them, and read them from the device again.
+ */
+const COMPARISON_BYTES = 16 * 1024 * 1024;
+
 /** The segment at which a recovery scan starts, and the state known up to that point. */
 export interface ScanStart {
   /**
@@ -105,7 +111,8 @@ class TailRewriter {
   #chunk = Buffer.alloc(0);
   #byteCount = 0;
   #position = 0;
-  #hasWritten = false;
+  /** The position up to which `writeLostPages` has compared the page cache with the device. */
+  #comparedPosition = 0;
 
   constructor(file: DiskFile) {
     this.#file = file;
@@ -134,8 +141,12 @@ class TailRewriter {
     const bytes = this.#chunk.subarray(0, this.#byteCount);
     this.#byteCount = 0;
     if (bytes.length === 0) return;
-    if (!this.#hasWritten) await this.#file.writeLostPages?.(this.#position);
-    this.#hasWritten = true;
+    const endPosition = this.#position + bytes.length;
+    if (endPosition > this.#comparedPosition) {
+      const position = Math.max(this.#position, this.#comparedPosition);
+      this.#comparedPosition = Math.ceil(endPosition / COMPARISON_BYTES) * COMPARISON_BYTES;
+      await this.#file.writeLostPages?.(position, this.#comparedPosition);
+    }
     await this.#file.writev([bytes], this.#position);
   }
 }

@@ -152,8 +152,8 @@ class MonitoredFile implements DiskFile {
     return this.#inner.hasUnsyncedTruncation?.();
   }
 
-  writeLostPages(position: number): Promise<void> | undefined {
-    return this.#inner.writeLostPages?.(position);
+  writeLostPages(position: number, endPosition: number): Promise<void> | undefined {
+    return this.#inner.writeLostPages?.(position, endPosition);
   }
 
   close(): Promise<void> {

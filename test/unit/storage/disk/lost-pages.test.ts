@@ -24,7 +24,7 @@ describe("writeLostPages", () => {
       const file = await new NodeDisk().open(path);
       if (isUnreadable)
         vi.spyOn(file, "read").mockRejectedValue(new DiskError("EIO", path, "read"));
-      await writeLostPages(file, position).finally(() => file.close());
+      await writeLostPages(file, position, Infinity).finally(() => file.close());
       expect((await readFile(path)).equals(CONTENT)).toBe(true);
     }),
   );

@@ -382,6 +382,36 @@ test.each([1, Infinity])(
   },
 );
 
+test("recovery looks for lost pages once, in windows that precede its rewrite", async () => {
+  const MIB = 1024 * 1024;
+  const config = { segmentBytes: 64 * MIB };
+  const crashed = logWorld();
+  const log = await crashed.open(config);
+  for (let count = 0; count < 20; count += 1) log.append(batchOf(1, 900_000), CLIENT);
+  await settle();
+
+  const disk = crashed.disk.clone();
+  const open = disk.open.bind(disk);
+  const windows: { position: number; endPosition: number; rewrittenBytes: number }[] = [];
+  let rewrittenBytes = 0;
+  disk.onWrite = (path, buffers) => {
+    if (path === file(0, ".log")) rewrittenBytes += Buffer.concat(buffers).length;
+  };
+  disk.open = async (path, options) =>
+    Object.assign(await open(path, options), {
+      writeLostPages: (position: number, endPosition: number) =>
+        void windows.push({ position, endPosition, rewrittenBytes }),
+    });
+  await logWorld(disk).open(config);
+
+  expect(windows).toMatchObject([
+    { position: 0, endPosition: 16 * MIB, rewrittenBytes: 0 },
+    { position: 16 * MIB, endPosition: 32 * MIB },
+  ]);
+  expect(windows[1]?.rewrittenBytes).toBeGreaterThan(0);
+  expect(windows[1]?.rewrittenBytes).toBeLessThanOrEqual(16 * MIB);
+});
+
 test("recovery writes a producer snapshot at each segment boundary, as a roll does", async () => {
   const whole = await closed(17, SMALL);
   const boundaries = [5, 10, 15].map((offset) => file(offset, ".snapshot"));
