@@ -10,6 +10,7 @@ export type PartitionLog = Pick<
   | "appendReplicated"
   | "corruptRanges"
   | "directory"
+  | "earliestLeaderEpoch"
   | "endOffsetForEpoch"
   | "expireProducers"
   | "failure"

@@ -15,7 +15,7 @@ import {
   type PartitionConfig,
 } from "./assignments.ts";
 import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
-import { endOfEpoch, validateFetchPosition } from "./reconcile.ts";
+import { leaderLogView, validateFetchPosition } from "./reconcile.ts";
 import { ExposedBytes } from "./exposed-bytes.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
@@ -457,11 +457,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       this.rejection(position.leaderEpoch) ??
       (this.#isr.mayFollow(follower, this.#context.brokers) ? null : "NOT_LEADER_OR_FOLLOWER");
     if (error !== null) return { kind: "rejected", error };
-    const { logStartOffset, logEndOffset } = this;
-    const earliestEpoch = this.log.leaderEpochAt(logStartOffset);
-    const view = { logStartOffset, logEndOffset, earliestEpoch };
-    const ends = { endOfEpoch: (epoch: number) => endOfEpoch(this, epoch) };
-    const mismatch = validateFetchPosition({ ...view, ...ends }, position);
+    const mismatch = validateFetchPosition(leaderLogView(this), position);
     if (mismatch !== null) return mismatch;
     this.#sessions.recordPosition(follower, position);
     const missedPurge = this.#sessions.checkPurges(follower, position);

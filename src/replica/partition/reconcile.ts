@@ -38,10 +38,29 @@ export function endOfEpoch(
 export interface LeaderLogView {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
-  /** The leader epoch at the log start offset, or -1 if unknown. */
+  /** The first leader epoch at or after the log start offset, or -1 if unknown. */
   readonly earliestEpoch: number;
   /** Returns the OffsetForLeaderEpoch result for an epoch. */
   readonly endOfEpoch: (epoch: number) => EndOfEpoch;
+}
+
+/** Describes a leader's log for `validateFetchPosition`. */
+export function leaderLogView(leader: {
+  readonly log: PartitionLog;
+  readonly leaderEpoch: number;
+}): LeaderLogView {
+  const { log } = leader;
+  const { logStartOffset, logEndOffset } = log;
+  const startEpoch = log.leaderEpochAt(logStartOffset);
+  // A copy of a compacted log can start in a gap, where it cannot vouch for any older epoch. In a
+  // corrupt log, that gap may instead be records that only the follower still has.
+  const startsInGap = startEpoch < 0 && log.corruptRanges.length === 0;
+  return {
+    logStartOffset,
+    logEndOffset,
+    earliestEpoch: startsInGap ? log.earliestLeaderEpoch : startEpoch,
+    endOfEpoch: (epoch) => endOfEpoch(leader, epoch),
+  };
 }
 
 /**

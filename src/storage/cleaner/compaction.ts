@@ -146,6 +146,22 @@ async function compactData(
 }
 
 /**
+ * Returns an empty batch with the offsets and leader epoch of the batch at `at`, or a slice of
+ * `bytes` if that batch is one already. It has no producer, so that it belongs to no transaction
+ * whose marker would have to stay too.
+ */
+export function epochStartBatch(bytes: Buffer, at: number): Buffer {
+  const noProducer = { producerId: -1, producerEpoch: -1, baseSequence: -1 };
+  const noRecords = { attributes: 0, baseTimestamp: -1, recordCount: 0 };
+  const empty = encodeBatch(
+    { ...headerOf(bytes, at), ...noProducer, ...noRecords },
+    Buffer.alloc(0),
+  );
+  const original = whole(bytes, at);
+  return empty.equals(original) ? original : empty;
+}
+
+/**
  * Calls `visit` for each keyed record of a data batch, in order, until it returns "stop". Throws
  * KafkaError CORRUPT_MESSAGE.
  */

@@ -5,7 +5,9 @@ import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
   BATCH_OVERHEAD,
+  batchBaseOffset,
   batchLastOffset,
+  batchLeaderEpoch,
   batchMagic,
   batchSizeBytes,
   isControl,
@@ -13,7 +15,13 @@ import {
 } from "../../protocol/records/batch.ts";
 import type { CleanedTransactions } from "./cleaned-transactions.ts";
 import { CleaningAbortedError, type CleanerThrottle } from "./throttle.ts";
-import { compactBatch, type CompactionRules, trackTransactions, visitKeys } from "./compaction.ts";
+import {
+  compactBatch,
+  type CompactionRules,
+  epochStartBatch,
+  trackTransactions,
+  visitKeys,
+} from "./compaction.ts";
 import { offsetFileName } from "../format/file-names.ts";
 import type { OffsetMap } from "./offset-map.ts";
 import type { SegmentSummary } from "../log/types.ts";
@@ -132,13 +140,14 @@ export async function cleanGroup(
         directory,
         source,
         async (bytes, at, isLast) => {
-          const remaining = await compactBatch(bytes, at, {
+          const compacted = await compactBatch(bytes, at, {
             rules,
             transactions,
             offload,
             retainsEmptyBatch: isLast && isLastSegment,
             onPurge: () => (purgedEndOffset = batchLastOffset(bytes, at) + 1),
           });
+          const remaining = compacted ?? retainEpochStart(dependencies, bytes, at);
           if (remaining === null) isUnchanged = false;
           else {
             // An unchanged batch is a slice of the input. Compare the byte offset too, because
@@ -162,6 +171,22 @@ export async function cleanGroup(
   } finally {
     await file.close();
   }
+}
+
+/**
+ * Returns what must remain of a dropped batch: an empty batch if it starts a leader epoch, or else
+ * null. A new replica, and a recovery without the epoch checkpoint, learn the epochs from the batches.
+ * Without this one they would take the previous epoch to end later, and let a follower keep
+ * uncommitted records of that epoch (invariant `replica-log-matching`). No epoch precedes epoch 0.
+ */
+function retainEpochStart(
+  { epochAt }: SegmentCleanerDependencies,
+  bytes: Buffer,
+  at: number,
+): Buffer | null {
+  const epoch = batchLeaderEpoch(bytes, at);
+  const startsEpoch = epoch > 0 && epoch > epochAt(batchBaseOffset(bytes, at) - 1);
+  return startsEpoch ? epochStartBatch(bytes, at) : null;
 }
 
 /** A `.cleaned` segment that is being written, with its indexes. */

@@ -205,6 +205,11 @@ export class Log {
     return this.#state.writer.maxSafeEndOffset;
   }
 
+  /** The earliest leader epoch in the log's segments, or -1 if there is none. */
+  get earliestLeaderEpoch(): number {
+    return this.#state.epochs.entries[0]?.epoch ?? -1;
+  }
+
   /** The latest leader epoch in the log, or -1 if there is none. */
   get latestLeaderEpoch(): number {
     return this.#state.epochs.latestEpoch;

@@ -209,6 +209,10 @@ export class FakeLog implements PartitionLog {
       : { leaderEpoch: batchLeaderEpoch(last), endOffset: batchNextOffset(last) };
   }
 
+  get earliestLeaderEpoch(): number {
+    return this.leaderEpochAt(0);
+  }
+
   get latestLeaderEpoch(): number {
     return this.batches.reduce((epoch, each) => Math.max(epoch, batchLeaderEpoch(each)), -1);
   }

@@ -225,12 +225,22 @@ class ComparedLog {
     expect(log.firstUnstableOffset(log.logEndOffset)).toBe(this.#model.firstUnstableOffset());
     const cleanedOffset = await this.#world.cleanedOffset(TOPIC);
     expect(cleanedOffset).toBeLessThanOrEqual(log.logEndOffset);
-    const found = await this.#world.read(log);
+    const found = await this.#read();
     this.#checkBatches(found.batches);
     this.#checkRecords(found);
     this.#checkLastValues(found);
     this.#checkCompacted(found, cleanedOffset);
     this.#checkMarkers(found.batches);
+  }
+
+  /** Reads the log, without an empty batch that remains only to mark the start of the leader epoch. */
+  async #read(): Promise<FoundLog> {
+    const found = await this.#world.read(this.#log);
+    const [first, ...others] = found.batches;
+    if (first === undefined) return found;
+    if (this.#log.logStartOffset === 0) expect(batchBaseOffset(first)).toBe(0);
+    const isEpochStart = batchRecordCount(first) === 0 && batchProducerId(first) === -1;
+    return isEpochStart ? { ...found, batches: others } : found;
   }
 
   /**
@@ -365,7 +375,7 @@ class ComparedLog {
 
   /** Whether no removable tombstone or marker remains below `endOffset`. */
   async #hasAllGone(endOffset: number): Promise<boolean> {
-    const { batches, records } = await this.#world.read(this.#log);
+    const { batches, records } = await this.#read();
     if (records.some(({ offset, value }) => offset < endOffset && value === null)) return false;
     const counts = new Map(batches.map((each) => [batchBaseOffset(each), batchRecordCount(each)]));
     return this.#model.transactions().every(({ data, marker }) => {
