@@ -10,7 +10,7 @@ import type { SnapshotId } from "./core/messages.ts";
 import type { RaftNode } from "./core/node.ts";
 import type { ReplicaKey } from "./core/voters.ts";
 import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
-import { writeQuorumState } from "./log/quorum-state.ts";
+import { readQuorumState, writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
 import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-manager.ts";
 import type { RaftTransport } from "./transport/transport.ts";
@@ -125,16 +125,32 @@ export class DiskEffects {
   }
 
   #persist(state: QuorumState): void {
-    const { disk, directory, log } = this.#metadataLog;
+    const { disk, directory } = this.#metadataLog;
     const hasOthers = this.#listener.node()?.voters.isOnly(this.#self) === false;
+    this.#changeQuorumState(async () => {
+      await writeQuorumState(disk, directory, { ...state, hasOthers });
+      this.#listener.step({ kind: "persisted" });
+    });
+  }
+
+  /** Records that this node is no longer the only voter, without waiting for the next epoch. */
+  #persistOtherVoters(): void {
+    const { disk, directory } = this.#metadataLog;
+    this.#changeQuorumState(async () => {
+      const state = await readQuorumState(disk, directory);
+      if (state?.hasOthers === false)
+        await writeQuorumState(disk, directory, { ...state, hasOthers: true });
+    });
+  }
+
+  #changeQuorumState(change: () => Promise<void>): void {
     this.persisted = this.#directoryWrites.run(async () => {
       try {
-        await writeQuorumState(disk, directory, { ...state, hasOthers });
+        await change();
       } catch (error) {
-        if (error instanceof DiskError) log.fail(error);
+        if (error instanceof DiskError) this.#metadataLog.log.fail(error);
         throw error;
       }
-      this.#listener.step({ kind: "persisted" });
     });
     this.persisted.catch(ignore);
   }
@@ -154,6 +170,7 @@ export class DiskEffects {
   #appendVoters(append: VotersAppend): void {
     const { voters } = append;
     this.#metadataLog.logger.info({ voters }, "Changing the voters of the metadata quorum");
+    if (voters.length > 1) this.#persistOtherVoters();
     this.#replicaLog.append(votersBatch(append, this.#metadataLog.clock.wallMs()), append);
   }
 

@@ -64,6 +64,7 @@ export interface RaftPeers {
   /** The transport to the other replicas. The driver takes ownership and closes it. */
   readonly transport: RaftTransport;
   readonly clusterId: string;
+  readonly quorumId: Uuid;
   /** The initial voter set, used until the log has a Voters record. This node need not be in it. */
   readonly voters: readonly Voter[];
   /** Whether this node bootstrapped the cluster (rule `quorum-bootstrap`). Defaults to false. */
@@ -445,8 +446,16 @@ export class RaftDriver implements RaftClient {
    * (rule `quorum-bootstrap`).
    */
   #sendFormed(to: ReplicaKey): void {
-    const { transport, clusterId } = must(this.#peers, "Received a message without a transport");
-    transport.send(to.nodeId, { kind: "formed", clusterId, voters: this.#node.voters.all });
+    const { transport, clusterId, quorumId } = must(
+      this.#peers,
+      "Received a message without a transport",
+    );
+    transport.send(to.nodeId, {
+      kind: "formed",
+      clusterId,
+      quorumId,
+      voters: this.#node.voters.all,
+    });
   }
 
   /**
@@ -554,8 +563,25 @@ export class RaftDriver implements RaftClient {
     const { flushedEndOffset: endOffset } = this.#log;
     this.#metadataLog.durablePoint.advance(endOffset);
     this.#effects.responder?.retry();
-    if (endOffset > this.#node.flushedEndOffset) this.#step({ kind: "flushed", endOffset });
+    if (endOffset > this.#node.flushedEndOffset) this.#reportFlushed(endOffset);
     else if (!this.#isStepping) this.#delivery.run();
+  }
+
+  /**
+   * Lets the core acknowledge the records below `endOffset`. The first records of a segment wait
+   * for the checkpoint, which otherwise lags: only a recovery point inside the last segment reveals
+   * the loss of that file (invariant `no-vote-without-state`).
+   */
+  #reportFlushed(endOffset: number): void {
+    const { durablePoint } = this.#metadataLog;
+    const neededOffset = Math.min(endOffset, (this.#log.segments.list.at(-1)?.baseOffset ?? 0) + 1);
+    if (!this.#hasOtherVoters || durablePoint.covers(neededOffset)) {
+      this.#step({ kind: "flushed", endOffset });
+      return;
+    }
+    void durablePoint.write().then(() => {
+      if (!this.#isHalted && durablePoint.covers(neededOffset)) this.#onLogAdvance();
+    });
   }
 
   #armTick(): void {

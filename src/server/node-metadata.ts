@@ -9,6 +9,7 @@ import { decodeMetadataRecord } from "../protocol/metadata-records.ts";
 import type { RaftTiming } from "../raft/core/state.ts";
 import { RaftDriver, type RaftPeers } from "../raft/driver.ts";
 import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
+import { readQuorumId, writeQuorumId } from "../raft/bootstrap/quorum-id.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import type { RaftStats } from "../raft/stats.ts";
 import type { SnapshotConfig } from "../raft/log/snapshot-manager.ts";
@@ -240,17 +241,20 @@ async function openRaft(
   if (quorum === null || peers === null) return RaftDriver.open(raftPorts, raftOptions);
   const { transport } = peers;
   const { clusterId } = logs;
-  const keys = await formQuorum(
+  const joinedId = await readQuorumId(disk, logDirectory);
+  const { quorumId, voters: keys } = await formQuorum(
     { disk, clock, logger, transport },
     {
       logDirectory,
       clusterId,
+      quorumId: joinedId,
       self: { nodeId, directoryId },
       voterIds: quorum.voters.map((voter) => voter.nodeId),
       isController: quorum.isController,
     },
     signal,
   );
+  if (joinedId === null) await writeQuorumId(disk, logDirectory, quorumId);
   const { isController, timing, fetchMaxBytes } = quorum;
   const voters: RaftPeers["voters"] = keys.map((key) => ({
     ...key,
@@ -259,7 +263,7 @@ async function openRaft(
       .map(({ host, port }) => ({ name: quorum.controllerListenerName, host, port })),
   }));
   const isFounder = keys.every((key) => nodeId <= key.nodeId);
-  const raftPeers = { transport, clusterId, voters, isFounder, timing, fetchMaxBytes };
+  const raftPeers = { transport, clusterId, quorumId, voters, isFounder, timing, fetchMaxBytes };
   return RaftDriver.open(raftPorts, {
     ...raftOptions,
     peers: { ...raftPeers, isController, ...peerValidators(node) },

@@ -1,14 +1,23 @@
 import { ignore } from "../../base/ignore.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import { type Disk, DiskError } from "../../base/disk.ts";
+import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import { offsetFileName } from "../../storage/format/file-names.ts";
 import { listUnlessMissing } from "../../storage/format/log-files.ts";
 import { isSameReplica, type ReplicaKey } from "../core/voters.ts";
-import { Formation, type FormationEffect, type FormationEvent } from "./formation.ts";
-import { readFormationState, writeFormationState } from "./formation-state.ts";
+import {
+  Formation,
+  type FormationEffect,
+  type FormationEvent,
+  type FormationState,
+  type FormedQuorum,
+} from "./formation.ts";
+import { FORMATION_FILE, readFormationState, writeFormationState } from "./formation-state.ts";
+import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "../log/durable-point.ts";
 import { METADATA_PARTITION } from "../log/metadata-log.ts";
 import {
+  QUORUM_STATE_FILE,
   QuorumStateError,
   readQuorumState,
   REJOIN_REMEDY,
@@ -30,6 +39,8 @@ export interface FormQuorumOptions {
   readonly logDirectory: string;
   readonly self: ReplicaKey;
   readonly clusterId: string;
+  /** The quorum that the directory has joined according to meta.properties, or null. */
+  readonly quorumId: Uuid | null;
   /** The node ids in controller.quorum.voters. This node need not be one of them. */
   readonly voterIds: readonly number[];
   /** Whether this node has the controller role, and so is a voter or may become one at any time. */
@@ -50,7 +61,7 @@ const INTERVALS_BEFORE_FIRST_WARNING = 6;
 const NEW_VOTER = { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true } as const;
 
 /**
- * Waits until this node belongs to a cluster, and resolves with that cluster's initial voters (rule
+ * Waits until this node belongs to a cluster, and resolves with that cluster's quorum (rule
  * `quorum-bootstrap`). Call it before `RaftDriver.open`.
  *
  * It resolves immediately if the node has joined before. Otherwise it waits for the other nodes
@@ -61,23 +72,45 @@ export async function formQuorum(
   ports: FormQuorumPorts,
   options: FormQuorumOptions,
   signal: AbortSignal,
-): Promise<readonly ReplicaKey[]> {
-  const { disk, logger } = ports;
-  const { logDirectory, self, voterIds, isController } = options;
+): Promise<FormedQuorum> {
+  const { disk } = ports;
+  const { logDirectory, self, quorumId, isController } = options;
   const metadataDirectory = `${logDirectory}/${METADATA_PARTITION}`;
   const state = await readFormationState(disk, logDirectory);
-  if (state.kind === "formed") {
-    if (isController) await requireQuorumState(disk, metadataDirectory);
-    return state.voters;
-  }
+  const hasJoined = quorumId !== null || state.kind === "formed";
+  const hasRecords = await hasLog(disk, metadataDirectory);
+  // The only voter has the only authoritative log, so it carries on with what is left of it.
+  const isOnlyVoter =
+    hasRecords && (await readQuorumState(disk, metadataDirectory))?.hasOthers === false;
+  const mustKeepFiles = hasJoined && !isOnlyVoter;
+  if (isController && mustKeepFiles) await requireVoterFiles(disk, logDirectory, state);
+  if (state.kind === "formed") return state;
+  if (mustKeepFiles || !hasRecords) return await runFormation(ports, options, state, signal);
   // A former single-node cluster that has been extended: its log defines the voters.
-  if (await hasLog(disk, metadataDirectory)) return [self];
+  const formed = {
+    kind: "formed",
+    quorumId: quorumId ?? self.directoryId,
+    voters: [self],
+  } as const;
+  await writeFormationState(disk, logDirectory, formed);
+  return formed;
+}
+
+async function runFormation(
+  ports: FormQuorumPorts,
+  options: FormQuorumOptions,
+  state: FormationState,
+  signal: AbortSignal,
+): Promise<FormedQuorum> {
+  const { logger } = ports;
+  const { self, voterIds } = options;
   const formation = new Formation({ ...options, state });
   logger.info(
     { voterIds, isFounder: formation.isFounder },
     "Waiting for the metadata quorum to form",
   );
-  const voters = await new FormationDriver(ports, options, formation).run(signal);
+  const formed = await new FormationDriver(ports, options, formation).run(signal);
+  const { voters } = formed;
   logger.info({ voters }, "Metadata quorum formed");
   if (voterIds.includes(self.nodeId) && !voters.some((voter) => isSameReplica(voter, self))) {
     logger.warn(
@@ -87,19 +120,30 @@ export async function formQuorum(
         "and add the new one with kafka-metadata-quorum.",
     );
   }
-  return voters;
+  return formed;
 }
 
 /**
- * Throws QuorumStateError if a controller of a formed quorum has lost its quorum-state file,
- * because it could then vote twice in one epoch (invariant `no-vote-without-state`).
+ * Throws QuorumStateError if a controller has lost one of the files that it created when it joined
+ * (invariant `no-vote-without-state`). Without quorum-state it could vote twice in one epoch.
+ * Without the recovery point it cannot tell whether its log is complete, and could elect a
+ * candidate that lacks committed records.
  */
-async function requireQuorumState(disk: Disk, directory: string): Promise<void> {
-  if ((await readQuorumState(disk, directory)) !== null) return;
-  throw new QuorumStateError(
-    `${directory}/quorum-state is missing, and this node cannot vote safely without it. ` +
-      `Restore the directory, or ${REJOIN_REMEDY}`,
-  );
+async function requireVoterFiles(
+  disk: Disk,
+  logDirectory: string,
+  state: FormationState,
+): Promise<void> {
+  const directory = `${logDirectory}/${METADATA_PARTITION}`;
+  const lost = (problem: string): QuorumStateError =>
+    new QuorumStateError(
+      `${problem}, and this node cannot vote safely without it. To recover, ${REJOIN_REMEDY}`,
+    );
+  if ((await readQuorumState(disk, directory)) === null)
+    throw lost(`${directory}/${QUORUM_STATE_FILE} is missing`);
+  if ((await readCheckpoint(disk, directory)) === null)
+    throw lost(`${directory}/${CHECKPOINT_FILE} is missing or corrupt`);
+  if (state.kind !== "formed") throw lost(`${logDirectory}/${FORMATION_FILE} is missing`);
 }
 
 async function hasLog(disk: Disk, directory: string): Promise<boolean> {
@@ -122,8 +166,8 @@ class FormationDriver {
   readonly #ports: FormQuorumPorts;
   readonly #options: FormQuorumOptions;
   readonly #formation: Formation;
-  readonly #formed: Promise<readonly ReplicaKey[]>;
-  #resolve: (voters: readonly ReplicaKey[]) => void = ignore;
+  readonly #formed: Promise<FormedQuorum>;
+  #resolve: (formed: FormedQuorum) => void = ignore;
   #reject: (reason: unknown) => void = ignore;
   #timer: Timer | null = null;
   #intervalCount = 0;
@@ -140,7 +184,7 @@ class FormationDriver {
     });
   }
 
-  async run(signal: AbortSignal): Promise<readonly ReplicaKey[]> {
+  async run(signal: AbortSignal): Promise<FormedQuorum> {
     const abort = (): void => {
       this.#reject(signal.reason);
     };
@@ -225,7 +269,7 @@ class FormationDriver {
         this.#writing = this.#persist(effect);
         break;
       case "formed":
-        this.#resolve(effect.voters);
+        this.#resolve(effect);
         break;
     }
   }
@@ -234,7 +278,7 @@ class FormationDriver {
     const { disk } = this.#ports;
     const { logDirectory } = this.#options;
     try {
-      if (state.kind === "formed") await this.#initQuorumState();
+      if (state.kind === "formed") await this.#createVoterFiles();
       await writeFormationState(disk, logDirectory, state);
     } catch (error) {
       if (!(error instanceof DiskError) && !(error instanceof QuorumStateError)) throw error;
@@ -245,16 +289,17 @@ class FormationDriver {
   }
 
   /**
-   * Writes the initial quorum-state before the "formed" state is persisted. From then on, a missing
-   * quorum-state means a lost vote (invariant `no-vote-without-state`).
+   * Writes the initial recovery point and quorum-state before the "formed" state is persisted. From
+   * then on, a missing file means a loss (invariant `no-vote-without-state`).
    */
-  async #initQuorumState(): Promise<void> {
+  async #createVoterFiles(): Promise<void> {
     const { disk } = this.#ports;
     const { logDirectory } = this.#options;
     const directory = `${logDirectory}/${METADATA_PARTITION}`;
     await disk.mkdir(directory);
     await disk.syncDir(logDirectory);
     if ((await readQuorumState(disk, directory)) !== null) return;
+    await writeCheckpoint(disk, directory, 0);
     await writeQuorumState(disk, directory, NEW_VOTER);
   }
 }

@@ -1,16 +1,12 @@
 import { crc32c } from "../../base/crc32c.ts";
 import { type Disk, isNotFound } from "../../base/disk.ts";
-import { isUuid } from "../../base/ids.ts";
+import { isUuid, type Uuid, ZERO_UUID } from "../../base/ids.ts";
 import { readSmallFile, replaceFile } from "../../storage/format/atomic-file.ts";
 import type { ReplicaKey } from "../core/voters.ts";
 import type { FormationState } from "./formation.ts";
 import { QuorumStateError } from "../log/quorum-state.ts";
 
-/**
- * Name of the file that stores the FormationState. It lives next to meta.properties, not in the
- * metadata log's directory. If only that directory is lost, the node must not mistake itself for a
- * new node that has never voted (invariant `no-vote-without-state`).
- */
+/** Name of the file that stores the FormationState. It lives next to meta.properties. */
 export const FORMATION_FILE = "quorum-formation";
 
 /**
@@ -59,17 +55,23 @@ export function parseFormationState(text: string, path: string): FormationState 
 function parseValidState(text: string): FormationState | null {
   const { state, crc32c: checksum } = fieldsOf(parseJson(text));
   if (crc32c(Buffer.from(JSON.stringify(state ?? null), "utf8")) !== checksum) return null;
-  const { kind, founder, voters } = fieldsOf(state);
+  const { kind, founder, quorumId = ZERO_UUID, voters } = fieldsOf(state);
   if (kind === "empty") return { kind };
   if (kind === "promised" && isReplica(founder)) return { kind, founder };
-  if (kind !== "formed" || !Array.isArray(voters)) return null;
+  if (kind !== "formed" || !isId(quorumId) || !Array.isArray(voters)) return null;
   const replicas: unknown[] = voters;
-  return replicas.length > 0 && replicas.every(isReplica) ? { kind, voters: replicas } : null;
+  return replicas.length > 0 && replicas.every(isReplica)
+    ? { kind, quorumId, voters: replicas }
+    : null;
 }
 
 function isReplica(value: unknown): value is ReplicaKey {
   const { nodeId, directoryId } = fieldsOf(value);
-  return Number.isInteger(nodeId) && typeof directoryId === "string" && isUuid(directoryId);
+  return Number.isInteger(nodeId) && isId(directoryId);
+}
+
+function isId(value: unknown): value is Uuid {
+  return typeof value === "string" && isUuid(value);
 }
 
 function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {

@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import type { Uuid } from "../../base/ids.ts";
 import { isSameReplica, type ReplicaKey } from "../core/voters.ts";
 import type { FormationMessage } from "../transport/transport.ts";
 
@@ -8,8 +9,20 @@ export type FormationState =
   | { readonly kind: "empty" }
   /** The node has promised to join only the cluster that `founder` creates. */
   | { readonly kind: "promised"; readonly founder: ReplicaKey }
-  /** The node belongs to a cluster with these initial voters. It need not be one of them. */
-  | { readonly kind: "formed"; readonly voters: readonly ReplicaKey[] };
+  | FormedQuorum;
+
+/** The quorum that a node belongs to. */
+export interface FormedQuorum {
+  readonly kind: "formed";
+  /**
+   * The founder's directory id. The cluster id comes from the config, so it is the same for a
+   * quorum that is founded again on an empty disk. This id is not. It is the zero UUID if the
+   * founder recorded none.
+   */
+  readonly quorumId: Uuid;
+  /** The initial voters. The node need not be one of them. */
+  readonly voters: readonly ReplicaKey[];
+}
 
 export interface FormationOptions {
   readonly self: ReplicaKey;
@@ -33,8 +46,8 @@ export type FormationEffect =
   /** Write the state durably, then report `persisted`. At most one write is in flight. */
   | { readonly kind: "persist"; readonly state: FormationState }
   | { readonly kind: "send"; readonly to: number; readonly message: FormationMessage }
-  /** Formation is complete: the node now belongs to a cluster with these initial voters. */
-  | { readonly kind: "formed"; readonly voters: readonly ReplicaKey[] };
+  /** Formation is complete. */
+  | FormedQuorum;
 
 /**
  * The pure state machine that bootstraps a new quorum from the configured voters (rule
@@ -131,7 +144,11 @@ export class Formation {
         this.#onPromised(from, message.founder);
         break;
       case "formed":
-        this.#persist({ kind: "formed", voters: message.voters.map(keyOf) });
+        this.#persist({
+          kind: "formed",
+          quorumId: message.quorumId,
+          voters: message.voters.map(keyOf),
+        });
         break;
       case "askFormed":
         // This node has no cluster to report yet.
@@ -163,7 +180,7 @@ export class Formation {
     const voters = [this.#options.self, ...this.#promises.values()]
       .map(keyOf)
       .sort((a, b) => a.nodeId - b.nodeId);
-    this.#persist({ kind: "formed", voters });
+    this.#persist({ kind: "formed", quorumId: this.#options.self.directoryId, voters });
   }
 
   /** Requests a durable state change, unless one is already in flight: the first decision wins. */
@@ -188,10 +205,9 @@ export class Formation {
         this.#sendPromise(this.#state.founder.nodeId, this.#state.founder);
         break;
       case "formed": {
-        const { voters } = this.#state;
         const { clusterId } = this.#options;
-        for (const to of this.#otherIds) this.#send(to, { kind: "formed", clusterId, voters });
-        this.#effects.push({ kind: "formed", voters });
+        for (const to of this.#otherIds) this.#send(to, { clusterId, ...this.#state });
+        this.#effects.push(this.#state);
         this.#isDone = true;
         break;
       }

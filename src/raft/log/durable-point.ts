@@ -1,6 +1,5 @@
 import type { Timer } from "../../base/clock.ts";
 import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
-import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { replaceFile } from "../../storage/format/atomic-file.ts";
 import {
@@ -14,7 +13,7 @@ import { readUnlessMissing } from "../../storage/format/log-files.ts";
  * The checkpoint uses Kafka's file name and format. Kafka keeps none for the metadata log, and
  * ignores this one.
  */
-const FILE = "recovery-point-offset-checkpoint";
+export const CHECKPOINT_FILE = "recovery-point-offset-checkpoint";
 const PARTITION = { topic: "__cluster_metadata", partitionIndex: 0 } as const;
 
 /**
@@ -26,7 +25,6 @@ const LAG_MS = 1_000;
 export interface DurablePointDependencies {
   readonly disk: Disk;
   readonly timers: TimerQueue;
-  readonly logger: Logger;
   /**
    * Reports a failed disk operation. The owner of the log directory decides whether it goes offline
    * (rule `fsync-failure-is-final`).
@@ -52,6 +50,8 @@ export class DurablePoint {
    * The offset in the file, or null if it is unknown because a write is in progress or has failed.
    */
   #writtenOffset: number | null;
+  /** A lower bound of the offset in the file, which holds during a write too. */
+  #coveredOffset: number;
   #offset: number;
   #timer: Timer | null = null;
   /** Resolves once all requested writes have finished. */
@@ -72,6 +72,7 @@ export class DurablePoint {
     this.#directory = directory;
     this.#offset = offset ?? 0;
     this.#writtenOffset = this.#offset;
+    this.#coveredOffset = this.#offset;
   }
 
   /** Loads the checkpoint. If the file is missing or corrupt, the offset starts at 0. */
@@ -79,23 +80,17 @@ export class DurablePoint {
     dependencies: DurablePointDependencies,
     directory: string,
   ): Promise<DurablePoint> {
-    const path = `${directory}/${FILE}`;
-    const bytes = await readUnlessMissing(dependencies.disk, path);
-    let offset: number | null = null;
-    try {
-      if (bytes !== null) offset = decodeOffsetCheckpoint(bytes)[0]?.offset ?? 0;
-    } catch (error) {
-      if (!(error instanceof CorruptFileError)) throw error;
-      dependencies.logger.warn(
-        { file: path, reason: error.message },
-        "The recovery point checkpoint of the metadata log is corrupt; rebuilding it",
-      );
-    }
+    const offset = await readCheckpoint(dependencies.disk, directory);
     return new DurablePoint(dependencies, directory, offset);
   }
 
   get offset(): number {
     return this.#offset;
+  }
+
+  /** Whether the file is known to hold at least `offset`. */
+  covers(offset: number): boolean {
+    return this.#coveredOffset >= offset;
   }
 
   /** Records that the log is fsynced up to `offset`. The file is updated within `LAG_MS`. */
@@ -152,11 +147,33 @@ export class DurablePoint {
   }
 
   async #replace(offset: number): Promise<void> {
-    const { disk } = this.#dependencies;
-    const content = encodeOffsetCheckpoint([{ ...PARTITION, offset }]);
     this.#writtenOffset = null;
-    await replaceFile(disk, `${this.#directory}/${FILE}`, content);
-    await disk.syncDir(this.#directory);
+    this.#coveredOffset = Math.min(this.#coveredOffset, offset);
+    await writeCheckpoint(this.#dependencies.disk, this.#directory, offset);
     this.#writtenOffset = offset;
+    this.#coveredOffset = offset;
   }
+}
+
+/** Reads the checkpoint. Returns null if it is missing or corrupt. Throws DiskError. */
+export async function readCheckpoint(disk: Disk, directory: string): Promise<number | null> {
+  const bytes = await readUnlessMissing(disk, `${directory}/${CHECKPOINT_FILE}`);
+  if (bytes === null) return null;
+  try {
+    return decodeOffsetCheckpoint(bytes)[0]?.offset ?? null;
+  } catch (error) {
+    if (error instanceof CorruptFileError) return null;
+    throw error;
+  }
+}
+
+/** Atomically and durably replaces the checkpoint. Throws DiskError. */
+export async function writeCheckpoint(
+  disk: Disk,
+  directory: string,
+  offset: number,
+): Promise<void> {
+  const content = encodeOffsetCheckpoint([{ ...PARTITION, offset }]);
+  await replaceFile(disk, `${directory}/${CHECKPOINT_FILE}`, content);
+  await disk.syncDir(directory);
 }

@@ -103,6 +103,12 @@ export async function openMetadataLog(
       beforeTruncation: ({ endOffset }) => durablePoint.lowerTo(endOffset),
     },
   );
+  if (durablePoint.wasLost && log.logEndOffset > 0) {
+    ports.logger.warn(
+      { directory },
+      "The recovery point checkpoint of the metadata log is missing or corrupt; rebuilding it",
+    );
+  }
   const snapshots = await SnapshotStore.open(ports, directory);
   const newest = snapshots.newest?.id ?? LOG_BEGINNING;
   // The snapshot replaces missing segments below its end.

@@ -1,4 +1,4 @@
-import { uuidToBytes } from "../../base/ids.ts";
+import { uuidToBytes, ZERO_UUID } from "../../base/ids.ts";
 import { ProtobufError, uuidField } from "../../rpc/protobuf.ts";
 import type { FetchOutcome } from "../core/messages.ts";
 import { isValidVoterSet, type ReplicaKey } from "../core/voters.ts";
@@ -30,8 +30,12 @@ const TO_WIRE: {
     promiseResponse: { clusterId, founder: replicaToWire(founder) },
   }),
   askFormed: (message) => ({ formedRequest: message }),
-  formed: ({ clusterId, voters }) => ({
-    formedResponse: { clusterId, voters: voters.map(replicaToWire) },
+  formed: ({ clusterId, quorumId, voters }) => ({
+    formedResponse: {
+      clusterId,
+      quorumId: quorumId === ZERO_UUID ? Buffer.alloc(0) : uuidToBytes(quorumId),
+      voters: voters.map(replicaToWire),
+    },
   }),
   fetchSnapshot: (message) => ({ fetchSnapshot: message }),
   snapshotChunk: (message) => ({ snapshotChunk: message }),
@@ -70,9 +74,10 @@ const FROM_WIRE: {
     founder: replicaFromWire(founder),
   }),
   formedRequest: (fields) => ({ kind: "askFormed", ...fields }),
-  formedResponse: ({ clusterId, voters }) => ({
+  formedResponse: ({ clusterId, quorumId, voters }) => ({
     kind: "formed",
     clusterId,
+    quorumId: quorumId.length === 0 ? ZERO_UUID : uuidField(quorumId, "quorum id"),
     voters: votersFromWire(voters),
   }),
   fetchSnapshot: (fields) => ({ kind: "fetchSnapshot", ...fields, id: snapshotId(fields.id) }),

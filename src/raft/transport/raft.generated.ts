@@ -20,7 +20,7 @@ export interface Rejection { readonly epoch: number; readonly leaderId?: number 
 export interface PromiseRequest { readonly clusterId: string; readonly voterIds: readonly number[]; }
 export interface PromiseResponse { readonly clusterId: string; readonly founder: ReplicaKey | null; }
 export interface FormedRequest { readonly clusterId: string; }
-export interface FormedResponse { readonly clusterId: string; readonly voters: readonly ReplicaKey[]; }
+export interface FormedResponse { readonly clusterId: string; readonly voters: readonly ReplicaKey[]; readonly quorumId: Buffer; }
 
 const codec = codecFactory({ nested: {
   RaftMessage: {"oneofs":{"kind":{"oneof":["vote","voteResponse","beginQuorumEpoch","endQuorumEpoch","fetch","fetchResponse","rejection","promiseRequest","promiseResponse","formedRequest","formedResponse","fetchSnapshot","snapshotChunk","snapshotNotFound"]}},"fields":{"vote":{"type":"Vote","id":1},"voteResponse":{"type":"VoteResponse","id":2},"beginQuorumEpoch":{"type":"BeginQuorumEpoch","id":3},"endQuorumEpoch":{"type":"EndQuorumEpoch","id":4},"fetch":{"type":"Fetch","id":5},"fetchResponse":{"type":"FetchResponse","id":6},"rejection":{"type":"Rejection","id":7},"promiseRequest":{"type":"PromiseRequest","id":8},"promiseResponse":{"type":"PromiseResponse","id":9},"formedRequest":{"type":"FormedRequest","id":10},"formedResponse":{"type":"FormedResponse","id":11},"fetchSnapshot":{"type":"FetchSnapshot","id":12},"snapshotChunk":{"type":"SnapshotChunk","id":13},"snapshotNotFound":{"type":"SnapshotNotFound","id":14}}},
@@ -42,7 +42,7 @@ const codec = codecFactory({ nested: {
   PromiseRequest: {"fields":{"clusterId":{"type":"string","id":1},"voterIds":{"rule":"repeated","type":"uint32","id":2}}},
   PromiseResponse: {"fields":{"clusterId":{"type":"string","id":1},"founder":{"type":"ReplicaKey","id":2}}},
   FormedRequest: {"fields":{"clusterId":{"type":"string","id":1}}},
-  FormedResponse: {"fields":{"clusterId":{"type":"string","id":1},"voters":{"rule":"repeated","type":"ReplicaKey","id":2}}},
+  FormedResponse: {"fields":{"clusterId":{"type":"string","id":1},"voters":{"rule":"repeated","type":"ReplicaKey","id":2},"quorumId":{"type":"bytes","id":3}}},
 } });
 
 export const RaftMessage = codec<RaftMessage>("RaftMessage");

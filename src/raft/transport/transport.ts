@@ -1,3 +1,4 @@
+import type { Uuid } from "../../base/ids.ts";
 import type { Message } from "../core/messages.ts";
 import type { ReplicaKey } from "../core/voters.ts";
 
@@ -43,6 +44,7 @@ export interface AskFormed {
 export interface Formed {
   readonly kind: "formed";
   readonly clusterId: string;
+  readonly quorumId: Uuid;
   readonly voters: readonly ReplicaKey[];
 }
 

@@ -14,6 +14,8 @@ export interface MetaProperties {
   readonly nodeId: number;
   readonly directoryId: Uuid;
   readonly clusterId: string;
+  /** The metadata quorum that the directory has joined, if any. Kafka ignores this key. */
+  readonly quorumId?: Uuid;
 }
 
 /**
@@ -26,6 +28,7 @@ export function encodeMetaProperties(meta: MetaProperties): Buffer {
   const lines = [
     `node.id=${meta.nodeId}`,
     `directory.id=${meta.directoryId}`,
+    ...(meta.quorumId === undefined ? [] : [`quorum.id=${meta.quorumId}`]),
     "version=1",
     `cluster.id=${escapeValue(meta.clusterId)}`,
   ];
@@ -46,9 +49,12 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   if (version !== "1") throw new CorruptFileError(`unsupported version ${version}, expected 1`);
   const nodeId = required(values, "node.id");
   if (!/^\d{1,10}$/.test(nodeId)) throw new CorruptFileError(`invalid node.id ${nodeId}`);
-  const directoryId = required(values, "directory.id");
-  if (!isUuid(directoryId)) throw new CorruptFileError(`invalid directory.id ${directoryId}`);
-  return { nodeId: Number(nodeId), directoryId, clusterId: required(values, "cluster.id") };
+  return {
+    nodeId: Number(nodeId),
+    directoryId: requiredUuid(values, "directory.id"),
+    clusterId: required(values, "cluster.id"),
+    ...(values.has("quorum.id") && { quorumId: requiredUuid(values, "quorum.id") }),
+  };
 }
 
 /**
@@ -68,6 +74,12 @@ function checkChecksum(text: string): void {
 function required(values: ReadonlyMap<string, string>, key: string): string {
   const value = values.get(key);
   if (value === undefined || value === "") throw new CorruptFileError(`${key} is missing`);
+  return value;
+}
+
+function requiredUuid(values: ReadonlyMap<string, string>, key: string): Uuid {
+  const value = required(values, key);
+  if (!isUuid(value)) throw new CorruptFileError(`invalid ${key} ${value}`);
   return value;
 }
 

@@ -36,7 +36,7 @@ const DISKS = /\/src\/storage\/disk\//;
  */
 const QUORUM = /\/src\/raft\/(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
 const QUORUM_SITES: ReadonlySet<string> = new Set([
-  "src/raft/log/durable-point.ts lowerTo #replace",
+  "src/raft/disk-effects.ts #persistOtherVoters writeQuorumState",
 ]);
 
 /**

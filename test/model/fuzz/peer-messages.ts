@@ -113,7 +113,7 @@ export class PeerMessages {
       { kind: "askPromise", clusterId, voterIds: this.#voters().map(({ nodeId }) => nodeId) },
       { kind: "promised", clusterId, founder: voter },
       { kind: "askFormed", clusterId },
-      { kind: "formed", clusterId, voters: this.#voters() },
+      { kind: "formed", clusterId, quorumId: ZERO_UUID, voters: this.#voters() },
     ]);
   }
 

@@ -5,11 +5,14 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
 import type { VoterChange } from "../../../src/raft/core/voters.ts";
 import { RaftDriver } from "../../../src/raft/driver.ts";
+import { CHECKPOINT_FILE } from "../../../src/raft/log/durable-point.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
 import { SnapshotStore } from "../../../src/raft/log/snapshot-store.ts";
 import { awaitConvergence, clearFaults, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
 import { LOG_DIRECTORY } from "../../support/sim-world.ts";
+
+const FIRST_SEGMENT = `${METADATA_DIRECTORY}/00000000000000000000.log`;
 
 async function formed(
   seed: number,
@@ -304,6 +307,26 @@ describe("a voter that has lost its vote (no-vote-without-state)", () => {
     const ports = { ...world.ports(), disk, logger: SILENT_LOGGER };
     const opening = RaftDriver.open(ports, { logDirectory: LOG_DIRECTORY, ...machine.key });
     await expect(world.run(opening)).rejects.toThrow(/other voters/);
+  });
+});
+
+describe("a voter that has lost records (no-vote-without-state)", () => {
+  test("does not start without a segment whose first records it has only just acknowledged", async () => {
+    const { world, leader } = await formed(11);
+    world.kill(leader);
+    await edit(world, leader, (disk) => disk.remove(FIRST_SEGMENT));
+    expect(await startupErrorOf(world, leader)).toMatchObject({ code: "CORRUPT_METADATA" });
+  });
+
+  test("does not start without its recovery point in the epoch in which it added the second voter", async () => {
+    const world = new QuorumWorld({ seed: 1, voterCount: 1, observerCount: 1 });
+    for (const machine of world.machines) world.start(machine);
+    await awaitConvergence(world);
+    await changeVoters(world, { kind: "add", voter: { ...world.machine(2).key, endpoints: [] } });
+    const first = world.machine(1);
+    await world.close(first);
+    await edit(world, first, (disk) => disk.remove(`${METADATA_DIRECTORY}/${CHECKPOINT_FILE}`));
+    expect(await startupErrorOf(world, first)).toBeInstanceOf(QuorumStateError);
   });
 });
 

@@ -204,12 +204,13 @@ export class QuorumWorld extends SimLoop {
   async #open(machine: Machine, process: Process): Promise<void> {
     const { key } = machine;
     const { clock, faults: disk, logger, random, timers, transport } = process;
-    const voters = await formQuorum(
+    const { quorumId, voters } = await formQuorum(
       { disk, clock, transport, logger },
       {
         logDirectory: LOG_DIRECTORY,
         self: key,
         clusterId: CLUSTER_ID,
+        quorumId: null,
         voterIds: this.voters.map(({ nodeId }) => nodeId),
         isController: this.voters.some(({ nodeId }) => nodeId === key.nodeId),
       },
@@ -228,6 +229,7 @@ export class QuorumWorld extends SimLoop {
         peers: {
           transport,
           clusterId: CLUSTER_ID,
+          quorumId,
           voters: voters.map((voter) => ({ ...voter, endpoints: [] })),
           timing: DEFAULT_TIMING,
           fetchMaxBytes: 4096,

@@ -176,8 +176,7 @@ class Model {
   /** Responds to a formation request in the same way as RaftDriver. */
   #sendFormed({ key, disk }: Node, to: ReplicaKey, { kind }: FormationMessage): void {
     if (disk.kind !== "formed" || kind === "formed" || kind === "promised") return;
-    const { voters } = disk;
-    const message = { kind: "formed", clusterId: CLUSTER_ID, voters } as const;
+    const message = { clusterId: CLUSTER_ID, ...disk };
     this.#inFlight.push({ from: key, to: to.nodeId, message });
   }
 

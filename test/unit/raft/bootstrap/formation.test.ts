@@ -73,7 +73,7 @@ describe("quorum formation (quorum-bootstrap)", () => {
       ...{ self, clusterId: "c", voterIds: [4] },
       state: { kind: "empty" },
     });
-    const formed = { kind: "formed", voters: [self] } as const;
+    const formed = { kind: "formed", quorumId: self.directoryId, voters: [self] } as const;
     expect(formation.step({ kind: "tick" })).toEqual([{ kind: "persist", state: formed }]);
     expect(formation.step({ kind: "persisted" })).toEqual([formed]);
   });
@@ -82,7 +82,7 @@ describe("quorum formation (quorum-bootstrap)", () => {
     const founder = { nodeId: 1, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
     for (const state of [
       { kind: "promised", founder } as const,
-      { kind: "formed", voters: [founder] } as const,
+      { kind: "formed", quorumId: founder.directoryId, voters: [founder] } as const,
     ]) {
       const whole = Buffer.from(formatFormationState(state));
       expect(parseFormationState(whole.toString(), "file")).toEqual(state);

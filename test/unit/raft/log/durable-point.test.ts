@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { DurablePoint } from "../../../../src/raft/log/durable-point.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
@@ -16,7 +15,7 @@ async function world() {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const dependencies = {
-    ...{ disk, timers: new TimerQueue(clock), logger: SILENT_LOGGER },
+    ...{ disk, timers: new TimerQueue(clock) },
     onDiskFailure: (error: unknown) => void failures.push(error),
   };
   const open = () => DurablePoint.open(dependencies, DIRECTORY);

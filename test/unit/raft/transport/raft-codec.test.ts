@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { uuidFromBytes } from "../../../../src/base/ids.ts";
+import { uuidFromBytes, ZERO_UUID } from "../../../../src/base/ids.ts";
 import { ProtobufError } from "../../../../src/rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "../../../../src/raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../../../src/raft/transport/transport.ts";
@@ -37,11 +37,17 @@ const MESSAGES: readonly RaftMessage[] = [
   { kind: "askPromise", clusterId: "the cluster", voterIds: [0, 1, 300] },
   { kind: "promised", clusterId: "the cluster", founder: first },
   { kind: "askFormed", clusterId: "the cluster" },
-  { kind: "formed", clusterId: "the cluster", voters: [first, second] },
+  {
+    kind: "formed",
+    quorumId: ZERO_UUID,
+    clusterId: "the cluster",
+    voters: [first, second],
+  },
   { kind: "fetchSnapshot", epoch: 8, id, position: 2 ** 33 },
   { kind: "fetchSnapshot", epoch: 8, id: { endOffset: 0, epoch: 0 }, position: 0 },
   { kind: "snapshotChunk", epoch: 8, id, position: 5, sizeBytes: 12, bytes: Buffer.from("bytes") },
   { kind: "snapshotGone", epoch: 8, id },
+  { kind: "formed", quorumId: first.directoryId, clusterId: "c", voters: [second] },
 ];
 
 /** MESSAGES as earlier releases encode them. These bytes pin the wire format: never regenerate them. */
@@ -71,6 +77,7 @@ const PINNED = [
   "620408081200",
   "6a18080812090880808080802010031805200c2a056279746573",
   "720d08081209088080808080201003",
+  "5a290a016312121210ffffffffffffffffffffffffffffffff1a10a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1",
 ];
 
 const CASES = MESSAGES.map(
@@ -99,9 +106,19 @@ describe("the Raft message codec", () => {
   test.each<RaftMessage>([
     { kind: "beginQuorumEpoch", epoch: 2 ** 31 },
     { kind: "rejection", epoch: 1, leaderId: 2 ** 31 },
-    { kind: "formed", clusterId: "c", voters: [] },
-    { kind: "formed", clusterId: "c", voters: [first, { ...second, nodeId: first.nodeId }] },
-    { kind: "formed", clusterId: "c", voters: [{ ...first, nodeId: 2 ** 31 }] },
+    { kind: "formed", quorumId: ZERO_UUID, clusterId: "c", voters: [] },
+    {
+      kind: "formed",
+      quorumId: ZERO_UUID,
+      clusterId: "c",
+      voters: [first, { ...second, nodeId: first.nodeId }],
+    },
+    {
+      kind: "formed",
+      quorumId: ZERO_UUID,
+      clusterId: "c",
+      voters: [{ ...first, nodeId: 2 ** 31 }],
+    },
   ])("rejects a $kind message with values that a node could not read back from disk", (message) => {
     expect(() => decodeRaftMessage(encodeRaftMessage(message))).toThrow(ProtobufError);
   });

@@ -1,0 +1,72 @@
+import { describe, expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { SeededRandom } from "../../../src/base/random.ts";
+import { METADATA_PARTITION } from "../../../src/raft/log/metadata-log.ts";
+import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
+import { runScript, threeNodes } from "./support/three-nodes.ts";
+
+// Invariant `no-vote-without-state`: a node loses files of the metadata log while it is down.
+
+/** Powers the node off, and removes the files whose paths match. */
+async function lose(node: ClusterNode, pattern: RegExp): Promise<void> {
+  node.powerOff();
+  const { durable } = node.disk;
+  const paths = [...durable.files().keys()].filter((path) => pattern.test(path));
+  expect(paths).not.toEqual([]);
+  for (const path of paths) await durable.remove(path);
+}
+
+const SEGMENTS = new RegExp(`${METADATA_PARTITION}/.*\\.log$`);
+const SEGMENTS_AND_RECOVERY_POINT = new RegExp(`${METADATA_PARTITION}/(.*\\.log$|recovery-point)`);
+const ALL_BUT_META_PROPERTIES = /(?<!meta\.properties)$/;
+
+const ONE_VOTER = [1, 2, 3].map((id) => ({ nodeId: id, isBroker: true, isController: id === 1 }));
+
+describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
+  test.each([
+    ["everything but meta.properties", ALL_BUT_META_PROPERTIES],
+    ["its segments and their recovery point", SEGMENTS_AND_RECOVERY_POINT],
+    ["its segments", SEGMENTS],
+    ["its whole disk", /./],
+  ])("does not help a stale voter to be elected after losing %s", async (name, pattern) => {
+    const random = new SeededRandom(name);
+    const world = await threeNodes(random, { mayLogErrors: true, hasSecondDisk: false });
+    await runScript(world, random, async () => {
+      const leader = must(world.leader, "the quorum has a leader");
+      const [stale, amnesiac] = world.nodes.filter((node) => node !== leader);
+      await stale!.stop();
+      const topic = { name: "new", partitionCount: 1, replicationFactor: 1, config: {} };
+      await new TopicAdmin(world, "creator").create({ ...topic, replicas: [leader.id] }, 0);
+      leader.kill();
+      if (name === "its whole disk") amnesiac!.wipe();
+      else await lose(amnesiac!, pattern);
+      world.corruptedNodes.add(amnesiac!.id);
+      world.start(stale!);
+      world.start(amnesiac!);
+      await world.sleep(10_000);
+      expect(world.leader?.id).toBeUndefined();
+
+      // The remedy that the error message gives.
+      amnesiac!.wipe();
+      world.start(amnesiac!);
+      world.start(leader);
+      await until(world, isInSync, "the cluster to recover");
+      expect(world.reference.image.topicsByName.has("new")).toBe(true);
+    });
+  });
+
+  test.each([
+    ["a broker", 2, /quorum-formation|__cluster_metadata-0\/(?!quorum-state)/],
+    ["the only voter, and has its log", 1, /quorum-formation|__cluster_metadata-0\/recovery-point/],
+  ])("starts if it is %s", async (name, nodeId, pattern) => {
+    const random = new SeededRandom(name);
+    const world = await threeNodes(random, { nodes: ONE_VOTER });
+    await runScript(world, random, async () => {
+      await lose(world.node(nodeId), pattern);
+      await world.node(nodeId).start();
+      await until(world, isInSync, "the cluster to recover");
+    });
+  });
+});
