@@ -1,4 +1,5 @@
 import type { Uuid } from "../../base/ids.ts";
+import type { Profile } from "../config/profiles.ts";
 import { metadataRecord } from "./controller.ts";
 import {
   type MetadataImage,
@@ -125,7 +126,7 @@ export function changePartition(
   target: PartitionTarget,
   overrides: BrokerOverrides = {},
 ): PartitionChange | null {
-  const assigned = targetAssignment(image, partition, target);
+  const assigned = targetAssignment(image, partition, rules, target);
   const members = candidateSetsAfter(partition, assigned, rules, target);
   const elected = electorOf(rules)(partition, members, {
     replicas: assigned.replicas,
@@ -160,8 +161,8 @@ export function changePartition(
   return Object.keys(change).length === 0 ? null : change;
 }
 
-function electorOf({ tracksOnlyLastLeader = false }: PartitionRules): typeof electLeader {
-  return tracksOnlyLastLeader ? electWithLastKnownLeader : electLeader;
+function electorOf({ profile }: PartitionRules): typeof electLeader {
+  return profile === "kafka" ? electWithLastKnownLeader : electLeader;
 }
 
 /** A partition's replica assignment and ISR. */
@@ -177,6 +178,7 @@ type Assigned = Pick<
 function targetAssignment(
   image: MetadataImage,
   partition: PartitionImage,
+  rules: PartitionRules,
   target: PartitionTarget,
 ): Assigned {
   const replicas = target.replicas ?? partition.replicas;
@@ -188,7 +190,7 @@ function targetAssignment(
   const isReassigned = removingReplicas.length + addingReplicas.length > 0;
   const staying = without(replicas, removingReplicas);
   const isComplete =
-    isReassigned && canCompleteReassignment(removingReplicas, addingReplicas, staying, isr);
+    isReassigned && canCompleteReassignment(removingReplicas, addingReplicas, staying, isr, rules);
   const next = isComplete ? staying : replicas;
   return {
     replicas: next,
@@ -202,17 +204,33 @@ function targetAssignment(
 /**
  * Whether a reassignment can complete. As in Kafka, all added replicas must be in the ISR. If the
  * replication factor decreases, all remaining replicas must be, so that the ISR does not shrink
- * needlessly. Otherwise a remaining replica that is offline does not block completion.
+ * needlessly. Otherwise a remaining replica that is offline does not block completion, as long as
+ * enough copies remain.
  */
 function canCompleteReassignment(
   removing: readonly number[],
   adding: readonly number[],
   staying: readonly number[],
   isr: readonly number[],
+  rules: PartitionRules,
 ): boolean {
   const isInSync = (brokerId: number): boolean => isr.includes(brokerId);
   const awaited = adding.length < removing.length ? staying : adding;
-  return staying.some(isInSync) && awaited.every(isInSync);
+  return keepsEnoughCopies(staying, isr, rules) && awaited.every(isInSync);
+}
+
+/**
+ * Whether a partition may drop all replicas except `staying`, given the replicas that have every
+ * committed record. Those records were acknowledged with min.insync.replicas copies, and must keep
+ * as many to survive the loss of a disk (invariant `reassignment-keeps-replicas`). Kafka requires one.
+ */
+export function keepsEnoughCopies(
+  staying: readonly number[],
+  copies: readonly number[],
+  rules: PartitionRules,
+): boolean {
+  const kept = staying.filter((id) => copies.includes(id));
+  return kept.length > 0 && (rules.profile === "kafka" || meetsMinIsr(kept, staying, rules));
 }
 
 function directoriesOf(
@@ -321,8 +339,8 @@ export interface PartitionRules {
    * records (KIP-966).
    */
   readonly isElrEnabled: boolean;
-  /** Whether the last known ELR holds only the last leader, as in Kafka. Default: false. */
-  readonly tracksOnlyLastLeader?: boolean;
+  /** Default: "durable". */
+  readonly profile?: Profile;
 }
 
 export type RulesOf = (topic: TopicImage) => PartitionRules;
@@ -345,7 +363,7 @@ export function partitionRules(image: MetadataImage, topicConfigs: TopicConfigs)
         minInsyncReplicas: config["min.insync.replicas"],
         isUncleanElectionEnabled: config["unclean.leader.election.enable"],
         isElrEnabled,
-        tracksOnlyLastLeader: topicConfigs.profile === "kafka",
+        profile: topicConfigs.profile,
       };
       known.set(topicId, rules);
     }

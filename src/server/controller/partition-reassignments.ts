@@ -17,6 +17,7 @@ import type { MetadataImage, PartitionImage, TopicImage } from "../metadata/imag
 import { validateReplicas } from "./new-partitions.ts";
 import {
   changePartition,
+  keepsEnoughCopies,
   partitionChangeRecord,
   type PartitionRules,
   partitionRules,
@@ -128,24 +129,27 @@ function isReassigned({ addingReplicas, removingReplicas }: PartitionImage): boo
 function cancellation(
   topic: TopicImage,
   partition: PartitionImage,
-  { isUncleanElectionEnabled }: PartitionRules,
+  rules: PartitionRules,
 ): PartitionTarget | ApiError {
   if (!isReassigned(partition)) return apiError("NO_REASSIGNMENT_IN_PROGRESS");
   const isOld = (id: number) => !partition.addingReplicas.includes(id);
-  const isr = partition.isr.filter(isOld);
-  const { eligibleLeaderReplicas, lastKnownElr } = partition;
-  const hasSafeMember = isr.length > 0 || eligibleLeaderReplicas.some(isOld);
-  // These replicas may have committed records, whether or not they are online.
-  const known = [...partition.isr, ...eligibleLeaderReplicas, ...lastKnownElr];
-  if (!hasSafeMember && !known.every(isOld) && !isUncleanElectionEnabled) {
-    return apiError(
-      "INVALID_REPLICA_ASSIGNMENT",
-      `Unable to revert partition assignment for ${topic.name}:${partition.partitionIndex} because ` +
-        "it would require an unclean leader election.",
-    );
-  }
+  const { isr, eligibleLeaderReplicas, lastKnownElr, partitionIndex } = partition;
   const replicas = partition.replicas.filter(isOld);
-  return { replicas, isr, addingReplicas: [], removingReplicas: [] };
+  const copies = [...isr, ...eligibleLeaderReplicas];
+  // These replicas may have committed records, whether or not they are online.
+  const dropsNoCopy = [...copies, ...lastKnownElr].every(isOld);
+  if (dropsNoCopy || keepsEnoughCopies(replicas, copies, rules) || rules.isUncleanElectionEnabled) {
+    return { replicas, addingReplicas: [], removingReplicas: [] };
+  }
+  const behind = replicas.filter((id) => !copies.includes(id));
+  const reason = copies.some(isOld)
+    ? "it would leave committed records on fewer than min.insync.replicas replicas. Retry once " +
+      `brokers [${behind.join(", ")}] are in sync, or reassign the partition to running brokers.`
+    : "it would require an unclean leader election.";
+  return apiError(
+    "INVALID_REPLICA_ASSIGNMENT",
+    `Unable to revert partition assignment for ${topic.name}:${partitionIndex} because ${reason}`,
+  );
 }
 
 function reassignment(

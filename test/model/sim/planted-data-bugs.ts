@@ -225,7 +225,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "a reassignment completes before the new replicas have caught up",
     file: "server/controller/partition-change.ts",
-    from: "return staying.some(isInSync) && awaited.every(isInSync);",
+    from: "return keepsEnoughCopies(staying, isr, rules) && awaited.every(isInSync);",
     to: "return staying.some(isInSync);",
   },
   {

@@ -15,6 +15,7 @@ import {
   alterPartitionReassignments,
   listPartitionReassignments,
 } from "../../../../src/server/controller/partition-reassignments.ts";
+import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import {
   apply,
   clusterOf,
@@ -244,7 +245,12 @@ describe("AlterPartition", () => {
   });
 });
 
-function reassign(image: MetadataImage, replicas: readonly number[] | null, allow = true) {
+function reassign(
+  image: MetadataImage,
+  replicas: readonly number[] | null,
+  allow = true,
+  configs = topicConfigs,
+) {
   const { records, response } = alterPartitionReassignments(
     image,
     {
@@ -253,7 +259,7 @@ function reassign(image: MetadataImage, replicas: readonly number[] | null, allo
       ],
       allowReplicationFactorChange: allow,
     },
-    topicConfigs,
+    configs,
   );
   const { errorCode, errorMessage } = response[0]!.partitions[0]!;
   const after = apply(image, records);
@@ -321,6 +327,34 @@ describe("partition reassignment", () => {
       leader: 1,
     });
     expect(reassign(IMAGE, null).error).toBe("NO_REASSIGNMENT_IN_PROGRESS");
+  });
+
+  test("keeps an old replica until min.insync.replicas of the remaining ones are in sync", () => {
+    const { image } = reassign(changed({ isr: [1] }), [4, 2, 3]);
+    const waiting = requestIsr(image, [1, 4]);
+    expect(waiting.partition).toMatchObject({ replicas: [4, 2, 3, 1], isr: [1, 4] });
+    const { partition } = requestIsr(changed({ isr: [1, 4] }, image), [1, 4, 2]);
+    expect(partition).toMatchObject({ replicas: [4, 2, 3], isr: [4, 2] });
+  });
+
+  test.each<[string, Partial<PartitionImage>]>([
+    ["ISR", { isr: [1, 4] }],
+    ["ELR", { isr: [1], eligibleLeaderReplicas: [4] }],
+    ["last known ELR", { isr: [1], lastKnownElr: [4] }],
+  ])("cannot be cancelled while a new replica in the %s has the second copy", (_set, members) => {
+    const image = changed(members, reassign(IMAGE, [2, 4]).image);
+    const { error, errorMessage } = reassign(image, null);
+    expect(error).toBe("INVALID_REPLICA_ASSIGNMENT");
+    expect(errorMessage).toContain("brokers [2, 3]");
+    const kafka = new TopicConfigs((key) => (key === "holdfast.profile" ? "kafka" : null));
+    expect(reassign(image, null, true, kafka).partition.replicas).toEqual([2, 1, 3]);
+  });
+
+  test.each<[string, Partial<PartitionImage>]>([
+    ["two old replicas are in sync", { isr: [1, 3, 4] }],
+    ["the new replica has not caught up", { isr: [1], lastKnownElr: [3] }],
+  ])("can be cancelled if %s", (_when, members) => {
+    expect(reassign(changed(members, reassign(IMAGE, [2, 4]).image), null).error).toBe("NONE");
   });
 
   test("cannot be cancelled if only a new replica is in the ISR", () => {
