@@ -21,8 +21,6 @@ export interface StuckLeadersDependencies {
    * longer learns of leadership changes.
    */
   readonly hasMetadataLogFailed: () => boolean;
-  /** Whether this broker is so far behind the metadata log that its leader lease has expired. */
-  readonly isMetadataStale: () => boolean;
   /**
    * Whether the partition's only other live candidates are in its last known ELR. They can take over
    * only through a best-log election.
@@ -79,8 +77,8 @@ const MAX_CHANGES = 1_000;
  *
  * A leader resigns when:
  * - Its disk is full or stalled, or its log cannot be opened.
- * - The metadata log has no disk space, or this broker has fallen far behind it. The lease cannot be
- *   renewed then (rule `leader-lease`), so all partitions resign.
+ * - The metadata log has no disk space. The lease cannot be renewed then (rule `leader-lease`), so
+ *   all partitions resign.
  * - It has lost records that followers may have. It keeps asking until a new leader epoch begins
  *   (see `Partition.hasLostRecords`).
  *
@@ -152,7 +150,7 @@ export class StuckLeaders {
     if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
-    const cannotAck = log.isDiskFull || this.#lacksMetadata();
+    const cannotAck = log.isDiskFull || this.#dependencies.hasMetadataLogFailed();
     if (failure === null && !this.#mayBeStalled(log) && !cannotAck) {
       this.#stalls.delete(log);
       return false;
@@ -172,10 +170,6 @@ export class StuckLeaders {
       return false;
     // The disk is healthy as long as the queue moves.
     return !(isQueued(log) && this.#progressingDirectories.has(parentDirectory(log.directory)));
-  }
-
-  #lacksMetadata(): boolean {
-    return this.#dependencies.hasMetadataLogFailed() || this.#dependencies.isMetadataStale();
   }
 
   /** A best-log election never returns leadership to an offline log, so it needs no backoff. */
@@ -254,12 +248,10 @@ function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {
 
 function resignationReason(
   { log, hasLostRecords }: AssignedLeader,
-  { hasMetadataLogFailed, isMetadataStale }: StuckLeadersDependencies,
+  { hasMetadataLogFailed }: StuckLeadersDependencies,
 ): string {
   if (log === null) return "the log cannot be opened";
   if (hasLostRecords) return "a full disk lost records that followers may have";
   if (hasMetadataLogFailed() || log.failure !== null || log.isDiskFull) return "the disk is full";
-  return isMetadataStale()
-    ? "the broker has fallen behind the metadata log"
-    : "the disk has stalled";
+  return "the disk has stalled";
 }

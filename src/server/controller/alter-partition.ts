@@ -4,16 +4,12 @@ import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
 import { checkBrokerEpoch } from "./broker-fencing.ts";
 import type { ControllerResult } from "./controller.ts";
-import {
-  type MetadataImage,
-  NO_LEADER,
-  type PartitionImage,
-  type TopicImage,
-} from "../metadata/image.ts";
+import { type MetadataImage, type PartitionImage, type TopicImage } from "../metadata/image.ts";
 import { partitionRecord } from "./image-records.ts";
 import { RECOVERING } from "./leader-election.ts";
 import {
   changePartition,
+  handOverLeadership,
   partitionChangeRecord,
   partitionRules,
   type RulesOf,
@@ -162,13 +158,9 @@ function resignationRecord(
     return lost && partitionChangeRecord(topic, partition, lost);
   }
   const staysMember = newIsrWithEpochs.some(({ brokerEpoch }) => brokerEpoch === NO_EPOCH);
-  // If the leader was the last ISR member, an ELR member may be elected.
   const isr = staysMember ? partition.isr : newIsrWithEpochs.map(({ brokerId }) => brokerId);
-  const params = { isr, election: { kind: "clean" } as const };
-  const candidates = { leaving: partition.leader };
-  const change = changePartition(image, partition, rulesOf(topic), params, candidates);
-  const isLed = change?.leader !== undefined && change.leader !== NO_LEADER;
-  return isLed ? partitionChangeRecord(topic, partition, change) : null;
+  const change = handOverLeadership(image, partition, rulesOf(topic), { isr });
+  return change && partitionChangeRecord(topic, partition, change);
 }
 
 function mergedWith(partition: PartitionImage, value: Buffer): PartitionImage {

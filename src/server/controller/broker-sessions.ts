@@ -6,6 +6,8 @@ interface Session {
   readonly lastContactMs: number;
   /** Last metadata offset that the broker has applied, or -1 if it has not reported one. */
   readonly metadataOffset: number;
+  /** The metadata log's end at an earlier heartbeat. It advances once the broker has applied it. */
+  readonly awaited: { readonly offset: number; readonly sinceMs: number };
   /**
    * For a broker in controlled shutdown, the metadata offset that all active brokers must apply
    * before it may stop. Otherwise null.
@@ -18,7 +20,21 @@ interface Session {
   readonly fencingOffset: number | null;
 }
 
-const NO_OFFSETS = { shutdownOffset: null, fencingOffset: null };
+/**
+ * A broker that sends heartbeats, but has not applied metadata that is a session timeout old. Its
+ * leader lease has expired (rule `leader-lease`).
+ */
+export interface StaleBroker {
+  readonly brokerId: number;
+  /** The brokers that are no better off: they lack the same metadata, or are stale themselves. */
+  readonly lagging: readonly number[];
+}
+
+const NO_OFFSETS = {
+  shutdownOffset: null,
+  fencingOffset: null,
+  awaited: { offset: -1, sinceMs: 0 },
+};
 
 /**
  * Tracks the last heartbeat of each broker on the active controller, using the monotonic clock
@@ -73,6 +89,10 @@ export class BrokerSessions {
     this.#sessions.set(brokerId, {
       brokerEpoch,
       metadataOffset,
+      awaited:
+        metadataOffset < before.awaited.offset
+          ? before.awaited
+          : { offset: image.offset, sinceMs: nowMs },
       shutdownOffset:
         isInControlledShutdown === true ? (before.shutdownOffset ?? image.offset) : null,
       fencingOffset: isFenced === true ? (before.fencingOffset ?? image.offset) : null,
@@ -99,6 +119,21 @@ export class BrokerSessions {
       .filter(([, session]) => this.#deadlineMs(session) <= nowMs)
       .sort(([, a], [, b]) => a.lastContactMs - b.lastContactMs)
       .map(([brokerId, { brokerEpoch }]) => ({ brokerId, brokerEpoch }));
+  }
+
+  /** Lists the brokers that were stale at their last heartbeat. */
+  stale(): StaleBroker[] {
+    const sessions = [...this.#sessions];
+    const isStale = ({ lastContactMs, awaited }: Session): boolean =>
+      lastContactMs - awaited.sinceMs >= this.#sessionTimeoutMs;
+    return sessions
+      .filter(([, session]) => isStale(session))
+      .map(([brokerId, { awaited }]) => ({
+        brokerId,
+        lagging: sessions
+          .filter(([, other]) => isStale(other) || other.metadataOffset < awaited.offset)
+          .map(([id]) => id),
+      }));
   }
 
   /**

@@ -1,3 +1,4 @@
+import type { StaleBroker } from "./broker-sessions.ts";
 import type { ControllerResult } from "./controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {
@@ -6,7 +7,12 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
-import { changePartition, partitionChangeRecord, partitionRules } from "./partition-change.ts";
+import {
+  changePartition,
+  handOverLeadership,
+  partitionChangeRecord,
+  partitionRules,
+} from "./partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 /** Max elections in one run of a periodic task, as in Kafka's ReplicationControlManager. */
@@ -49,6 +55,27 @@ export function electLeaderlessPartitions(
   return runElections(image, maxElections, isLeaderless, (topic, partition) =>
     electionRecord(image, topic, partition, rulesOf(topic), { kind: "online" }),
   );
+}
+
+/**
+ * Hands over the partitions that a stale broker leads, where they have a successor (rule
+ * `resign-on-disk-failure`). The broker cannot resign by itself, because it may not know that it was
+ * elected. It is not fenced, so that it keeps serving the partitions that no other broker can lead.
+ * The response is the number of partitions moved.
+ */
+export function replaceStaleLeader(
+  image: MetadataImage,
+  { brokerId, lagging }: StaleBroker,
+  topicConfigs: TopicConfigs,
+): ControllerResult<number> {
+  const rulesOf = partitionRules(image, topicConfigs);
+  const isLed = ({ leader }: PartitionImage): boolean => leader === brokerId;
+  const { records } = runElections(image, MAX_ELECTIONS_PER_RUN, isLed, (topic, partition) => {
+    const isr = partition.isr.filter((id) => id !== brokerId);
+    const change = handOverLeadership(image, partition, rulesOf(topic), { isr, lagging });
+    return change && partitionChangeRecord(topic, partition, change);
+  });
+  return { records, response: records.length };
 }
 
 /** Calls `elect` for each partition that needs an election, until it has `maxElections` records. */

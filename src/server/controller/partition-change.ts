@@ -3,6 +3,7 @@ import type { Profile } from "../config/profiles.ts";
 import { metadataRecord } from "./controller.ts";
 import {
   type MetadataImage,
+  NO_LEADER,
   type PartitionImage,
   type TopicImage,
   topicOverrides,
@@ -67,8 +68,8 @@ export type PartitionChange = Omit<
 >;
 
 /**
- * Overrides for brokers whose state is changing in the current operation, which the image does not
- * reflect yet.
+ * Overrides for brokers whose state the image does not reflect, mostly because the current operation
+ * is changing it.
  */
 export interface BrokerOverrides {
   /** A broker that is being unfenced. It may lead although the image still shows it as fenced. */
@@ -78,6 +79,8 @@ export interface BrokerOverrides {
    * as active.
    */
   readonly leaving?: number;
+  /** Brokers that are behind the metadata log, and so might not learn of their election. */
+  readonly lagging?: readonly number[];
 }
 
 /**
@@ -87,11 +90,11 @@ export interface BrokerOverrides {
 export function canLeadIn(
   image: MetadataImage,
   partition: PartitionImage,
-  { joining, leaving }: BrokerOverrides = {},
+  { joining, leaving, lagging = [] }: BrokerOverrides = {},
 ): CanLead {
   return (brokerId) => {
     const broker = image.brokers.get(brokerId);
-    if (broker === undefined || brokerId === leaving) return false;
+    if (broker === undefined || brokerId === leaving || lagging.includes(brokerId)) return false;
     const isActive = !broker.isFenced && !broker.isInControlledShutdown;
     if (!isActive && brokerId !== joining) return false;
     // A sole replica may lead even while its directory is offline, so that it is served as soon as
@@ -159,6 +162,22 @@ export function changePartition(
       : { leaderRecoveryState: recoveryState }),
   };
   return Object.keys(change).length === 0 ? null : change;
+}
+
+/**
+ * Computes the change that moves leadership to another replica with all committed records, and sets
+ * the ISR to `isr`. If that is empty, an ELR member is elected. Returns null if there is no successor.
+ */
+export function handOverLeadership(
+  image: MetadataImage,
+  partition: PartitionImage,
+  rules: PartitionRules,
+  { isr, lagging = [] }: Pick<PartitionImage, "isr"> & Pick<BrokerOverrides, "lagging">,
+): PartitionChange | null {
+  const target = { isr, election: { kind: "clean" } } as const;
+  const overrides = { leaving: partition.leader, lagging };
+  const change = changePartition(image, partition, rules, target, overrides);
+  return change?.leader === undefined || change.leader === NO_LEADER ? null : change;
 }
 
 function electorOf({ profile }: PartitionRules): typeof electLeader {

@@ -10,7 +10,7 @@ import {
 } from "./broker-fencing.ts";
 import type { BrokerSessions } from "./broker-sessions.ts";
 import { bootstrapCluster } from "./broker-registration.ts";
-import { balanceLeaders, electLeaderlessPartitions } from "./leader-balance.ts";
+import { balanceLeaders, electLeaderlessPartitions, replaceStaleLeader } from "./leader-balance.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
@@ -55,8 +55,8 @@ export interface PeriodicTasksOptions {
 const INTERVAL_MS = 500;
 
 /**
- * The active controller's background work: fencing brokers whose sessions expired, preferred leader
- * elections, and elections for leaderless partitions.
+ * The active controller's background work: fencing brokers whose sessions expired, replacing leaders
+ * with stale metadata, preferred leader elections, and elections for leaderless partitions.
  */
 export class PeriodicTasks {
   readonly #dependencies: PeriodicTasksDependencies;
@@ -133,6 +133,7 @@ export class PeriodicTasks {
     const { clock } = this.#dependencies;
     this.#timer = schedulePeerTimeout(clock, INTERVAL_MS, () => {
       this.#expireSessions();
+      this.#replaceStaleLeaders();
       this.#maybeClearDeadBrokers();
       this.#balance();
       this.#bestLogs?.poll();
@@ -147,6 +148,21 @@ export class PeriodicTasks {
       // heartbeats.
       if (incarnation.brokerId === this.#nodeId) continue;
       this.#fence(incarnation, "its session has expired");
+    }
+  }
+
+  #replaceStaleLeaders(): void {
+    const { sessions, logger, topicConfigs } = this.#dependencies;
+    if (topicConfigs.profile === "kafka") return;
+    for (const stale of sessions.stale()) {
+      const partitionCount = this.#run((image) => replaceStaleLeader(image, stale, topicConfigs));
+      if (partitionCount === null || partitionCount === 0) continue;
+      const { brokerId } = stale;
+      logger.warn(
+        { brokerId, partitionCount },
+        `Moved leaderships away from broker ${brokerId} because it has fallen behind the metadata log. ` +
+          "Check whether its disk is full or slow.",
+      );
     }
   }
 

@@ -125,7 +125,6 @@ export class NodeReplication {
         clock,
         logger,
         hasMetadataLogFailed: () => metadata.hasFailed,
-        isMetadataStale: () => profile !== "kafka" && lifecycle.isMetadataStale,
         ignoresDiskStalls: profile === "kafka",
         needsBestLogElection: (id) => {
           const partition = findPartition(metadata.pendingImage, id);

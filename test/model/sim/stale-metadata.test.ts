@@ -1,25 +1,26 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { Partition } from "../../../src/replica/partition/partition.ts";
-import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import { isInSync, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const OTHER = { topic: "other", partitionIndex: 0 };
+const NODES = [1, 2, 3, 4].map((nodeId) => ({
+  nodeId,
+  isBroker: nodeId < 4,
+  isController: nodeId === 4,
+}));
+const PLACED = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
 
 test(
   "a broker with a slow metadata log loses its lease, is not ready, and hands over its partitions",
   { timeout: 60_000 },
   async () => {
     const random = new SeededRandom("slow metadata log");
-    const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
     const world = await threeNodes(random, {
-      nodes: [1, 2, 3, 4].map((nodeId) => ({
-        nodeId,
-        isBroker: nodeId < 4,
-        isController: nodeId === 4,
-      })),
-      topics: [PARTITION, OTHER].map(({ topic }) => ({ name: topic, ...placed })),
+      nodes: NODES,
+      topics: [PARTITION, OTHER].map(({ topic }) => ({ name: topic, ...PLACED })),
       config: {},
     });
     await runScript(world, random, async () => {
@@ -38,7 +39,7 @@ test(
 
       await until(world, () => !deposed.mayAck, "the lease has expired", 7_000);
       await until(world, () => !isReady(), "the broker is not ready", 5_000);
-      await until(world, () => world.partition(OTHER)!.leader !== 1, "it has resigned", 5_000);
+      await until(world, () => world.partition(OTHER)!.leader !== 1, "it is replaced", 5_000);
       // The broker is not fenced, and still does not know that it has been deposed.
       expect([world.reference.image.brokers.get(1)!.isFenced, deposed.isLeader]).toEqual([
         false,
@@ -47,6 +48,45 @@ test(
 
       faults.setRules([]);
       await until(world, () => isInSync(world) && isReady(), "the broker has caught up");
+    });
+  },
+);
+
+test.for([
+  { disk: "full", profile: "durable", isReplaced: true },
+  { disk: "stalled", profile: "durable", isReplaced: true },
+  { disk: "stalled", profile: "kafka", isReplaced: false },
+])(
+  "a broker is elected while its metadata disk is $disk ($profile profile, replaced: $isReplaced)",
+  async ({ disk, profile, isReplaced }) => {
+    const random = new SeededRandom("unaware leader");
+    const world = await threeNodes(random, {
+      nodes: NODES,
+      topics: [{ name: PARTITION.topic, ...PLACED }],
+      config: { "holdfast.profile": profile, "min.insync.replicas": "2" },
+      mayLogErrors: true,
+    });
+    await runScript(world, random, async () => {
+      const { process, options } = world.node(2);
+      const path = `${options.logDirectory}/__cluster_metadata-0/*.log`;
+      const rule =
+        disk === "full"
+          ? ({ operations: ["writev"], fault: { kind: "error", code: "ENOSPC" } } as const)
+          : ({ fault: { kind: "delay", ms: 60_000 } } as const);
+      process!.faults.setRules([{ path, times: Infinity, ...rule }]);
+      world.node(1).kill();
+      await until(world, () => world.partition(PARTITION)!.leader === 2, "broker 2 is elected");
+      world.start(world.node(1));
+
+      const areOthersInSync = (): boolean =>
+        world
+          .partition(PARTITION)!
+          .isr.toSorted((a, b) => a - b)
+          .join() === "1,3";
+      expect(await waitFor(world, areOthersInSync, 20_000)).toBe(isReplaced);
+
+      process!.faults.setRules([]);
+      await until(world, isInSync, "broker 2 has caught up");
     });
   },
 );

@@ -33,7 +33,6 @@ async function startLeader(
       replicas,
       replication,
       hasMetadataLogFailed: () => hasMetadataLogFailed,
-      isMetadataStale: () => false,
       ignoresDiskStalls,
       needsBestLogElection: () => false,
       logger: SILENT_LOGGER,

@@ -76,6 +76,22 @@ describe("PeriodicTasks", () => {
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
   });
 
+  test.each([
+    { stale: [1], leader: 2, leaderEpoch: 1 },
+    { stale: [1, 2], leader: 3, leaderEpoch: 1 },
+    { stale: [1, 2, 3], leader: 1, leaderEpoch: 0 },
+  ])("broker $leader leads once brokers $stale have stale metadata", ({ stale, ...expected }) => {
+    for (let elapsedMs = 0; elapsedMs <= SESSION_MS; elapsedMs += INTERVAL_MS) {
+      expect(partition().leader).toBe(1);
+      for (const brokerId of [1, 2, 3]) {
+        const metadataOffset = stale.includes(brokerId) ? 0 : image.offset;
+        sessions.touch({ ...incarnation(brokerId), metadataOffset }, image, clock.nowMs());
+      }
+      clock.advanceSync(INTERVAL_MS);
+    }
+    expect(partition()).toMatchObject(expected);
+  });
+
   test("keeps every replica as a candidate when all sessions expire together", () => {
     clock.advanceSync(SESSION_MS + INTERVAL_MS);
     const { leader, isr, eligibleLeaderReplicas, lastKnownElr } = partition();
