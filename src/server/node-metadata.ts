@@ -175,6 +175,7 @@ async function openPeers(
     { clock, logger, openRpc, timers, random: random.fork("peers") },
     options,
     {
+      profile,
       state: () => ({
         clusterId,
         directoryId,

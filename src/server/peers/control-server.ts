@@ -23,7 +23,7 @@ import {
   decodeControlRequest,
   encodeControlResponse,
 } from "./control-codec.ts";
-import { type BrokerAddress, Reachability } from "./reachability.ts";
+import { type BrokerAddress, PROBE_SERVICE, Reachability } from "./reachability.ts";
 
 /**
  * Describes a broker that is gone: it has no control stream and has failed a probe (rule `fast-failure-detection`).
@@ -64,6 +64,8 @@ export interface ControlServerOptions {
   readonly addressOf?: (brokerId: number, advertised: RpcAddress) => RpcAddress;
   /** Returns the unfenced brokers, with their advertised addresses. */
   readonly activeBrokers: () => readonly BrokerAddress[];
+  /** Whether a broker is served even if it accepts no connections, as in Kafka. Default: false. */
+  readonly ignoresReachability?: boolean;
   /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
   readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerResponse>;
   readonly onSessionLost: (session: LostSession) => void;
@@ -100,11 +102,6 @@ const SECOND_PROBE_MS = 100;
  * not depend on it: it only spares a live broker the loss of its leaderships.
  */
 const REPLY_TIMEOUT_MS = 500;
-/**
- * A method that no node implements. Any reply to it, even an error, proves that the process is
- * alive.
- */
-const PROBE_SERVICE = "holdfast.Nothing/Probe";
 
 /**
  * The controller's side of the control streams. It serves broker requests, and reports a broker
@@ -114,6 +111,8 @@ const PROBE_SERVICE = "holdfast.Nothing/Probe";
 export class ControlServer {
   /** The stream handler to register under CONTROL_SERVICE. */
   readonly service: RpcService = (opening) => this.#admit(opening);
+  /** The stream handler to register under INDIRECT_PROBE_SERVICE. */
+  readonly probeService: RpcService = (opening) => this.#reachability.service(opening);
   readonly #dependencies: ControlServerDependencies;
   readonly #options: ControlServerOptions;
   /** The most recent session of each node, by node id. */
@@ -129,8 +128,8 @@ export class ControlServer {
     this.#options = options;
     this.#reachability = new Reachability({
       ...dependencies,
-      open: (address, listener) =>
-        dependencies.rpc.open(address, PROBE_SERVICE, encodeHello(options.hello()), listener),
+      hello: options.hello,
+      addressOf: (brokerId, advertised) => this.#addressOf(brokerId, advertised),
     });
   }
 
@@ -231,10 +230,10 @@ export class ControlServer {
     { apiKey, apiVersion, body }: ControlRequest,
     session: Session,
   ): Promise<ControlResponse["outcome"]> {
-    const { serve, leader } = this.#options;
+    const { serve, leader, ignoresReachability = false } = this.#options;
     try {
       const request = { apiKey, apiVersion, body };
-      const test = this.#startTest(session, request);
+      const test = ignoresReachability ? null : this.#startTest(session, request);
       if (test !== null) {
         await test;
         this.#checkReachable(session);
@@ -264,10 +263,7 @@ export class ControlServer {
     const mustWait =
       last === "unreachable" || (last === "reachable" && isCritical && others.length > 0);
     if (!mustWait && !this.#reachability.isTestDue(brokerId)) return null;
-    const test = this.#reachability.test(
-      this.#resolve({ brokerId, address }),
-      others.map((other) => this.#resolve(other)),
-    );
+    const test = this.#reachability.test({ ...hello, address }, others);
     return mustWait && !wantsShutDown(request) ? test : null;
   }
 
@@ -285,9 +281,8 @@ export class ControlServer {
     );
   }
 
-  /** Replaces a broker's advertised address with the one at which to probe it. */
-  #resolve({ brokerId, address }: BrokerAddress): BrokerAddress {
-    return { brokerId, address: this.#options.addressOf?.(brokerId, address) ?? address };
+  #addressOf(brokerId: number, advertised: RpcAddress): RpcAddress {
+    return this.#options.addressOf?.(brokerId, advertised) ?? advertised;
   }
 
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
@@ -324,7 +319,7 @@ export class ControlServer {
   }
 
   #probe(advertised: RpcAddress, session: LostSession): void {
-    const { address } = this.#resolve({ brokerId: session.brokerId, address: advertised });
+    const address = this.#addressOf(session.brokerId, advertised);
     const opening = encodeHello(this.#options.hello());
     const target = { address, opening, isReset: session.how === "reset" };
     const probe = new Probe(this.#dependencies, target, (isGone) => {

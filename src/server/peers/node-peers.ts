@@ -49,6 +49,8 @@ import { CONTROL_SERVICE } from "./control-codec.ts";
 import { TRANSACTIONS_SERVICE } from "./transaction-calls.ts";
 import { unaryService } from "../../rpc/unary-service.ts";
 import { ControlServer, type ExpectedBroker, type LostSession } from "./control-server.ts";
+import { INDIRECT_PROBE_SERVICE } from "./reachability.ts";
+import type { Profile } from "../config/profiles.ts";
 
 export interface NodePeersDependencies extends Pick<
   Ports,
@@ -98,6 +100,7 @@ export interface ControllerService {
 
 /** The parts of the node that the peer streams call into. */
 export interface NodeParts {
+  readonly profile: Profile;
   readonly state: () => NodeState;
   readonly service: ControllerService;
   /**
@@ -135,9 +138,8 @@ export class NodePeers {
     dependencies: NodePeersDependencies,
     options: NodePeersOptions,
     rpc: Rpc,
-    parts: NodeParts,
+    { profile, state, service, giveUpLease }: NodeParts,
   ) {
-    const { state, service, giveUpLease } = parts;
     this.rpc = rpc;
     this.#options = options;
     this.#port = options.advertised.port;
@@ -188,6 +190,7 @@ export class NodePeers {
       leader,
       addressOf: (brokerId, advertised) => this.brokerAddress(brokerId, advertised),
       activeBrokers: () => service.activeBrokers(),
+      ignoresReachability: profile === "kafka",
       serve: (request) => service.serve(request),
       onSessionLost: (session) => {
         if (!this.#mayHoldLease(session)) service.brokerGone(session);
@@ -242,6 +245,7 @@ export class NodePeers {
     const services = new Map<string, RpcService>([
       [RAFT_SERVICE, this.transport.service],
       [CONTROL_SERVICE, this.#server.service],
+      [INDIRECT_PROBE_SERVICE, this.#server.probeService],
       [REPLICATION_SERVICE, (opening) => this.#replication?.(opening) ?? STARTING],
       [TRANSACTIONS_SERVICE, (opening) => this.#transactions?.(opening) ?? STARTING],
       [

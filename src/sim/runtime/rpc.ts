@@ -27,6 +27,8 @@ export interface FirewallRule {
   readonly machine: string;
   /** Whether it blocks the connections that other machines open, or those that this one opens. */
   readonly direction: "inbound" | "outbound";
+  /** The only machine at the other end that it applies to. Default: all. */
+  readonly peer?: string;
   /** Whether the opener's packets get a TCP reset or no response. */
   readonly action: "reset" | "drop";
   /** Whether established connections continue, as with a stateful firewall. Default: false. */
@@ -148,8 +150,13 @@ export class SimRpcNet {
   }
 }
 
-function matches({ machine, direction }: FirewallRule, opener: string, accepter: string): boolean {
-  return opener !== accepter && machine === (direction === "inbound" ? accepter : opener);
+function matches(
+  { machine, direction, peer }: FirewallRule,
+  opener: string,
+  accepter: string,
+): boolean {
+  const [local, remote] = direction === "inbound" ? [accepter, opener] : [opener, accepter];
+  return local !== remote && local === machine && (peer === undefined || peer === remote);
 }
 
 type OpenArguments = Parameters<Rpc["open"]>;

@@ -151,6 +151,12 @@ describe("an unreachable broker", () => {
     }),
   );
 
+  test("is not fenced with the kafka profile", () =>
+    withNode({ ...setup, config: { "holdfast.profile": "kafka" } }, async (world, node) => {
+      blockInbound(world, node);
+      expect(await waitFor(world, () => isFenced(world, node), 25_000)).toBe(false);
+    }));
+
   test("completes a controlled shutdown promptly", () =>
     withNode(setup, async (world, node) => {
       blockInbound(world, node);
@@ -174,5 +180,30 @@ test.for(["drop", "reset"] as const)(
       const hasFenced = (): boolean => world.brokers.some((node) => isFenced(world, node));
       expect(await waitFor(world, hasFenced, 15_000)).toBe(false);
     });
+  },
+);
+
+describe.for(["drop", "reset"] as const)(
+  "a broker that only the controller cannot reach (%s)",
+  (action) => {
+    const setup = { nodes: SEPARATE.slice(0, 4), pick: otherBroker };
+    const inbound = { direction: "inbound", action } as const;
+
+    test("keeps its leadership", () =>
+      withNode(setup, async (world, { id, machine }) => {
+        world.rpc.addFirewallRule({ ...inbound, machine, peer: world.leader!.machine });
+        const isDeposed = (): boolean => world.partition(PARTITION)!.leader !== id;
+        expect(await waitFor(world, isDeposed, 25_000)).toBe(false);
+      }));
+
+    test("is unfenced once the other brokers reach it again", () =>
+      withNode(setup, async (world, node) => {
+        const { machine } = node;
+        world.rpc.addFirewallRule({ ...inbound, machine, peer: world.leader!.machine });
+        const remove = world.rpc.addFirewallRule({ ...inbound, machine });
+        await until(world, () => isFenced(world, node), "the broker to be fenced");
+        remove();
+        expect(await waitFor(world, isInSync, 20_000)).toBe(true);
+      }));
   },
 );

@@ -8,6 +8,7 @@ import {
   encodeControlResponse,
   encodeControlRequest,
 } from "../../../../src/server/peers/control-codec.ts";
+import { INDIRECT_PROBE_SERVICE } from "../../../../src/server/peers/reachability.ts";
 import { RAFT_SERVICE } from "../../../../src/raft/transport/peer-transport.ts";
 import { protoFile } from "../../../support/proto-file.ts";
 
@@ -91,7 +92,7 @@ describe("the control stream codec", () => {
   });
 
   test("uses the method names of the .proto files", () => {
-    expect(control.paths).toEqual([`/${CONTROL_SERVICE}`]);
+    expect(control.paths).toEqual([`/${CONTROL_SERVICE}`, `/${INDIRECT_PROBE_SERVICE}`]);
     expect(protoFile("src/raft/transport/raft.proto").paths).toEqual([`/${RAFT_SERVICE}`]);
   });
 });

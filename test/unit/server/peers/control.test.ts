@@ -13,6 +13,7 @@ import type {
 import { ControlClient } from "../../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../../src/server/peers/control-codec.ts";
 import { ControlServer, type LostSession } from "../../../../src/server/peers/control-server.ts";
+import { INDIRECT_PROBE_SERVICE, Reachability } from "../../../../src/server/peers/reachability.ts";
 import { SimNodes } from "../../../support/sim-nodes.ts";
 
 const PORT = 9093;
@@ -77,13 +78,15 @@ describe("the control stream", () => {
 
   async function broker(nodeId: number, brokerEpoch: () => number | null = () => 40) {
     const { rpc, clock } = nodes.process(`node-${nodeId}`);
-    const port = await rpc.listen(addressOf(nodeId), new Map());
+    const hello = () => helloOf(nodeId, brokerEpoch());
+    const { service } = new Reachability({ rpc, clock, logger: SILENT_LOGGER, hello, addressOf });
+    const port = await rpc.listen(addressOf(nodeId), new Map([[INDIRECT_PROBE_SERVICE, service]]));
     const client = new ControlClient(
       {
         ...{ rpc, clock, logger: SILENT_LOGGER, random: nodes.random.fork(`${nodeId}`) },
         timers: new TimerQueue(clock),
       },
-      { hello: () => helloOf(nodeId, brokerEpoch()), leader: () => leader, addressOf },
+      { hello, leader: () => leader, addressOf },
     );
     const kill = (): void => {
       clock.kill();
