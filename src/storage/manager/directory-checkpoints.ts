@@ -52,6 +52,10 @@ export interface CheckpointsDependencies {
 /**
  * The offset checkpoint files of one log directory. Writes are serialized, are durable when they
  * resolve, and throw DiskError. A file whose content has not changed is not rewritten.
+ *
+ * Kafka's format lists partitions by name, but an entry belongs to one log: the one whose directory
+ * had that name when the entry was written. A later log of that name, whether of a new topic or a
+ * new replica of the same topic, is used only once no file lists the earlier one (see `claim`).
  */
 export class DirectoryCheckpoints {
   readonly #dependencies: CheckpointsDependencies;
@@ -63,8 +67,11 @@ export class DirectoryCheckpoints {
   readonly #entries = new Map(
     CHECKPOINTS.map((name) => [name, new Map<string, PartitionOffset>()]),
   );
-  /** Partitions that no longer exist here but are still listed in a checkpoint file. */
-  readonly #staleKeys = new Set<string>();
+  /**
+   * The partitions that each file may list after a crash. An entry that is listed here but is not in
+   * `#entries` is stale.
+   */
+  readonly #listed = new Map<CheckpointName, ReadonlySet<string>>();
   /**
    * Partitions that have checkpointed records but no directory. Their entries are the only evidence
    * of the loss, so they stay in the files until `forgetMissing`.
@@ -107,6 +114,7 @@ export class DirectoryCheckpoints {
       const entries = await this.#read(name);
       if (name === "recovery-point-offset-checkpoint")
         this.#areRecoveryPointsLost = entries === null;
+      this.#listed.set(name, new Set(entries?.map(keyOf)));
       for (const entry of entries ?? []) {
         const key = keyOf(entry);
         this.#valuesOf(name).set(key, entry);
@@ -130,14 +138,9 @@ export class DirectoryCheckpoints {
     return this.#areRecoveryPointsLost;
   }
 
-  /** Turns the entries of a partition into stale entries, if it is missing. */
-  forgetIfMissing(key: string): void {
-    if (this.#missing.delete(key)) this.remove(key);
-  }
-
   /** Discards the evidence of lost files, once the controller knows of the loss. */
   forgetMissing(): void {
-    for (const key of this.#missing.keys()) this.forgetIfMissing(key);
+    for (const key of this.#missing.keys()) this.remove(key);
     this.#areRecoveryPointsLost = false;
   }
 
@@ -232,31 +235,40 @@ export class DirectoryCheckpoints {
 
   /** Durably lowers the partition's cleaner checkpoint to `offset`, if it is higher. */
   async lowerCleanerCheckpoint(partition: Partition, offset: number): Promise<void> {
-    if ((this.offsetOf("cleaner-offset-checkpoint", partition) ?? 0) <= offset) return;
-    await this.setOffsets(partition, new Map([["cleaner-offset-checkpoint", offset]]));
+    const name = "cleaner-offset-checkpoint";
+    await this.#mailbox.run(async () => {
+      const entry = this.#valuesOf(name).get(keyOf(partition));
+      if (entry === undefined) return;
+      if (entry.offset > offset) this.#valuesOf(name).set(keyOf(entry), { ...entry, offset });
+      await this.#write(name);
+    });
   }
 
-  /** Removes a partition's entries from memory. `dropStale` removes them from the files. */
+  /** Removes a partition's entries from memory. They are stale until each file is next written. */
   remove(key: string): void {
-    for (const values of this.#entries.values()) if (values.delete(key)) this.#staleKeys.add(key);
+    this.#missing.delete(key);
+    for (const values of this.#entries.values()) values.delete(key);
   }
 
   /** Whether there was, or may have been, an earlier log with this directory name. */
-  isStale(key: string): boolean {
-    return this.#staleKeys.has(key) || this.#missing.has(key) || this.#areRecoveryPointsLost;
+  mayList(key: string): boolean {
+    return this.#areRecoveryPointsLost || [...this.#listed.values()].some((keys) => keys.has(key));
   }
 
   /**
-   * Rewrites the files without the entries of removed partitions. This must succeed before a log is
-   * created, so that a new log does not inherit the recovery point of an old one with the same
-   * name.
+   * Resolves once no file has a stale entry with this directory name. It must succeed before a log is
+   * used, or a crash would give it the offsets of an earlier log and hide or truncate its records.
    */
+  async claim(key: string): Promise<void> {
+    if (CHECKPOINTS.some((name) => this.#isStale(name, key))) await this.dropStale();
+  }
+
+  /** Rewrites the files that have entries of removed partitions. */
   async dropStale(): Promise<void> {
-    if (this.#staleKeys.size === 0) return;
     await this.#mailbox.run(async () => {
-      if (this.#staleKeys.size === 0) return;
-      for (const name of CHECKPOINTS) await this.#write(name);
-      this.#staleKeys.clear();
+      for (const [name, keys] of this.#listed) {
+        if ([...keys].some((key) => this.#isStale(name, key))) await this.#write(name);
+      }
     });
   }
 
@@ -341,10 +353,17 @@ export class DirectoryCheckpoints {
     if (name === "recovery-point-offset-checkpoint" && this.#areRecoveryPointsLost) return;
     const content = encodeOffsetCheckpoint([...this.#valuesOf(name).values()]);
     if (this.#written.get(name)?.equals(content) === true) return;
+    const keys = new Set(this.#valuesOf(name).keys());
+    this.#listed.set(name, new Set([...(this.#listed.get(name) ?? []), ...keys]));
     this.#written.set(name, null);
     await replaceFile(this.#dependencies.disk, this.#pathOf(name), content);
     await this.#directory.sync.sync();
     this.#written.set(name, content);
+    this.#listed.set(name, keys);
+  }
+
+  #isStale(name: CheckpointName, key: string): boolean {
+    return this.#listed.get(name)?.has(key) === true && !this.#valuesOf(name).has(key);
   }
 
   #valuesOf(name: CheckpointName): Map<string, PartitionOffset> {

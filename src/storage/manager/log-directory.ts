@@ -319,6 +319,7 @@ export class LogDirectory {
   async removePartition(key: string): Promise<void> {
     this.partitions.delete(key);
     this.logs.delete(key);
+    this.closedCleanly.delete(key);
     this.checkpoints.remove(key);
     await this.sync.sync();
   }

@@ -492,9 +492,10 @@ export class LogManager {
     // Register the partition before awaiting, so that partitions created together are spread across
     // directories.
     chosen.partitions.set(key, id);
+    // Only a directory with this topic id can own checkpointed offsets.
+    if (directory === undefined) chosen.checkpoints.remove(key);
     const log = await this.#health.guard(chosen, async () => {
-      chosen.checkpoints.forgetIfMissing(key);
-      await chosen.checkpoints.dropStale();
+      await chosen.checkpoints.claim(key);
       const args = this.#openArguments(chosen, key, id, config);
       const opened = isNew ? Log.create(...args) : await Log.open(...args);
       await handleLoss(opened, id, chosen.checkpoints, this.#onLoss);

@@ -129,7 +129,7 @@ export class LogPlacement {
     const assigned = this.#directories.find((each) => each.directoryId === directoryId);
     // A log that is created later would not be seen by `claimName`.
     if (this.#ignoresCase()) return undefined;
-    const isReady = assigned?.failure === null && !assigned.checkpoints.isStale(key);
+    const isReady = assigned?.failure === null && !assigned.checkpoints.mayList(key);
     return isReady && this.find(key) === undefined ? assigned : undefined;
   }
 

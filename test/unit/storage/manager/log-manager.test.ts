@@ -400,6 +400,50 @@ describe("partitions", () => {
 });
 
 describe("a deleted and recreated topic", () => {
+  /** Starts with two logs whose start offset of 10 is checkpointed. */
+  async function withTrimmedLogs() {
+    const world = managerWorld();
+    const manager = await world.start({ checkpointIntervalMs: 100 });
+    for (const index of [0, 1]) {
+      const log = await manager.openLog(partition(index), CONFIG);
+      log.append(batchOf(10), CLIENT);
+      await log.flush();
+      await log.advanceLogStartOffset(10);
+    }
+    await world.clock.jump(100);
+    return { ...world, manager };
+  }
+
+  /** Writes 20 records to the new topic, and checks that a crash keeps them at offsets 0 to 19. */
+  async function expectOwnOffsets(manager: LogManager, disk: ScriptedDisk): Promise<void> {
+    const log = await manager.openLog(partition(1, TOPIC_B), CONFIG);
+    log.append(batchOf(20), CLIENT);
+    await log.flush();
+    const after = await managerWorld(disk.clone()).start();
+    const { logStartOffset, logEndOffset } = await after.openLog(partition(1, TOPIC_B), CONFIG);
+    expect([logStartOffset, logEndOffset]).toEqual([0, 20]);
+    expect(after.checkpointedHighWatermark("topic", 1)).toBeUndefined();
+  }
+
+  test("inherits no offsets from a log that was deleted during a checkpoint write", async () => {
+    const { manager, disk } = await withTrimmedLogs();
+    await manager.deleteLog("topic", 0);
+    const release = disk.hold("rename", "replication-offset-checkpoint.tmp");
+    const opening = manager.openLog(partition(0, TOPIC_B), CONFIG);
+    await settle();
+    await manager.deleteLog("topic", 1);
+    release();
+    await opening;
+    await expectOwnOffsets(manager, disk);
+  });
+
+  test("inherits no offsets from a directory that has lost its topic id and segments", async () => {
+    const { manager, disk, start } = await withTrimmedLogs();
+    await manager.close(null);
+    for (const name of disk.names("/data/topic-1")) await disk.remove(`/data/topic-1/${name}`);
+    await expectOwnOffsets(await start(), disk);
+  });
+
   test("starts empty and keeps the directory online, even with writes in flight", async () => {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-logs-"));
     try {
