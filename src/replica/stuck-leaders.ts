@@ -251,7 +251,7 @@ function resignationReason(
   { hasMetadataLogFailed }: StuckLeadersDependencies,
 ): string {
   if (log === null) return "the log cannot be opened";
-  if (hasLostRecords) return "a full disk lost records that followers may have";
+  if (hasLostRecords) return "the log has lost records that followers may have";
   if (hasMetadataLogFailed() || log.failure !== null || log.isDiskFull) return "the disk is full";
   return "the disk has stalled";
 }

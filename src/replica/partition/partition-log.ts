@@ -23,6 +23,7 @@ export type PartitionLog = Pick<
   | "isFlushQueued"
   | "generation"
   | "hasSeenProducer"
+  | "hasUnreportedLoss"
   | "isTruncating"
   | "latestLeaderEpoch"
   | "leaderEpochAt"

@@ -90,7 +90,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   readonly #isr: IsrState;
   readonly #sessions = new FollowerSessions(this);
   #writtenBeforeFailure = 0;
-  #hasLostRecords = false;
+  #hasLostRecords: boolean;
   /** Client traffic since this replica became leader. */
   readonly traffic: Traffic = noTraffic();
   #config: PartitionConfig;
@@ -137,6 +137,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#config = start;
     this.#isrSizes = isrSizesOf(leadership, start);
     this.#leaderEpochStartOffset = log.logEndOffset;
+    this.#hasLostRecords = leadership.replicas.length > 1 && log.hasUnreportedLoss;
     if (log.failure !== null) this.#writtenBeforeFailure = log.writtenEndOffset;
     // The log may be shorter than the checkpoint after a power loss, or after recovering from a
     // full disk.
@@ -166,7 +167,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Whether the log recovered from a full disk without records that followers may already have.
+   * Whether the log was reopened without records that followers may already have.
    * Their offsets must not be reused in this leader epoch, so the partition serves no requests. A
    * new Partition takes over in the next epoch.
    */
@@ -734,8 +735,12 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       this.#isr.maxFollowerSafeOffset(),
     );
     this.#hasLostRecords ||=
-      this.#leadership.replicas.length > 1 && logEndOffset < replicatedEndOffset;
-    if (this.#hasLostRecords) return;
+      this.#leadership.replicas.length > 1 &&
+      (logEndOffset < replicatedEndOffset || this.log.hasUnreportedLoss);
+    if (this.#hasLostRecords) {
+      this.#end(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+      return;
+    }
     assert(
       this.#highWatermark <= logEndOffset,
       "the recovered log contains all committed records",

@@ -173,7 +173,10 @@ export class BrokerLifecycle {
       );
     const { lostLogs: logs } = registration;
     const losses = new LossReporter({ logs, assignDirectories, metadata, nodeId, logger });
-    logs.setLossListener((id) => losses.reportIncompleteLog(id));
+    logs.setLossListener(
+      (id) => losses.reportIncompleteLog(id),
+      (id) => losses.reportShortfall(id),
+    );
     await metadata.publish({
       ...registration,
       assignDirectories,

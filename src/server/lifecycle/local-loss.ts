@@ -29,7 +29,7 @@ export class LossReporter {
   readonly #dependencies: LossReporterDependencies;
   readonly #mailbox = new Mailbox();
   /** The partitions for the next request. Logs that are opened concurrently share one. */
-  readonly #unreported = new Map<string, PartitionId>();
+  readonly #unreported = new Set<PartitionId>();
   readonly #reported = new Set<string>();
 
   constructor(dependencies: LossReporterDependencies) {
@@ -56,6 +56,7 @@ export class LossReporter {
         "has fetched the lost records from another replica",
     );
     await this.#send(lost);
+    for (const id of lost) this.#reported.add(keyOf(id));
     for (const { topic, partitionIndex } of lost) await logs.deleteLog(topic, partitionIndex);
   }
 
@@ -67,16 +68,37 @@ export class LossReporter {
     const { metadata, nodeId } = this.#dependencies;
     const role = replicaRoleOf(metadata.pendingImage, nodeId, id);
     if (!isReplicated(role) || this.#reported.has(keyOf(id))) return;
-    this.#unreported.set(keyOf(id), id);
-    await this.#mailbox.run(() => this.#sendUnreported());
+    await this.#report(id);
+    this.#reported.add(keyOf(id));
     if (role !== "leader") return;
     // The log could not be opened at startup. If the broker became the leader with it now, followers
     // would truncate their logs before the controller's decision arrives.
     throw new KafkaError("KAFKA_STORAGE_ERROR", "the log may have lost committed records");
   }
 
+  /**
+   * Reports an open log that has lost records, unless it has no other replica. Resolves with false if
+   * the broker is shutting down or no longer registered. Its next startup then finds the loss.
+   */
+  async reportShortfall(id: PartitionId): Promise<boolean> {
+    const { metadata, nodeId } = this.#dependencies;
+    try {
+      if (isReplicated(replicaRoleOf(metadata.pendingImage, nodeId, id))) await this.#report(id);
+      return true;
+    } catch (error) {
+      if (error instanceof KafkaError) return false;
+      throw error;
+    }
+  }
+
+  async #report(id: PartitionId): Promise<void> {
+    // The copy keeps this loss apart from an earlier one of the same log whose report is in flight.
+    this.#unreported.add({ ...id });
+    await this.#mailbox.run(() => this.#sendUnreported());
+  }
+
   async #sendUnreported(): Promise<void> {
-    const lost = [...this.#unreported.values()];
+    const lost = [...this.#unreported];
     if (lost.length === 0) return;
     this.#dependencies.logger.warn(
       logFieldsOf(lost),
@@ -88,17 +110,15 @@ export class LossReporter {
   }
 
   async #send(lost: readonly PartitionId[]): Promise<void> {
+    const distinct = new Map(lost.map((id) => [keyOf(id), id]));
     await this.#dependencies.assignDirectories(
-      lost.map(({ topicId, partitionIndex }) => ({
+      [...distinct.values()].map(({ topicId, partitionIndex }) => ({
         topicId,
         partitionIndex,
         directoryId: LOST_DIRECTORY,
       })),
     );
-    for (const key of lost.map(keyOf)) {
-      this.#unreported.delete(key);
-      this.#reported.add(key);
-    }
+    for (const id of lost) this.#unreported.delete(id);
   }
 }
 

@@ -15,10 +15,11 @@ import { PURGE_CHECKPOINT } from "../format/file-names.ts";
 import { listLogFiles, removeSnapshots, replaceLogFile } from "../format/log-files.ts";
 import { addCompactionGaps, truncateCompactionGaps } from "./compaction-gaps.ts";
 import { logMissingSegments, writePlaceholder } from "./missing-segments.ts";
+import { findShortfall } from "./shortfall.ts";
 import type { LogState } from "./state.ts";
 import { type RecoveredLog, recoverLog } from "./recovery.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
-import { type CorruptRange, isMissingRange, placeholderRange } from "../segment/corruption.ts";
+import { type CorruptRange, placeholderRange } from "../segment/corruption.ts";
 
 /** The view of a Log that LogChanges needs in order to modify its segments. */
 export interface ChangeableLog {
@@ -87,6 +88,7 @@ export class LogChanges {
   readonly #mailbox = new Mailbox();
   readonly #rewrites = new Mailbox();
   #isTruncating = false;
+  #unreportedLossCount = 0;
 
   constructor(dependencies: LogChangesDependencies, log: ChangeableLog) {
     this.#dependencies = dependencies;
@@ -97,6 +99,10 @@ export class LogChanges {
   /** Whether a truncation or repair is in progress. Appends are not allowed meanwhile. */
   get isTruncating(): boolean {
     return this.#isTruncating;
+  }
+
+  get hasUnreportedLoss(): boolean {
+    return this.#unreportedLossCount > 0;
   }
 
   removeSegmentsBelow(offset: number, reason: string): Promise<number> {
@@ -151,9 +157,9 @@ export class LogChanges {
       if (!state.segments.list.includes(old)) return false;
       const needsRebuild = old.corruptRanges.all.length > 0 && (await this.#dependsOn(state, old));
       if (!needsRebuild) return await this.#replace(state, [old], replacement);
+      await this.#recordGapAfter(state, old, replacement);
       const { segments, logEndOffset, logStartOffset } = state;
       const limits = { endOffset: logEndOffset, logStartOffset };
-      await this.#recordGapAfter(state, old, replacement);
       await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((segment) => segment.freeze()));
         await this.#removeSnapshotsAbove(old.baseOffset);
@@ -212,14 +218,14 @@ export class LogChanges {
         await this.#truncateFully(state, endOffset);
         return;
       }
-      const { disk, clock } = this.#dependencies;
+      const { disk } = this.#dependencies;
       const { directory } = this.#log.options;
       await state.drain();
       const [segment] = segments.from(endOffset);
       // A batch that spans `endOffset` is removed whole, so the checkpoints must drop to the actual
       // new end of the log.
       const point = await findTruncationPoint(
-        clock,
+        this.#dependencies,
         must(segment, "a segment must contain the truncation offset"),
         endOffset,
       );
@@ -416,6 +422,7 @@ export class LogChanges {
     try {
       await state.drain();
       await this.#dependencies.journal?.evict(this.#log.options.directory);
+      state.truncationOffset = limits.endOffset;
       state.writer.markUnflushedFrom(limits.endOffset);
       const { directory, beforeTruncation } = this.#log.options;
       await beforeTruncation?.(limits);
@@ -433,14 +440,17 @@ export class LogChanges {
     }
   }
 
+  /**
+   * Replaces the log's state with one recovered from the files, with the same checks as at startup.
+   * The log keeps all offsets within `reopening`, even those whose records are gone, so that no
+   * follower deletes its copy to match this one (rule `local-loss-stays-local`).
+   */
   async #reopen(old: LogState, reopening: ReopeningOptions): Promise<void> {
     const { endOffset, logStartOffset, scanOffset = endOffset } = reopening;
-    const hasHole = old.segments.list.some((each) => each.corruptRanges.all.some(isMissingRange));
     const options = {
       ...this.#log.options,
       scanOffset,
-      // The search reads every segment. It is needed only for a missing tail, which had no placeholder.
-      replicaRole: hasHole ? this.#log.options.replicaRole : undefined,
+      knownEpochs: logStartOffset < endOffset ? old.epochs.entries : undefined,
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,
@@ -459,10 +469,39 @@ export class LogChanges {
       await state.drain();
       // The log directory may have gone offline in the meantime.
       if (old.failure !== null && !isResourceExhausted(old.failure)) throw old.failure;
+      this.#checkShortfall(old, state);
     } catch (error) {
       await state.release();
       throw error;
     }
+    state.inherit(old, scanOffset);
     this.#log.replaceState(state);
+  }
+
+  /**
+   * Starts reporting the records that `old` may have acknowledged and `state` lacks. Nothing waits
+   * for the report, because the controller may itself need this disk to recover first. Throws
+   * DiskError if the loss cannot be repaired in place.
+   */
+  #checkShortfall(old: LogState, state: LogState): void {
+    const { directory, replicaRole, reportShortfall } = this.#log.options;
+    const endOffset = Math.min(old.writer.maxSafeEndOffset, old.truncationOffset);
+    const missingOffsets = findShortfall(old, state, endOffset);
+    if (missingOffsets.length === 0) return;
+    this.#dependencies.logger.error(
+      { directory, missingOffsets },
+      "Log has lost records: its files were removed or corrupted while it was open. Check the disk",
+    );
+    // Without the partition directory there is no placeholder, and followers would adopt the new start.
+    const startsLater = state.logStartOffset > old.logStartOffset;
+    // A sole replica would assign acknowledged offsets again in the same leader epoch.
+    const reusesOffsets = replicaRole === "sole" && state.logEndOffset < endOffset;
+    if (reportShortfall === undefined || startsLater || reusesOffsets) {
+      throw new DiskError("ENODATA", directory, "read");
+    }
+    this.#unreportedLossCount += 1;
+    void reportShortfall().then((isReported) => {
+      if (isReported) this.#unreportedLossCount -= 1;
+    });
   }
 }

@@ -243,6 +243,14 @@ export class Log {
   }
 
   /**
+   * Whether the log was reopened without some of its records, and the controller may not know that
+   * yet. The replica must not lead meanwhile (rule `local-loss-stays-local`).
+   */
+  get hasUnreportedLoss(): boolean {
+    return this.#lazyChanges?.hasUnreportedLoss === true;
+  }
+
+  /**
    * Whether the log is or was compacted, so that replicas may hold different batches for the same
    * offsets.
    */
@@ -594,7 +602,8 @@ export class Log {
   /**
    * Durably removes all batches that contain offsets at or above `endOffset`. Afterwards the log
    * ends after the last remaining batch, and the producer state and leader epoch cache match that
-   * point. The caller must not append until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * point. Corrupt or missing batches below `endOffset` remain as corrupt ranges. The caller must not
+   * append until this resolves. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   truncateTo(endOffset: number): Promise<void> {
     return this.#changes().truncateTo(endOffset);
@@ -644,6 +653,9 @@ export class Log {
       replaceState: (state) => {
         this.#tail.clear();
         this.#state = state;
+        // Config changes and repair attempts during the recovery saw only the old state.
+        state.updateConfig(this.#config);
+        if (this.corruptRanges.length > 0) this.#options.onCorruption?.();
       },
       onRepaired: () => this.#listener?.onRecovered?.(),
       invalidateCacheBelow: (offset) => {

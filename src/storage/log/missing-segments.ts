@@ -75,9 +75,11 @@ export function writePlaceholder(disk: Disk, directory: string, baseOffset: numb
  * directory has no checkpointed start offset.
  */
 function findHoleAtStart(options: LogOptions, { segmentBases, epochs }: SegmentEvidence): Hole[] {
-  const { logStartOffset = 0, replicaRole } = options;
-  const [endOffset = 0] = segmentBases;
-  if (replicaRole === "sole" || endOffset <= logStartOffset) return [];
+  const { logStartOffset = 0, recoveryPoint = 0, replicaRole, knownEpochs } = options;
+  const [endOffset = recoveryPoint] = segmentBases;
+  // A sole replica accepts a later start at startup. It may have gained replicas when it is reopened.
+  const acceptsLaterStart = replicaRole === "sole" && knownEpochs === undefined;
+  if (acceptsLaterStart || endOffset <= logStartOffset) return [];
   // The placeholder may start below the log start offset, which can lie inside a batch.
   let offset = firstEpochOffset(options, epochs, endOffset);
   // A replica that fetched a compacted log has its first epoch at the first batch that was left. A

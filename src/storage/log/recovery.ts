@@ -153,7 +153,7 @@ async function prepareFiles(
     must(await listLogFiles(disk, directory), "the partition directory must exist");
   await completeSwaps(dependencies, directory);
   let files = await list();
-  const stored = files.segmentBases.length > 0 ? await loadLeaderEpochs(disk, directory) : null;
+  const stored = await findLeaderEpochs(dependencies, options, files);
   let recoveryPoint = inferRecoveryPoint(options, files);
   if (options.replicaRole !== undefined) {
     const evidence = { segmentBases: files.segmentBases, epochs: stored };
@@ -165,6 +165,15 @@ async function prepareFiles(
   reportMissing(logger, options, files);
   for (const name of files.strayNames) await removeFile(disk, `${directory}/${name}`);
   return { files, stored, recoveryPoint };
+}
+
+async function findLeaderEpochs(
+  { disk }: SegmentDependencies,
+  { directory, knownEpochs }: LogOptions,
+  { segmentBases }: LogFiles,
+): Promise<StoredEpochs | null> {
+  if (knownEpochs !== undefined) return { epochs: new LeaderEpochs(knownEpochs), isVerified: true };
+  return segmentBases.length > 0 ? await loadLeaderEpochs(disk, directory) : null;
 }
 
 /**

@@ -22,7 +22,11 @@ import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
-import { MISSING_SEGMENT_PLACEHOLDER, placeholderRange } from "../segment/corruption.ts";
+import {
+  isMissingRange,
+  MISSING_SEGMENT_PLACEHOLDER,
+  placeholderRange,
+} from "../segment/corruption.ts";
 import { Segment, type SegmentDependencies } from "../segment/segment.ts";
 
 export interface LogStateDependencies extends SegmentDependencies {
@@ -69,6 +73,8 @@ export class LogState {
   logStartOffset: number;
   logEndOffset: number;
   purgedEndOffset: number;
+  /** The offset from which a truncation has begun to remove records. A full disk can interrupt it. */
+  truncationOffset = Infinity;
 
   readonly #dependencies: LogStateDependencies;
   readonly #directory: string;
@@ -216,6 +222,22 @@ export class LogState {
       if (segment.corruptRanges.all.length > 0) continue;
       const endOffset = this.segments.endOffsetOf(segment, this.logEndOffset);
       segment.corruptRanges.add(placeholderRange(segment.baseOffset, endOffset));
+    }
+  }
+
+  /**
+   * Takes over what the files do not show from the state that this one replaces: a log start offset
+   * that advanced during the recovery, and the corruption that reads had found below `scanOffset`.
+   */
+  inherit(old: LogState, scanOffset: number): void {
+    const keptStartOffset = Math.min(old.logStartOffset, this.logEndOffset);
+    this.logStartOffset = Math.max(this.logStartOffset, keptStartOffset);
+    for (const { baseOffset, sizeBytes, corruptRanges } of old.segments.list) {
+      const ranges = corruptRanges.all.filter((range) => !isMissingRange(range));
+      if (ranges.length === 0 || baseOffset >= scanOffset) continue;
+      const segment = this.segments.list.find((each) => each.baseOffset === baseOffset);
+      if (segment?.sizeBytes !== sizeBytes || hasCorruption([segment])) continue;
+      for (const range of ranges) segment.corruptRanges.add(range);
     }
   }
 

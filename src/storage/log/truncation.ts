@@ -1,9 +1,10 @@
 import { must } from "../../base/assert.ts";
-import type { Disk, DiskFile } from "../../base/disk.ts";
+import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Clock } from "../../base/clock.ts";
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from "../../protocol/records/batch.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
-import { removeFile, removeSegmentFiles } from "../format/log-files.ts";
+import { openUnlessMissing, removeFile, removeSegmentFiles } from "../format/log-files.ts";
+import { loadCompactionGaps } from "./compaction-gaps.ts";
 import type { LogOptions } from "./types.ts";
 import type { OffsetPosition } from "../format/offset-index.ts";
 import { scanSkippingCorruption } from "../segment/resync.ts";
@@ -16,15 +17,34 @@ import type { Segment, SegmentDependencies } from "../segment/segment.ts";
 export interface TruncationPoint {
   readonly segment: Segment;
   readonly position: number;
-  /** The offset after the last remaining batch. */
+  /** The new log end offset. Recovery records as missing whatever the file lacks below it. */
   readonly endOffset: number;
 }
 
 /**
  * Finds the truncation point for `endOffset` in a segment, by scanning from the nearest index
- * entry. Throws DiskError.
+ * entry. Only an intact batch or a gap of compaction can move the point below `endOffset`. Corrupt or
+ * missing records below it may be committed, so their offsets stay in the log until they are repaired
+ * (rule `local-loss-stays-local`). Throws DiskError.
  */
-export function findTruncationPoint(
+export async function findTruncationPoint(
+  { disk, clock }: SegmentDependencies,
+  segment: Segment,
+  endOffset: number,
+): Promise<TruncationPoint> {
+  try {
+    const point = await searchSegment(clock, segment, endOffset);
+    if (point.position < segment.writtenBytes) return point;
+    const gaps = await loadCompactionGaps(disk, segment.directory);
+    const gap = gaps.findLast((each) => each.offset < endOffset && endOffset < each.endOffset);
+    return gap === undefined ? point : await searchSegment(clock, segment, gap.offset);
+  } catch (error) {
+    if (!isNotFound(error)) throw error;
+    return { segment, position: 0, endOffset };
+  }
+}
+
+function searchSegment(
   clock: Clock,
   segment: Segment,
   endOffset: number,
@@ -58,7 +78,8 @@ async function scanToTruncationPoint(
   entry: OffsetPosition | null,
 ): Promise<TruncationPoint | null> {
   const startPosition = entry?.position ?? 0;
-  const point = { position: startPosition, endOffset: segment.baseOffset, isValid: entry === null };
+  const point = { position: startPosition, endOffset, isValid: entry === null };
+  let nextOffset = segment.baseOffset;
   await scanSkippingCorruption(
     dependencies,
     {
@@ -75,14 +96,12 @@ async function scanToTruncationPoint(
       if (!point.isValid) return "stop";
       if (lastOffset < endOffset) {
         point.position = position + batchSizeBytes(bytes, at);
-        point.endOffset = lastOffset + 1;
+        nextOffset = lastOffset + 1;
         return "continue";
       }
-      // Keep a corrupt range that ends exactly at the target offset, since it can be repaired.
-      if (position > point.position && batchBaseOffset(bytes, at) === endOffset) {
-        point.position = position;
-        point.endOffset = endOffset;
-      }
+      const followsCorruption = position > point.position;
+      point.endOffset = followsCorruption ? batchBaseOffset(bytes, at) : nextOffset;
+      point.position = position;
       return "stop";
     },
   );
@@ -107,7 +126,8 @@ export async function truncateSegments(
     await removeSegmentFiles(disk, directory, baseOffset);
     await removeFile(disk, `${directory}/${offsetFileName(baseOffset, ".snapshot")}`);
   }
-  const file = await disk.open(point.segment.path(".log"));
+  const file = await openUnlessMissing(disk, point.segment.path(".log"));
+  if (file === null) return;
   try {
     await file.truncate(point.position);
   } finally {

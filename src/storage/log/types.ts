@@ -4,6 +4,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Random } from "../../base/random.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
+import type { EpochStart } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import type { BatchSource } from "../format/producer-state.ts";
 import type { RecoveryReport } from "../segment/recovery-report.ts";
@@ -132,6 +133,11 @@ export interface LogOptions {
    */
   readonly scanOffset?: number;
   /**
+   * The leader epochs of a log that is being reopened. They replace the checkpoint file, which may
+   * have been lost together with the segments.
+   */
+  readonly knownEpochs?: readonly EpochStart[] | undefined;
+  /**
    * The offset up to which the log has been compacted. Offset gaps between segments are expected
    * below it. Default: 0.
    */
@@ -166,6 +172,12 @@ export interface LogOptions {
    * must checkpoint that offset, or recovery would report them as missing.
    */
   readonly beforeDeletion?: () => Promise<void>;
+  /**
+   * Called when the log was reopened without records that it should have kept (rule
+   * `local-loss-stays-local`). Resolves with whether the controller knows of the loss. Without this
+   * callback, such a log fails.
+   */
+  readonly reportShortfall?: () => Promise<boolean>;
   /** Returns the value of `Log.isDiskFull`. Default: false. */
   readonly isDiskFull?: () => boolean;
   /**

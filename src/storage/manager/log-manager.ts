@@ -104,6 +104,7 @@ export class LogManager {
   #onRecovered: () => void = () => undefined;
   #onCorruption: (id: PartitionId) => void = () => undefined;
   #onLoss: (id: PartitionId) => Promise<void> = () => Promise.resolve();
+  #onShortfall: (id: PartitionId) => Promise<boolean> = () => Promise.resolve(true);
   /** Logs in these directories that another component opened, namely the metadata log. */
   readonly #adopted = new Map<LogDirectory, DirectoryLog>();
   readonly #recoveryReport: RecoveryReport;
@@ -275,10 +276,14 @@ export class LogManager {
   /**
    * Sets the callback for a log that may have lost committed records (rule
    * `local-loss-stays-local`). `openLog` waits for it before it erases the evidence, and fails if it
-   * rejects.
+   * rejects. `onShortfall` is for a log that is already open: see `LogOptions.reportShortfall`.
    */
-  setLossListener(onLoss: (id: PartitionId) => Promise<void>): void {
+  setLossListener(
+    onLoss: (id: PartitionId) => Promise<void>,
+    onShortfall = this.#onShortfall,
+  ): void {
     this.#onLoss = onLoss;
+    this.#onShortfall = onShortfall;
   }
 
   /**
@@ -547,6 +552,7 @@ export class LogManager {
         lowerCleanerCheckpoint: (offset) =>
           directory.checkpoints.lowerCleanerCheckpoint(id, offset),
         onCorruption: () => this.#onCorruption(id),
+        reportShortfall: () => this.#onShortfall(id),
         ...directory.checkpoints.forOpening(id),
       },
     ];

@@ -1,8 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
+import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import type { Log } from "../../../src/storage/log/log.ts";
 import {
   ALL_OFFSETS,
   expectEverywhere,
@@ -16,7 +18,7 @@ import {
 } from "./support/three-brokers.ts";
 import { electUnclean, PARTITION } from "./support/three-nodes.ts";
 
-// Rule `local-loss-stays-local`: one replica loses files while it is down.
+// Rule `local-loss-stays-local`: one replica loses files while it is down or running.
 
 const HOUR_MS = 3_600_000;
 
@@ -90,6 +92,77 @@ describe.each(Object.keys(LOSSES) as LossName[])(
       }));
   },
 );
+
+/** Removes or corrupts files of the partition on a running node. */
+async function loseWhileRunning(node: ClusterNode, log: Log, loss: LossName | "its last bytes") {
+  const disk = node.process!.faults;
+  if (loss === "its last bytes") {
+    const { active } = log.segments;
+    const file = await disk.open(active.path(".log"));
+    await file.writev([Buffer.alloc(100)], active.sizeBytes - 100);
+    await file.close();
+    return;
+  }
+  const names = (await disk.list(log.directory)).toSorted();
+  const segments = names.filter((name) => name.endsWith(".log")).map((name) => name.slice(0, -3));
+  for (const name of names) {
+    if (LOSSES[loss](name, segments)) await disk.remove(`${log.directory}/${name}`);
+  }
+}
+
+describe.each([
+  "its first segment",
+  "a middle segment",
+  "its last segment",
+  "all its segments",
+  "its last bytes",
+] as const)("a running replica that has lost %s", { timeout: 60_000 }, (loss) => {
+  /** Runs the script without retention checks, which would notice the loss first. */
+  const runUnchecked = (script: (world: ClusterWorld) => Promise<void>) =>
+    run({ "min.insync.replicas": "2" }, script, true, HOUR_MS);
+
+  test("costs no record if it is elected during a truncation", () =>
+    runUnchecked(async (world) => {
+      await fill(world);
+      const { replicas, leaderEpoch } = world.partition(PARTITION)!;
+      const [first, second, last] = replicas.map((id) =>
+        world.brokers.find((node) => node.id === id),
+      );
+      expect(leaderOf(world)).toBe(first);
+      const log = logOf(world, last!);
+      first!.kill();
+      // The last write of the first leader has reached only this follower.
+      const records = [{ key: null, value: Buffer.from("in flight") }];
+      const batch = buildBatch({ records, timestampMs: world.clock.wallMs });
+      log.append(batch, { leaderEpoch, origin: "client" });
+      await log.flush();
+      await loseWhileRunning(last!, log, loss);
+      const fault = { kind: "delay", ms: 15_000 } as const;
+      last!.process!.faults.setRules([{ operations: ["list"], path: log.directory, fault }]);
+      await until(world, () => log.isTruncating, "the follower truncates");
+      second!.kill();
+      await until(world, () => world.partition(PARTITION)!.leader === last!.id, "it is elected");
+      expect(log.isTruncating).toBe(true);
+      await until(world, () => world.partition(PARTITION)!.leader === -1, "it reports its loss");
+      for (const node of [first!, second!]) world.start(node);
+      await expectEverywhere(world, ALL_OFFSETS);
+    }));
+
+  test("costs no record if it recovers from a full disk", () =>
+    runUnchecked(async (world) => {
+      await fill(world);
+      const node = leaderOf(world);
+      const log = logOf(world, node);
+      await loseWhileRunning(node, log, loss);
+      const fault = { kind: "error", code: "ENOSPC" } as const;
+      node.process!.faults.setRules([
+        { operations: ["writev"], path: `${log.directory}/*.log`, fault },
+      ]);
+      await expect(write(world, ["rejected"])).rejects.toThrow();
+      await until(world, () => log.failure === null, "the log has recovered");
+      await expectEverywhere(world, ALL_OFFSETS);
+    }));
+});
 
 describe("a partition", { timeout: 60_000 }, () => {
   test("keeps the records that only a replica with a missing segment has", () =>

@@ -63,6 +63,7 @@ export class FakeLog implements PartitionLog {
   readonly recordPurge = (): Promise<void> => Promise.resolve();
   readonly expireProducers = noop;
   isTruncating = false;
+  hasUnreportedLoss = false;
   /** Records at or beyond this offset do not count as written. */
   writeLimit = Infinity;
   config: LogConfig | null = null;

@@ -15,6 +15,7 @@ export async function run(
   config: Record<string, string>,
   script: (world: ClusterWorld) => Promise<void>,
   isElrEnabled = true,
+  retentionCheckMs = 500,
 ): Promise<void> {
   const random = new SeededRandom("local loss");
   const world = await threeNodes(random, {
@@ -27,7 +28,7 @@ export async function run(
     config: {
       "log.flush.interval.messages": "1",
       "log.initial.task.delay.ms": "0",
-      "log.retention.check.interval.ms": "500",
+      "log.retention.check.interval.ms": String(retentionCheckMs),
       "log.cleaner.backoff.ms": "500",
       "holdfast.tail.cache.bytes": "0",
     },

@@ -232,6 +232,14 @@ describe("Partition after a full disk, with followers", () => {
     expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
+  test("does not resume with a loss that the controller may not know of", () => {
+    const { log, partition } = lead();
+    log.fail();
+    log.hasUnreportedLoss = true;
+    log.recover();
+    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+  });
+
   test("resumes if no written record was lost", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);

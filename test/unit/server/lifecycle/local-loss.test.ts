@@ -26,7 +26,7 @@ function reporterOf(partitions: readonly { leader: number; replicas: number[] }[
   });
   const report = (partitionIndex: number): Promise<void> =>
     reporter.reportIncompleteLog({ topic: "t", topicId: TOPIC_ID, partitionIndex });
-  return { report, requests };
+  return { report, reporter, requests };
 }
 
 test("reports the replicated logs that are opened together in shared requests", async () => {
@@ -40,6 +40,14 @@ test("reports the replicated logs that are opened together in shared requests", 
   await Promise.all([0, 1, 2, 3].map(report));
   expect(requests.flat()).toEqual([0, 1, 2]);
   expect(requests.length).toBeLessThan(3);
+});
+
+test("reports each loss of an open log, even while an earlier report is in flight", async () => {
+  const { report, reporter, requests } = reporterOf([{ leader: 2, replicas: [1, 2] }]);
+  const id = { topic: "t", topicId: TOPIC_ID, partitionIndex: 0 };
+  await report(0);
+  await Promise.all([reporter.reportShortfall(id), reporter.reportShortfall(id)]);
+  expect(requests).toEqual([[0], [0], [0]]);
 });
 
 test("a leader may open an incomplete log only after the controller has been told", async () => {
