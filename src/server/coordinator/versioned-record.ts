@@ -6,6 +6,8 @@ import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 // key, and the schema version in a value.
 
 const PREFIX_BYTES = 2;
+/** A value of up to this size cannot reach the decoder's memory limit, whatever it contains. */
+const ALWAYS_DECODABLE_BYTES = 4 * 1024;
 
 /** Returns the record type of a key, or -1 if the key is too short to have one. */
 export function keyTypeOf(key: Buffer): number {
@@ -16,12 +18,18 @@ export function encodeKey<M extends Message>(type: number, message: M, key: Enco
   return prefixed(type, codecFor(message, 0).encode(key));
 }
 
+/**
+ * Encodes a value. Throws ProtocolError if it could not be decoded again, because one such record
+ * would keep every later coordinator from loading the partition.
+ */
 export function encodeValue<M extends Message>(
   version: number,
   message: M,
   value: Encodable<M>,
 ): Buffer {
-  return prefixed(version, codecFor(message, version).encode(value));
+  const bytes = prefixed(version, codecFor(message, version).encode(value));
+  if (bytes.length > ALWAYS_DECODABLE_BYTES) decodeValue(message, bytes);
+  return bytes;
 }
 
 /** Decodes a key whose type is known. Throws ProtocolError if it is malformed. */

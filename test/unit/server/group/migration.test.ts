@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { codecFor } from "../../../../src/protocol/codec/codec.ts";
+import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { joinGroupRequest } from "../../../../src/protocol/messages/11-join-group.ts";
 import { consumerProtocolSubscription } from "../../../../src/protocol/messages/internal/consumer-protocol.ts";
 import { BATCH_OVERHEAD } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
@@ -75,6 +77,31 @@ test.each([
   expect(await world.beat("new", joined.epoch!)).toEqual({ epoch: joined.epoch });
   await joinClassic(world, old.memberId, [0]);
   expect((await world.beat("new", joined.epoch!)).assigned).toEqual(partitionsOf(1));
+});
+
+test.each([
+  [2_000, "NONE"],
+  [20_000, "UNKNOWN_SERVER_ERROR"],
+])("the log can be loaded after a member with %i protocols gets %s", async (length, error) => {
+  const world = await ConsumerWorld.start();
+  await world.commit(7, { groupId: "other" });
+  await world.enter("new");
+  const unused = Array.from({ length }, (_, n) => ({
+    name: n.toString(36),
+    metadata: Buffer.alloc(0),
+  }));
+  // The request is within the decoder's memory limit. The member's record is more compact.
+  const codec = codecFor(joinGroupRequest, 3);
+  const request = codec.encode({
+    ...{ groupId: "group", memberId: "", sessionTimeoutMs: 10_000, protocolType: "consumer" },
+    protocols: [...protocolsOwning([]), ...unused],
+  });
+  const join = world.join({ version: 3, protocols: codec.decode(request).protocols });
+  await world.clock.runUntilIdle();
+
+  await world.reload();
+  expect(await world.fetch("other")).toBe(7);
+  expect(errorName(join.value!.errorCode)).toBe(error);
 });
 
 test("the rebalance after a downgrade survives a failover", async () => {
