@@ -79,7 +79,7 @@ export class BatchInProgress<Command, Effect> {
     if (this.#bytes + bytes > this.#maxBytes) return false;
     this.#bytes += bytes;
     this.#transaction = outcome.transaction;
-    this.#records.push(...records);
+    for (const record of records) this.#records.push(record);
     this.commands.push({
       staged,
       hasRecords: appendsToLog(outcome),
