@@ -1,4 +1,5 @@
 import { type Clock, delay } from "../../base/clock.ts";
+import { DiskError } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { TimeSlice } from "../../base/time-slice.ts";
@@ -25,7 +26,7 @@ import type { KeyValue } from "./core.ts";
 const READ_BYTES = 1024 * 1024;
 /** Max decompressed size of a batch while loading, in bytes. */
 const MAX_DECOMPRESSED_BYTES = 128 * 1024 * 1024;
-/** Delay between attempts to read corrupt records. */
+/** Delay between attempts to read corrupt or unreadable records. */
 const REPAIR_POLL_MS = 1_000;
 
 export interface LoadDependencies {
@@ -87,8 +88,8 @@ export async function loadShard(
 }
 
 /**
- * Reads from the log, and keeps retrying while the offset is corrupt or missing. This broker may stay
- * the leader while the log is repaired, and nothing else would start the load again.
+ * Reads from the log, and keeps retrying while the offset is corrupt or missing, or the disk returns
+ * an error. This broker may stay the leader meanwhile, and nothing else would start the load again.
  */
 async function readOnceRepaired(
   { log, logger, timers }: LoadDependencies,
@@ -101,9 +102,10 @@ async function readOnceRepaired(
     } catch (error) {
       // While a repair is pending, the log wraps the error in a retriable one.
       const cause = error instanceof KafkaError ? error.cause : undefined;
-      if (!target.isCurrent() || ![error, cause].some(isCorruptMessage)) throw error;
+      const mayPass = cause instanceof DiskError || [error, cause].some(isCorruptMessage);
+      if (!target.isCurrent() || !mayPass) throw error;
       if (attempt === 0) {
-        logger.error({ error }, "The coordinator partition cannot be loaded until it is repaired");
+        logger.error({ error }, "The coordinator partition cannot be loaded until it is readable");
       }
     }
     await delay(timers, REPAIR_POLL_MS);

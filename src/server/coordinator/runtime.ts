@@ -168,7 +168,8 @@ export class CoordinatorRuntime<State, Command, Rec, Responses, Effect = never> 
       return shard.settled();
     });
     this.#shards.clear();
-    this.#timers.close();
+    // A load may be waiting on a timer to retry a read.
     await Promise.all(loads);
+    this.#timers.close();
   }
 }

@@ -1,12 +1,20 @@
 import { describe, expect, test } from "vitest";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
+import { DiskError } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchCompression, stampBatch } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch, encodeBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import type { OffsetToCommit } from "../../../../src/server/group/shard/commands.ts";
 import { OTHER_TOPIC_ID, TOPIC_ID } from "../../replica/support.ts";
-import { GroupWorld, joinErrorOf, member, offsetOf, syncErrorOf } from "./support/group-world.ts";
+import {
+  GroupWorld,
+  joinErrorOf,
+  member,
+  offsetOf,
+  syncErrorOf,
+  watch,
+} from "./support/group-world.ts";
 import { MemoryLog } from "./support/memory-log.ts";
 
 describe("loading", () => {
@@ -105,6 +113,27 @@ describe("loading", () => {
       await world.clock.advance(1_000);
     }
     expect(await world.fetch()).toBe(1);
+  });
+
+  test("loads a partition after a read error has passed", async () => {
+    const log = new MemoryLog();
+    await (await GroupWorld.open({}, log)).commit(1);
+    const cause = new DiskError("EIO", "00000000000000000000.log", "read");
+    log.readError = new KafkaError("KAFKA_STORAGE_ERROR", cause.message, { cause });
+    const world = await GroupWorld.open({}, log);
+    log.readError = null;
+    await world.clock.advance(1_000);
+    expect(await world.fetch()).toBe(1);
+  });
+
+  test("closes while a load waits for a repair", async () => {
+    const log = new MemoryLog();
+    await (await GroupWorld.open({}, log)).commit(1);
+    log.readError = new KafkaError("CORRUPT_MESSAGE");
+    const world = await GroupWorld.open({}, log);
+    const closed = watch(world.coordinator.close());
+    await world.clock.advance(1_000);
+    expect(closed.isSettled).toBe(true);
   });
 
   test("fails on a batch with an invalid checksum", async () => {
