@@ -53,7 +53,8 @@ export function openNodeTransactions(
   const local: TransactionPeer = {
     writeTxnMarkers,
     // Only partition leaders make this call, after they have authorized the producer.
-    addPartitionsToTxn: (request) => transactions.addPartitionsToTxn(request, 5, UNRESTRICTED),
+    addPartitionsToTxn: (request, topicIds) =>
+      transactions.addPartitionsToTxn(request, 5, UNRESTRICTED, new Set(topicIds)),
   };
   const nodeId = config["node.id"];
   const { peerOf, close } = openTransactionPeers({ nodeId, peers, clock, timers, image, local });

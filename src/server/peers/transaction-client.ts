@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../base/clock.ts";
+import { uuidToBytes } from "../../base/ids.ts";
 import type { Rpc, RpcAddress, RpcStream } from "../../base/rpc.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { type Api, APIS } from "../../protocol/apis.ts";
@@ -60,8 +61,8 @@ export class TransactionClient implements TransactionPeer {
     this.#nodeId = nodeId;
   }
 
-  readonly addPartitionsToTxn: TransactionPeer["addPartitionsToTxn"] = (request) =>
-    this.#call(APIS.addPartitionsToTxn, ADD_PARTITIONS_VERSION, request);
+  readonly addPartitionsToTxn: TransactionPeer["addPartitionsToTxn"] = (request, topicIds) =>
+    this.#call(APIS.addPartitionsToTxn, ADD_PARTITIONS_VERSION, request, topicIds.map(uuidToBytes));
 
   readonly writeTxnMarkers: TransactionPeer["writeTxnMarkers"] = (request) =>
     this.#call(APIS.writeTxnMarkers, WRITE_MARKERS_VERSION, request);
@@ -76,12 +77,14 @@ export class TransactionClient implements TransactionPeer {
     api: Api<Req, Res>,
     apiVersion: number,
     request: Encodable<Req>,
+    topicIds: readonly Buffer[] = [],
   ): Promise<Infer<Res>> {
     const correlationId = this.#nextCorrelationId;
     this.#nextCorrelationId += 1;
     try {
       const body = codecFor(api.request, apiVersion).encode(request);
-      const response = await this.#send({ correlationId, apiKey: api.key, apiVersion, body });
+      const call = { correlationId, apiKey: api.key, apiVersion, body, topicIds };
+      const response = await this.#send(call);
       return codecFor(api.response, apiVersion).decode(response);
     } catch (error) {
       throw isMalformed(error) ? this.#networkError(error.message) : error;

@@ -5,6 +5,7 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import { ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import { checkHello, encodeHello, type Hello } from "../../rpc/hello.ts";
+import { uuidField } from "../../rpc/protobuf.ts";
 import type { TransactionPeer } from "../transaction/contract.ts";
 import { CallBatcher, isMalformed, MAX_CALLS } from "./transaction-calls.ts";
 import { type TransactionCall, TransactionCalls } from "./transactions.generated.ts";
@@ -65,7 +66,7 @@ export class TransactionServer {
       inFlightCount += 1;
       void this.#execute(call).then((body) => {
         inFlightCount -= 1;
-        responses.add({ ...call, body });
+        responses.add({ ...call, body, topicIds: [] });
       }, onError);
     };
     return {
@@ -89,7 +90,10 @@ export class TransactionServer {
     const { local } = this.#dependencies;
     // Earlier versions of AddPartitionsToTxn are those of clients, and have other fields.
     if (call.apiKey === APIS.addPartitionsToTxn.key && call.apiVersion >= 4) {
-      return respond(APIS.addPartitionsToTxn, call, (request) => local.addPartitionsToTxn(request));
+      const topicIds = call.topicIds.map((bytes) => uuidField(bytes, "topic_ids"));
+      return respond(APIS.addPartitionsToTxn, call, (request) =>
+        local.addPartitionsToTxn(request, topicIds),
+      );
     }
     if (call.apiKey === APIS.writeTxnMarkers.key) {
       return respond(APIS.writeTxnMarkers, call, (request) => local.writeTxnMarkers(request));

@@ -1,5 +1,6 @@
 // The interfaces through which the transaction coordinator, the partition leaders and the group
 // coordinator cooperate in a transaction. Each of them may be on a different broker.
+import type { Uuid } from "../../base/ids.ts";
 import type { Encodable } from "../../protocol/codec/schema.ts";
 import type {
   AddPartitionsToTxnRequest,
@@ -14,10 +15,12 @@ import type {
 export interface TransactionPeer {
   /**
    * From a partition leader to the transaction coordinator: verifies that a partition is part of a
-   * transaction, or adds it (KIP-890). Uses the fields of version 5.
+   * transaction, or adds it (KIP-890). Uses the fields of version 5, which has only topic names.
+   * `topicIds` are the ids of those topics on the partition leader.
    */
   addPartitionsToTxn(
     request: AddPartitionsToTxnRequest,
+    topicIds: readonly Uuid[],
   ): Promise<Encodable<typeof addPartitionsToTxnResponse>>;
   /**
    * From the transaction coordinator to a partition leader: appends commit or abort markers. A

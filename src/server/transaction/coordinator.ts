@@ -1,4 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
+import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Offload } from "../../base/offload.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
@@ -189,16 +190,25 @@ export class TransactionCoordinator {
     return (await this.#submit({ kind: "addPartitions", ...request })).error;
   }
 
-  /** Handles AddPartitionsToTxn of any version. Version 5 is what partition leaders send. */
+  /**
+   * Handles AddPartitionsToTxn of any version. Partition leaders send version 5, with `topicIds`.
+   * A topic with another id counts as unknown: this broker may not have seen it being recreated, and
+   * would drop the new topic's markers on learning that the old one is deleted.
+   */
   addPartitionsToTxn(
     request: AddPartitionsToTxnRequest,
     apiVersion: number,
     access: Access,
+    topicIds?: ReadonlySet<Uuid>,
   ): Promise<AddPartitionsToTxnResponse> {
     const { topicsByName } = this.#dependencies.metadata.image;
+    const ids = this.#options.profile === "kafka" ? undefined : topicIds;
     return addOrVerifyPartitions(request, apiVersion, {
       access,
-      exists: (topic, index) => topicsByName.get(topic)?.partitions[index] !== undefined,
+      exists: (name, index) => {
+        const topic = topicsByName.get(name);
+        return topic?.partitions[index] !== undefined && (ids?.has(topic.topicId) ?? true);
+      },
       add: (command) => this.addPartitions(command),
       verify: (claim) => this.#verify(claim),
     });

@@ -1,4 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
+import type { Uuid } from "../../base/ids.ts";
 import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -42,6 +43,7 @@ type Results = (write: TransactionalWrite) => ErrorName;
 /** The writes of one transaction that go to the coordinator in one request. */
 interface OpenRequest {
   readonly partitionsByTopic: Map<string, Set<number>>;
+  readonly topicIds: Set<Uuid>;
   readonly results: Promise<Results>;
 }
 
@@ -106,7 +108,7 @@ export class TransactionVerifier {
     const startMs = clock.nowMs();
     const results = this.#knowsOnlyOldCoordinator(partition, write)
       ? Promise.resolve<Results>(() => "COORDINATOR_NOT_AVAILABLE")
-      : this.#request(write);
+      : this.#request(write, partition.topicId);
     return results.then((resultOf) => {
       const error = resultOf(write);
       this.stats.count += 1;
@@ -130,33 +132,39 @@ export class TransactionVerifier {
   }
 
   /** Sends a write to the coordinator. The partitions of a Produce share a request. */
-  #request(write: TransactionalWrite): Promise<Results> {
+  #request(write: TransactionalWrite, topicId: Uuid): Promise<Results> {
     const { transactionalId, producerId, producerEpoch, addsPartition, topic } = write;
     const key = `${producerId}/${producerEpoch}/${addsPartition}/${transactionalId}`;
     let request = this.#openRequests.get(key);
     if (request === undefined) {
       const partitionsByTopic = new Map<string, Set<number>>();
+      const topicIds = new Set<Uuid>();
       const response = Promise.resolve().then(() => {
         this.#openRequests.delete(key);
-        return this.#send(write, partitionsByTopic);
+        return this.#send(write, { partitionsByTopic, topicIds });
       });
-      request = { partitionsByTopic, results: response.then(resultsOf, resultsOfFailure) };
+      request = {
+        partitionsByTopic,
+        topicIds,
+        results: response.then(resultsOf, resultsOfFailure),
+      };
       this.#openRequests.set(key, request);
     }
     const partitions = request.partitionsByTopic.get(topic) ?? new Set();
     request.partitionsByTopic.set(topic, partitions.add(write.partitionIndex));
+    request.topicIds.add(topicId);
     return request.results;
   }
 
   #send(
     { transactionalId, producerId, producerEpoch, addsPartition }: TransactionalWrite,
-    partitionsByTopic: OpenRequest["partitionsByTopic"],
+    { partitionsByTopic, topicIds }: Omit<OpenRequest, "results">,
   ): Promise<Response> {
     const { peers, coordinatorOf } = this.#dependencies;
     const coordinator = coordinatorOf(transactionalId);
     if (coordinator === null) throw new KafkaError("COORDINATOR_NOT_AVAILABLE");
     const topics = Array.from(partitionsByTopic, ([name, all]) => ({ name, partitions: [...all] }));
-    return peers(coordinator.leader).addPartitionsToTxn({
+    const request = {
       transactions: [
         { transactionalId, producerId, producerEpoch, verifyOnly: !addsPartition, topics },
       ],
@@ -164,7 +172,8 @@ export class TransactionVerifier {
       v3AndBelowProducerId: 0,
       v3AndBelowProducerEpoch: 0,
       v3AndBelowTopics: [],
-    });
+    };
+    return peers(coordinator.leader).addPartitionsToTxn(request, [...topicIds]);
   }
 }
 

@@ -127,14 +127,33 @@ test("a deposed coordinator does not reject a write to a partition that its succ
     expect(await write(scene, producer)).toBe("NOT_ENOUGH_REPLICAS");
   }));
 
-/** Runs a script against three brokers and a separate controller. */
+test("a commit reaches a recreated topic although the coordinator's metadata lags", () =>
+  play(async (scene) => {
+    const { world, old, next } = scene;
+    const producer = await initProducer(scene);
+    // Broker 1 then applies the deletion and the creation one after the other.
+    stallMetadata(world, 300);
+    await recreateTopic(scene, [2, 3, 5]);
+    await succeed(world, () => addPartition(old, producer));
+    expect(world.replica(world.node(1), PARTITION)).toMatchObject({ isLeader: true });
+    while ((await write(scene, producer, next)) !== "NONE") await world.sleep(20);
+    await succeed(world, () =>
+      old.request(APIS.endTxn, 3, { transactionalId, committed: true, ...producer }),
+    );
+
+    const state = world.replica(world.node(1), STATE)!;
+    await until(world, () => state.highWatermark === 4, "the transaction to complete");
+    expect(world.replica(world.node(2), PARTITION)).toHaveProperty("lastStableOffset", 2);
+  }));
+
+/** Runs a script against four brokers and a separate controller. */
 async function play(script: (scene: Scene) => Promise<void>): Promise<void> {
   const random = new SeededRandom("deposed coordinator");
   const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
   const world = await threeNodes(random, {
-    nodes: [1, 2, 3, 4].map((nodeId) => ({
+    nodes: [1, 2, 3, 4, 5].map((nodeId) => ({
       nodeId,
-      isBroker: nodeId < 4,
+      isBroker: nodeId !== 4,
       isController: nodeId === 4,
     })),
     topics: [PARTITION, STATE, OFFSETS].map(({ topic }) => ({ name: topic, ...placed })),
@@ -160,10 +179,10 @@ async function succeed<T extends { errorCode: number }>(
 }
 
 /** Keeps broker 1 from learning of metadata changes, while its heartbeats continue. */
-function stallMetadata(world: ClusterWorld): void {
+function stallMetadata(world: ClusterWorld, ms = 60_000): void {
   const node = world.node(1);
   const path = `${node.options.logDirectory}/__cluster_metadata-0/*.log`;
-  node.process!.faults.setRules([{ path, times: Infinity, fault: { kind: "delay", ms: 60_000 } }]);
+  node.process!.faults.setRules([{ path, times: Infinity, fault: { kind: "delay", ms } }]);
 }
 
 async function whenMoved(world: ClusterWorld, partition: PartitionRef): Promise<void> {
@@ -174,6 +193,17 @@ async function whenMoved(world: ClusterWorld, partition: PartitionRef): Promise<
 async function reassign(client: SimClient, { topic }: PartitionRef, replicas: number[]) {
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, replicas }] }];
   await client.request(APIS.alterPartitionReassignments, 1, { topics, timeoutMs: 1_000 });
+}
+
+async function recreateTopic({ world, next }: Scene, brokerIds: number[]): Promise<void> {
+  const { topic: name } = PARTITION;
+  await next.request(APIS.deleteTopics, 5, { topicNames: [name], topics: [], timeoutMs: 1_000 });
+  const assignments = [{ partitionIndex: 0, brokerIds }];
+  await next.request(APIS.createTopics, 5, {
+    topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
+    timeoutMs: 1_000,
+  });
+  await whenMoved(world, PARTITION);
 }
 
 async function initProducer({ world, old }: Scene): Promise<Producer> {
@@ -200,13 +230,13 @@ async function addPartition(client: SimClient, { producerId, producerEpoch }: Pr
   return { errorCode: results[0]!.resultsByPartition[0]!.partitionErrorCode };
 }
 
-/** Sends a transactional batch to broker 1, and returns the name of the error. */
-async function write({ world, old }: Scene, producer: Producer): Promise<string> {
+/** Sends a transactional batch, by default to broker 1, and returns the name of the error. */
+async function write({ world, old }: Scene, producer: Producer, leader = old): Promise<string> {
   const records = buildBatch({
     records: [{ key: null, value: Buffer.from("payment") }],
     ...{ timestampMs: world.clock.wallMs, isTransactional: true, baseSequence: 0, ...producer },
   });
-  const { responses } = await old.request(APIS.produce, 11, {
+  const { responses } = await leader.request(APIS.produce, 11, {
     ...{ transactionalId, acks: -1, timeoutMs: 10_000 },
     topicData: [{ name: PARTITION.topic, partitionData: [{ index: 0, records }] }],
   });

@@ -94,13 +94,16 @@ describe("the transactions stream", () => {
   test("carries AddPartitionsToTxn with the fields that brokers use", async () => {
     const { nodes, client } = await setUp();
     const producer = { transactionalId: "id", producerId: 1, producerEpoch: 0 };
-    const response = client.addPartitionsToTxn({
-      transactions: [{ ...producer, verifyOnly: true, topics: [] }],
-      v3AndBelowTransactionalId: "",
-      v3AndBelowProducerId: 0,
-      v3AndBelowProducerEpoch: 0,
-      v3AndBelowTopics: [],
-    });
+    const response = client.addPartitionsToTxn(
+      {
+        transactions: [{ ...producer, verifyOnly: true, topics: [] }],
+        v3AndBelowTransactionalId: "",
+        v3AndBelowProducerId: 0,
+        v3AndBelowProducerEpoch: 0,
+        v3AndBelowTopics: [],
+      },
+      [],
+    );
     await nodes.runFor(1_000);
     expect(await response).toMatchObject({ errorCode: 1 });
   });
@@ -162,7 +165,7 @@ describe("the transactions stream", () => {
     const { nodes, dependencies } = await setUp();
     const ends: RpcEnd[] = [];
     const listener = { onMessage: ignore, onEnd: (end: RpcEnd) => void ends.push(end) };
-    const calls = [{ correlationId: 1, body: Buffer.alloc(0), ...fields }];
+    const calls = [{ correlationId: 1, body: Buffer.alloc(0), topicIds: [], ...fields }];
     dependencies.rpc
       .open(ADDRESS, TRANSACTIONS_SERVICE, encodeHello(helloOf(2)), listener)
       .send(TransactionCalls.encode({ calls }));
