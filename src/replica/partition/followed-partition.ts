@@ -403,6 +403,8 @@ export class FollowedPartition implements FollowedLog {
           `${action} the log to an offset below its high watermark to match the leader`,
         );
       else logger.info(fields, `${action} the log to match the leader`);
+      // The gap may lie below the truncation offset.
+      if (this.#gapOffset !== null) await this.#checkpointGap(this.#log);
       try {
         await truncate(this.#log);
       } catch (error) {
@@ -416,6 +418,10 @@ export class FollowedPartition implements FollowedLog {
     });
   }
 
+  /**
+   * Bounds the high watermark by the log. This hides no loss: a log that is shorter than intended
+   * reports that itself when it is opened or reopened (rule `local-loss-stays-local`).
+   */
   #clampToLog(highWatermark: number): number {
     const { logStartOffset, logEndOffset } = this.#log;
     return Math.min(Math.max(highWatermark, logStartOffset), logEndOffset);

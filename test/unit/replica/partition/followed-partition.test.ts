@@ -223,6 +223,15 @@ describe("FollowedPartition", () => {
     expect(partition.safeOffset).toBe(14);
   });
 
+  test("checkpoints a pending gap that a truncation leaves in the log", async () => {
+    checkpoint = vi.fn(() => Promise.resolve());
+    const partition = followed();
+    append(partition, frame(Buffer.concat([stamped(0, 2), stamped(10, 2), stamped(12, 2)])));
+    await partition.reconcile({ kind: "diverging", epoch: 5, endOffset: 12 });
+    expect(partition.logEndOffset).toBe(12);
+    expect(checkpoint).toHaveBeenCalled();
+  });
+
   test("checkpoints a pending gap on close", async () => {
     let covered = 0;
     checkpoint = () => {
