@@ -2,6 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { TickBudget } from "../../base/time-slice.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
 import type { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { createCleaner } from "./directory-cleaning.ts";
@@ -503,7 +504,7 @@ export class LogManager {
       await chosen.checkpoints.claim(key);
       const args = this.#openArguments(chosen, key, id, config);
       const opened = isNew ? Log.create(...args) : await Log.open(...args);
-      await handleLoss(opened, id, chosen.checkpoints, this.#onLoss);
+      await handleLoss(opened, { ...id, role: this.#roleOf(id) }, chosen.checkpoints, this.#onLoss);
       return opened;
     });
     if (log === null) throw storageError(chosen);
@@ -721,18 +722,32 @@ export class LogManager {
  * Calls `onLoss` if a log that was just opened may lack committed records. Then lowers a high
  * watermark above its end, which after another crash would make the new records at those offsets
  * look committed. Closes the log and rethrows if either step fails.
+ *
+ * A replicated log whose segments have all vanished since startup would start at its old end, and
+ * followers would adopt that offset. It is rejected with KafkaError KAFKA_STORAGE_ERROR.
  */
 async function handleLoss(
   log: Log,
-  id: PartitionId,
+  { role, ...id }: PartitionId & { readonly role: ReplicaRole | undefined },
   checkpoints: DirectoryCheckpoints,
   onLoss: (id: PartitionId) => Promise<void>,
 ): Promise<void> {
   const { logEndOffset, corruptRanges } = log;
   const isShort = logEndOffset < (checkpoints.offsetOf("replication-offset-checkpoint", id) ?? 0);
-  if (!isShort && !checkpoints.areRecoveryPointsLost && !corruptRanges.some(isMissingRange)) return;
+  const hasVanished =
+    (role === "leader" || role === "follower") &&
+    log.logStartOffset > checkpoints.forOpening(id).logStartOffset &&
+    !log.segments.list.some((segment) => segment.isCreated);
+  const hasHoles = hasVanished || corruptRanges.some(isMissingRange);
+  if (!isShort && !hasHoles && !checkpoints.areRecoveryPointsLost) return;
   try {
     await onLoss(id);
+    if (hasVanished) {
+      throw new KafkaError(
+        "KAFKA_STORAGE_ERROR",
+        `all segments of ${log.directory} are missing; restart the broker to fetch them from another replica`,
+      );
+    }
     if (isShort) await checkpoints.lowerHighWatermark(id, logEndOffset);
   } catch (error) {
     await log.close();

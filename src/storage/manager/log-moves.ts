@@ -13,6 +13,7 @@ import type { CopyThrottle } from "./copy-throttle.ts";
 import { createPartitionDirectory } from "../format/log-files.ts";
 import type { LogDirectory } from "./log-directory.ts";
 import type { Log, LogConfig } from "../log/log.ts";
+import { findShortfall } from "../log/shortfall.ts";
 import type { PartitionId, StoredLog } from "./options.ts";
 import type { LogRemoval } from "./log-removal.ts";
 
@@ -226,7 +227,7 @@ export class LogMove {
    * source directory. Throws KafkaError, DiskError or CopyAbortedError.
    */
   complete(served: MovedLog): Promise<Log> {
-    const { key, from } = this.#route;
+    const { key, id, from } = this.#route;
     return this.#dependencies.withPartitionLock(key, async () => {
       if (!this.isWanted)
         throw new CopyAbortedError("the move was canceled, or the log was deleted or has failed");
@@ -238,6 +239,9 @@ export class LogMove {
         if (this.log.failure !== null) throw this.log.failure;
         return await this.#switchOver(served);
       } catch (error) {
+        // The source is compared with these offsets when it is reopened.
+        const offsets = this.#checkpoints(served.highWatermark());
+        await this.#dependencies.health.guard(from, () => from.checkpoints.setOffsets(id, offsets));
         from.logs.delete(key);
         throw error;
       }
@@ -251,6 +255,7 @@ export class LogMove {
     try {
       await this.#inDestination(() => this.#rename(served.highWatermark()));
       log = await this.#inDestination(() => open(this.to, key, id, this.log.config));
+      ensureComplete(log, this.log);
       await served.assign(this.to.directoryId);
       // Do not leave the only copy on a disk that has just failed.
       this.#ensureDestinationOnline();
@@ -291,7 +296,7 @@ export class LogMove {
     const { id, from } = this.#route;
     const cleaned = from.checkpoints.offsetOf("cleaner-offset-checkpoint", id) ?? 0;
     return new Map([
-      ["recovery-point-offset-checkpoint", this.log.logEndOffset],
+      ["recovery-point-offset-checkpoint", this.log.flushedEndOffset],
       ["log-start-offset-checkpoint", this.log.logStartOffset],
       ["replication-offset-checkpoint", highWatermark],
       ["cleaner-offset-checkpoint", cleaned],
@@ -318,6 +323,16 @@ export class LogMove {
   #ensureDestinationOnline(): void {
     if (this.to.failure !== null) throw storageError(this.to.failure);
   }
+}
+
+/** Throws KafkaError KAFKA_STORAGE_ERROR if files had vanished from the source before they were copied. */
+function ensureComplete(copy: Log, source: Log): void {
+  const [hole] = findShortfall(source, copy, source.logEndOffset);
+  if (hole === undefined) return;
+  throw new KafkaError(
+    "KAFKA_STORAGE_ERROR",
+    `the copy of ${source.directory} lacks offsets ${hole.offset} to ${hole.endOffset - 1}; move the log again once it has been repaired`,
+  );
 }
 
 function storageError(error: DiskError): KafkaError {

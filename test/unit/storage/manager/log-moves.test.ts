@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { randomBelow, SeededRandom } from "../../../../src/base/random.ts";
@@ -44,6 +44,40 @@ async function append(log: Log, { run }: Pick<SimWorld, "run">, count: number): 
 
 const otherThan = (path: string | undefined): string => PATHS.find((each) => each !== path)!;
 const hex = (batches: readonly Buffer[]) => batches.map((batch) => batch.toString("hex"));
+
+describe("a log that has lost segments before its move", () => {
+  /** Checks that the move fails, and starts reopening the source. */
+  async function moveWithout(firstLostIndex: number) {
+    const world = diskWorld(1);
+    const { run } = world;
+    const { logs, disk } = await start(world);
+    const onLoss = vi.fn(() => Promise.resolve());
+    logs.setLossListener(onLoss);
+    logs.setReplicaRoleSource(() => "follower");
+    const log = await run(logs.openLog(ID, LOG_CONFIG));
+    await append(log, world, 10);
+    const move = await run(logs.beginMove(ID, otherThan(logs.pathOf("t", 0))));
+    for (const lost of log.segments.list.slice(firstLostIndex))
+      await run(disk.remove(lost.path(".log")));
+    await run(move.copy());
+    const served = { highWatermark: () => 10, assign: () => Promise.resolve() };
+    await expect(run(move.complete(served).then(() => "moved"))).rejects.toThrow("lacks offsets");
+    await run(move.abort());
+    return { onLoss, reopening: run(logs.openLog(ID, LOG_CONFIG)) };
+  }
+
+  test("stays in its directory, keeps its offsets and is reported", async () => {
+    const { onLoss, reopening } = await moveWithout(2);
+    expect((await reopening).corruptRanges).toMatchObject([{ offset: 8, endOffset: 10 }]);
+    expect(onLoss).toHaveBeenCalledOnce();
+  });
+
+  test("is reported and stays closed if no segment is left", async () => {
+    const { onLoss, reopening } = await moveWithout(0);
+    await expect(reopening).rejects.toThrow("restart the broker");
+    expect(onLoss).toHaveBeenCalledOnce();
+  });
+});
 
 describe("moving a log between directories", () => {
   test("produces an identical log in the destination and removes the source", async () => {
