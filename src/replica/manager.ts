@@ -131,6 +131,8 @@ export class ReplicaManager implements LedPartitions {
     readonly replication?: Replication;
     /** See `LeaderContext.acceptsAnyFirstSequence`. */
     readonly acceptsAnyFirstSequence?: boolean;
+    /** See `LeaderContext.truncatesCommittedRecords`. */
+    readonly truncatesCommittedRecords?: boolean;
   }) {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
@@ -156,6 +158,8 @@ export class ReplicaManager implements LedPartitions {
       nowMs: () => dependencies.clock.nowMs(),
       brokers: this.#replication.brokers,
       acceptsAnyFirstSequence: dependencies.acceptsAnyFirstSequence ?? false,
+      truncatesCommittedRecords: dependencies.truncatesCommittedRecords ?? false,
+      logger: this.#logger,
       holdsLease: this.#replication.holdsLease,
       catchUpWithMetadata: this.#replication.catchUpWithMetadata,
       onAcksWithheld: (partition) => this.#withheldAcks.add(partition),

@@ -589,6 +589,7 @@ class NodeBroker implements Broker {
       nodeId,
       memory,
       acceptsAnyFirstSequence: profile === "kafka",
+      truncatesCommittedRecords: profile === "kafka",
     };
     if (peers === null) {
       const replicas = new ReplicaManager(parts);

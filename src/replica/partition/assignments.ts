@@ -10,6 +10,12 @@ export interface Leadership extends CommittedReplicas {
    * controller could elect (rule `leader-lease`).
    */
   readonly isElectableElsewhere: boolean;
+  readonly eligibleLeaderReplicas: readonly number[];
+  /**
+   * The members of the last known ELR that left after the last commit. Empty after an election that
+   * was allowed to lose records.
+   */
+  readonly completeCandidates: readonly number[];
 }
 
 /** The parts of a topic's config that a leader partition uses. */

@@ -110,7 +110,14 @@ export class FollowedPartition implements FollowedLog {
     const { logStartOffset, logEndOffset, latestLeaderEpoch } = this.#log;
     // If the log is empty, its latest epoch says nothing about where it diverges.
     const lastFetchedEpoch = logEndOffset > logStartOffset ? latestLeaderEpoch : -1;
-    return { fetchOffset: logEndOffset, lastFetchedEpoch, logStartOffset: this.durableStartOffset };
+    const position = {
+      fetchOffset: logEndOffset,
+      lastFetchedEpoch,
+      logStartOffset: this.durableStartOffset,
+    };
+    const endOffset = this.#highWatermark;
+    const leaderEpoch = endOffset > logStartOffset ? this.#log.leaderEpochAt(endOffset - 1) : -1;
+    return leaderEpoch < 0 ? position : { committed: { leaderEpoch, endOffset }, ...position };
   }
 
   get logEndOffset(): number {

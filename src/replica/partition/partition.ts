@@ -1,5 +1,6 @@
-import { assert } from "../../base/assert.ts";
+import { assert, InvariantError } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -15,7 +16,12 @@ import {
   type PartitionConfig,
 } from "./assignments.ts";
 import { type AckKind, type AckSource, type AckWaiter, whenAcked } from "./delayed.ts";
-import { leaderLogView, validateFetchPosition } from "./reconcile.ts";
+import {
+  hasCommittedRecords,
+  isAheadOf,
+  leaderLogView,
+  validateFetchPosition,
+} from "./reconcile.ts";
 import { ExposedBytes } from "./exposed-bytes.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
@@ -47,6 +53,7 @@ import { hasEnoughInsyncReplicas, type IsrSizes, nextHighWatermark } from "./hig
 /** The broker services and callbacks that a leader partition uses. */
 export interface LeaderContext {
   readonly nodeId: number;
+  readonly logger: Logger;
   readonly nowMs: () => number;
   /** The broker registrations, from metadata at least as recent as the partition's own state. */
   readonly brokers: BrokerIncarnations;
@@ -55,6 +62,11 @@ export interface LeaderContext {
    * numbers restart in every transaction. This turns off rule `first-batch-first`. Default: false.
    */
   readonly acceptsAnyFirstSequence?: boolean;
+  /**
+   * Whether followers must truncate even committed records that the leader lacks, as in Kafka. This
+   * turns off rule `leader-yields-to-committed`. Default: false.
+   */
+  readonly truncatesCommittedRecords?: boolean;
   /**
    * Whether the controller has recently confirmed this broker's heartbeat. Checked before every ack
    * (rule `leader-lease`).
@@ -167,9 +179,9 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Whether the log was reopened without records that followers may already have.
-   * Their offsets must not be reused in this leader epoch, so the partition serves no requests. A
-   * new Partition takes over in the next epoch.
+   * Whether the log may lack records that followers have, after a reopen or a violated invariant.
+   * Their offsets must not be reused in this leader epoch, so the partition serves no requests, and
+   * StuckLeaders resigns for it. A new Partition takes over in the next epoch.
    */
   get hasLostRecords(): boolean {
     return this.#hasLostRecords;
@@ -459,6 +471,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       (this.#isr.mayFollow(follower, this.#context.brokers) ? null : "NOT_LEADER_OR_FOLLOWER");
     if (error !== null) return { kind: "rejected", error };
     const mismatch = validateFetchPosition(leaderLogView(this), position);
+    if (mismatch !== null) this.#checkCommitted(follower, position);
+    if (this.#hasLostRecords) return { kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" };
     if (mismatch !== null) return mismatch;
     this.#sessions.recordPosition(follower, position);
     const missedPurge = this.#sessions.checkPurges(follower, position);
@@ -566,6 +580,47 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   resign(): void {
     if (!this.#isLeader) return;
     this.#isLeader = false;
+    this.#end(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+  }
+
+  /**
+   * Stops serving rather than make a follower remove committed records, provided that the controller
+   * can elect that follower instead (rule `leader-yields-to-committed`). Any other follower's records
+   * may have been given up in an unclean election.
+   */
+  #checkCommitted({ brokerId }: Follower, position: ReplicaPosition): void {
+    if (this.#context.truncatesCommittedRecords === true) return;
+    if (hasCommittedRecords(leaderLogView(this), position)) return;
+    const { isr, eligibleLeaderReplicas, completeCandidates } = this.#leadership;
+    this.#verify(
+      !isr.includes(brokerId) && !eligibleLeaderReplicas.includes(brokerId),
+      "the leader has the committed records of every ISR and ELR member",
+      () => ({ brokerId, committed: position.committed }),
+    );
+    // This is no violation: an earlier best-log election may have had to leave that log out.
+    if (completeCandidates.includes(brokerId) && isAheadOf(this.log, position)) this.#stopServing();
+  }
+
+  /**
+   * Asserts an invariant that depends on files or on other nodes, and returns whether it holds. A
+   * restart could find the same state, so a violation stops this partition instead of the process.
+   */
+  #verify(condition: boolean, invariant: string, details?: () => unknown): boolean {
+    if (condition) return true;
+    const { topic, partitionIndex, leaderEpoch, logStartOffset, highWatermark, logEndOffset } =
+      this;
+    const error = new InvariantError(invariant, details?.());
+    this.#context.logger.error(
+      { topic, partitionIndex, leaderEpoch, logStartOffset, highWatermark, logEndOffset, error },
+      `Stopped leading ${topic}-${partitionIndex} because an invariant is violated; its files are kept. ` +
+        "Check this broker's disk, and report a bug. Restart the broker if no other replica takes over",
+    );
+    this.#stopServing();
+    return false;
+  }
+
+  #stopServing(): void {
+    this.#hasLostRecords = true;
     this.#end(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
   }
 

@@ -85,6 +85,29 @@ export function validateFetchPosition(
   return fetchOffset < logStartOffset || fetchOffset > logEndOffset ? outOfRange : null;
 }
 
+/**
+ * Whether the leader has the last record that the follower knows to be committed, or has deleted it
+ * by advancing its log start offset.
+ */
+export function hasCommittedRecords(
+  leader: LeaderLogView,
+  { committed }: ReplicaPosition,
+): boolean {
+  if (committed === undefined || committed.endOffset <= leader.logStartOffset) return true;
+  const { leaderEpoch, endOffset } = leader.endOfEpoch(committed.leaderEpoch);
+  return leaderEpoch === committed.leaderEpoch && endOffset >= committed.endOffset;
+}
+
+/** Whether a best-log election would prefer the follower's log to the leader's. */
+export function isAheadOf(
+  { latestLeaderEpoch, logEndOffset }: PartitionLog,
+  { lastFetchedEpoch, fetchOffset }: ReplicaPosition,
+): boolean {
+  return lastFetchedEpoch === latestLeaderEpoch
+    ? fetchOffset > logEndOffset
+    : lastFetchedEpoch > latestLeaderEpoch;
+}
+
 /** The properties of a follower's log that determine where to truncate it. */
 export interface FollowerLogView {
   readonly logStartOffset: number;

@@ -69,9 +69,10 @@ function fetchPositionToWire(position: FetchPosition): wire.FetchPosition {
   };
 }
 
-function fetchPositionFromWire(position: wire.FetchPosition): FetchPosition {
+function fetchPositionFromWire({ committed, ...position }: wire.FetchPosition): FetchPosition {
   return {
     ...position,
+    ...(committed && { committed }),
     topicId: uuidField(position.topicId, "topic id"),
     lastFetchedEpoch: position.lastFetchedEpoch ?? -1,
   };

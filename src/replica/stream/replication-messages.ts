@@ -26,6 +26,11 @@ export interface ReplicaPosition {
   readonly lastFetchedEpoch: number;
   /** The follower's checkpointed log start offset, which survives a crash. */
   readonly logStartOffset: number;
+  /**
+   * The follower's high watermark, and the leader epoch of the record before it. Absent if the log
+   * has no record that the follower knows to be committed.
+   */
+  readonly committed?: { readonly leaderEpoch: number; readonly endOffset: number };
 }
 
 /**

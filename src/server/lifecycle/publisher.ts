@@ -24,6 +24,7 @@ import type {
   LeaderAssignment,
   ReplicaAssignment,
 } from "../../replica/partition/assignments.ts";
+import { RECOVERING } from "../controller/leader-election.ts";
 
 /** The part of a topic's config that its replicas need. */
 export interface PublishedConfig {
@@ -339,11 +340,16 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     const others = replicas.filter((brokerId) => brokerId !== this.#nodeId);
     const isEligible = (brokerId: number): boolean =>
       isr.includes(brokerId) || eligibleLeaderReplicas.includes(brokerId);
+    const candidates = partition.leaderRecoveryState === RECOVERING ? [] : partition.lastKnownElr;
     return {
       partitionEpoch,
       replicas,
       isr,
       isElectableElsewhere: others.some(isEligible),
+      eligibleLeaderReplicas,
+      completeCandidates: candidates.filter((brokerId) =>
+        partition.completeReplicas.includes(brokerId),
+      ),
       ...this.#replica(topic, partition, topicConfig),
     };
   }

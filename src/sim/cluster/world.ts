@@ -1,4 +1,4 @@
-import { must } from "../../base/assert.ts";
+import { InvariantError, must } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
 import type { Rpc } from "../../base/rpc.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
@@ -274,7 +274,8 @@ export class ClusterWorld implements NodeWatcher {
     }
     this.result.logEvent(text);
     this.observer.onError?.(node, fields);
-    if (this.plan.mayLogErrors) return;
+    // No injected fault excuses a violated invariant.
+    if (this.plan.mayLogErrors && !(error instanceof InvariantError)) return;
     this.result.report("complaint", error instanceof Error ? `${text}\n${error.stack}` : text);
   }
 

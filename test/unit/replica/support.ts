@@ -374,6 +374,8 @@ export function assignmentOf(assignment: Partial<LeaderAssignment> = {}): Leader
     replicas: [1],
     isr: [1],
     isElectableElsewhere: false,
+    eligibleLeaderReplicas: [],
+    completeCandidates: [],
     config: LOG_CONFIG,
     minInsyncReplicas: 1,
     isUncleanElectionEnabled: false,
@@ -385,6 +387,7 @@ export function assignmentOf(assignment: Partial<LeaderAssignment> = {}): Leader
 export function leaderContext(context: Partial<LeaderContext> = {}): LeaderContext {
   return {
     nodeId: 1,
+    logger: SILENT_LOGGER,
     nowMs: () => 0,
     brokers: { brokerEpoch: () => null, isActive: () => true },
     holdsLease: () => true,

@@ -190,6 +190,7 @@ describe("FollowedPartition", () => {
       }
       expect(partition.position).toEqual({
         ...{ fetchOffset: 42, lastFetchedEpoch: 5, logStartOffset: 40 },
+        committed: { leaderEpoch: 5, endOffset: 42 },
       });
     },
   );

@@ -348,3 +348,37 @@ describe("the leader lease", () => {
     expect(await stateOf(acked)).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 });
+
+describe("a leader whose log ends before a follower's", () => {
+  const ahead = {
+    fetchOffset: 5,
+    lastFetchedEpoch: 3,
+    committed: { leaderEpoch: 3, endOffset: 3 },
+  };
+  const candidate = { isr: [1], completeCandidates: [2] };
+  const reused = { lastFetchedEpoch: 2, committed: { leaderEpoch: 2, endOffset: 1 } };
+  const behind = { lastFetchedEpoch: 2, committed: { leaderEpoch: 2, endOffset: 3 } };
+
+  test.each([
+    ["yields if it lacks a committed record", {}, {}, {}, true],
+    ["yields if it has reused the committed offsets", {}, {}, reused, true],
+    ["stays in the kafka profile", {}, { truncatesCommittedRecords: true }, {}, false],
+    [
+      "stays if the rest is uncommitted",
+      {},
+      {},
+      { committed: { leaderEpoch: 3, endOffset: 2 } },
+      false,
+    ],
+    ["stays if the follower cannot be elected", { isr: [1, 3] }, {}, {}, false],
+    ["yields if it would lose a best-log election", candidate, {}, {}, true],
+    ["stays if it would win a best-log election", candidate, {}, behind, false],
+  ])("%s", async (_name, leadership, context, position, yields) => {
+    const { partition } = lead(leadership, context);
+    const { acked } = partition.appendAsLeader(batch(2), ONE);
+    const { result } = follow(partition, two, { ...ahead, ...position });
+    expect("kind" in result && result.kind === "rejected").toBe(yields);
+    expect(partition.hasLostRecords).toBe(yields);
+    expect(await stateOf(acked)).toBe(yields ? "NOT_LEADER_OR_FOLLOWER" : "pending");
+  });
+});
