@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
@@ -280,10 +281,11 @@ export class FollowedPartition implements FollowedLog {
    */
   #append(batches: readonly ReplicatedBatch[]): boolean {
     const log = this.#log;
-    for (const { baseOffset, leaderEpoch, bytes } of batches) {
+    for (const { baseOffset, nextOffset, leaderEpoch, bytes } of batches) {
       const { logEndOffset } = log;
       if (baseOffset < logEndOffset || leaderEpoch < log.latestLeaderEpoch) return false;
       log.appendReplicated(bytes);
+      assert(log.logEndOffset === nextOffset, "a replicated batch keeps the leader's offsets");
       this.reads.addBatch(log.logEndOffset, bytes.length);
       if (baseOffset === logEndOffset) continue;
       this.#gapOffset ??= logEndOffset;

@@ -238,6 +238,14 @@ class Session implements FollowerSession {
       receivedOffset <= this.#host.logEndOffset,
       "a follower's received offset is not beyond the leader's log end",
     );
+    assert(
+      this.leaderEpoch === this.#host.leaderEpoch,
+      "only progress in the current leader epoch counts",
+    );
+    assert(
+      receivedOffset >= this.receivedOffset,
+      "a received offset does not decrease in a session",
+    );
     this.receivedOffset = receivedOffset;
     this.followerStartOffset = logStartOffset;
     this.#listener.onProgress(receivedOffset, safeOffset);

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import type { Follower } from "../stream/replication-ports.ts";
 
 /** A member of a proposed ISR, with the broker epoch that the leader knows for it (KIP-903). */
@@ -163,7 +164,10 @@ export class IsrState {
   ): void {
     const follower = this.#followers.get(brokerId);
     if (follower?.brokerEpoch !== brokerEpoch || !follower.isConnected) return;
-    follower.safeOffset = Math.max(follower.safeOffset, Math.min(safeOffset, receivedOffset));
+    // The stream has rejected a report that violates either condition.
+    assert(safeOffset <= receivedOffset, "a follower has received its safe records");
+    assert(safeOffset >= follower.safeOffset, "a safe offset does not decrease in a session");
+    follower.safeOffset = safeOffset;
     // Measure lag by the safe offset. A follower that receives everything but never fsyncs would
     // otherwise stay in the ISR and block the high watermark forever.
     if (follower.safeOffset >= writtenEndOffset) follower.caughtUpMs = nowMs;

@@ -153,11 +153,12 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (log.failure !== null) this.#writtenBeforeFailure = log.writtenEndOffset;
     // The log may be shorter than the checkpoint after a power loss, or after recovering from a
     // full disk.
-    this.#highWatermark = Math.min(
-      Math.max(start.highWatermark, log.logStartOffset),
-      log.writtenEndOffset,
+    this.#highWatermark = Math.max(
+      Math.min(start.highWatermark, log.writtenEndOffset),
+      log.logStartOffset,
     );
     this.#listen();
+    this.#verifyLeadership(leadership);
     this.#advance();
   }
 
@@ -297,6 +298,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
     const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
+      assert(result.baseOffset >= this.#highWatermark, "an append reuses no committed offset");
       this.#exposed.addBatch(result.lastOffset + 1, batch.length);
       this.traffic.messagesIn += result.lastOffset - result.baseOffset + 1;
       this.traffic.bytesIn += batch.length;
@@ -550,6 +552,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       "the leader epoch does not decrease",
       () => ({ topic: this.topic, from: this.#leadership, to: leadership }),
     );
+    this.#verifyLeadership(leadership);
     if (leadership.leaderEpoch > this.#leadership.leaderEpoch) {
       this.#leaderEpochStartOffset = this.log.logEndOffset;
       this.#sessions.endAll("FENCED_LEADER_EPOCH");
@@ -601,12 +604,42 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (completeCandidates.includes(brokerId) && isAheadOf(this.log, position)) this.#stopServing();
   }
 
+  /** Checks the controller's state (invariants `leader-in-isr` and `partition-epoch-increases`). */
+  #verifyLeadership({
+    partitionEpoch,
+    replicas,
+    isr,
+    eligibleLeaderReplicas: elr,
+  }: Leadership): void {
+    const details = () => ({ partitionEpoch, replicas, isr, elr });
+    const isAssigned = (brokerId: number): boolean => replicas.includes(brokerId);
+    this.#verify(isr.includes(this.#context.nodeId), "the leader is in the ISR", details);
+    this.#verify(isr.every(isAssigned), "every ISR member is a replica", details);
+    this.#verify(new Set(isr).size === isr.length, "no ISR member counts twice", details);
+    this.#verify(!elr.some((id) => isr.includes(id)), "no ELR member is in the ISR", details);
+    const isCurrent = partitionEpoch >= this.#leadership.partitionEpoch;
+    this.#verify(isCurrent, "the partition epoch does not decrease", details);
+  }
+
   /**
-   * Asserts an invariant that depends on files or on other nodes, and returns whether it holds. A
-   * restart could find the same state, so a violation stops this partition instead of the process.
+   * Checks the offsets of a log that is being served, before followers adopt them (invariants
+   * `log-offsets-ordered` and `delete-only-committed`).
    */
-  #verify(condition: boolean, invariant: string, details?: () => unknown): boolean {
-    if (condition) return true;
+  #verifyOffsets(): void {
+    if (this.rejection(-1) !== null) return;
+    const { logStartOffset, logEndOffset } = this.log;
+    this.#verify(this.#highWatermark <= logEndOffset, "the log reaches the high watermark");
+    // An only replica carries on after the first segments that it has lost (decision 0020).
+    if (this.replicas.length === 1) return;
+    this.#verify(logStartOffset <= this.#highWatermark, "only committed records are deleted");
+  }
+
+  /**
+   * Asserts an invariant that depends on files or on other nodes. A restart could find the same
+   * state, so a violation stops this partition instead of the process.
+   */
+  #verify(condition: boolean, invariant: string, details?: () => unknown): void {
+    if (condition) return;
     const { topic, partitionIndex, leaderEpoch, logStartOffset, highWatermark, logEndOffset } =
       this;
     const error = new InvariantError(invariant, details?.());
@@ -616,7 +649,6 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         "Check this broker's disk, and report a bug. Restart the broker if no other replica takes over",
     );
     this.#stopServing();
-    return false;
   }
 
   #stopServing(): void {
@@ -643,6 +675,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         this.#end(new KafkaError("KAFKA_STORAGE_ERROR", undefined, { cause: error }));
       },
       onLogStartAdvance: () => {
+        this.#verifyOffsets();
         this.#notifyChange();
         this.#sessions.notifyAll();
       },
@@ -697,6 +730,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   #checkAppendable({ requiredAcks }: AppendOptions): void {
+    this.#verifyOffsets();
     const rejection = this.rejection(-1) ?? (this.log.isDiskFull ? "KAFKA_STORAGE_ERROR" : null);
     if (rejection !== null || (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes))) {
       // The rejected batch may be the one that an unknown producer's later batch is waiting for.
@@ -720,6 +754,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * followers and waiting fetches.
    */
   #advance(): void {
+    this.#verifyOffsets();
     if (this.rejection(-1) !== null) return;
     const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
     const highWatermark = nextHighWatermark(
@@ -741,6 +776,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #setHighWatermark(highWatermark: number, logEndOffset: number): number | null {
     if (highWatermark === this.#highWatermark) return null;
+    assert(highWatermark > this.#highWatermark, "the high watermark does not decrease");
     assert(
       highWatermark <= logEndOffset,
       "the high watermark is not beyond the log end offset",
@@ -761,6 +797,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #releaseDueAcks(): void {
     if (!this.#acks.areDue(this)) return;
+    assert(this.#isLeader, "a deposed leader releases no acks");
     if (this.mayAck) this.#acks.release(this);
     else this.#context.onAcksWithheld(this);
   }

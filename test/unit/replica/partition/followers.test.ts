@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { Leadership } from "../../../../src/replica/partition/assignments.ts";
 import { type LeaderContext, Partition } from "../../../../src/replica/partition/partition.ts";
@@ -380,5 +381,40 @@ describe("a leader whose log ends before a follower's", () => {
     expect("kind" in result && result.kind === "rejected").toBe(yields);
     expect(partition.hasLostRecords).toBe(yields);
     expect(await stateOf(acked)).toBe(yields ? "NOT_LEADER_OR_FOLLOWER" : "pending");
+  });
+});
+
+describe("a leader that violates an invariant", () => {
+  type Violate = (led: ReturnType<typeof lead>) => unknown;
+  const update =
+    (change: Partial<Leadership>): Violate =>
+    ({ partition }) =>
+      partition.updateLeadership({ ...partition.leadership, ...change });
+
+  test.each<[string, Violate]>([
+    ["the leader is in the ISR", update({ isr: [2, 3] })],
+    ["every ISR member is a replica", update({ isr: [1, 4] })],
+    ["no ISR member counts twice", update({ isr: [1, 1] })],
+    ["no ELR member is in the ISR", update({ eligibleLeaderReplicas: [2] })],
+    ["the partition epoch does not decrease", update({ partitionEpoch: 0 })],
+    ["only committed records are deleted", ({ log }) => log.advanceLogStartOffset(2)],
+    ["the log reaches the high watermark", ({ log }) => log.truncateTo(0)],
+  ])("logs it and stops serving: %s", async (invariant, violate) => {
+    const error = vi.fn<(fields: object) => void>();
+    const logger = { ...SILENT_LOGGER, error };
+    const { log, partition } = lead({ isr: [1, 2], partitionEpoch: 1 }, { logger });
+    const { session, watcher } = sessionOf(partition);
+    partition.append(batch(), ALL);
+    const state = stateOf(partition.appendAsLeader(batch(), ALL).acked);
+    log.makeSafe();
+    session.reportProgress(1, 1);
+
+    await violate({ log, partition });
+    expect(() => partition.append(batch(), ONE)).toThrow(KafkaError);
+    expect(await state).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(watcher.onEnd).toHaveBeenCalledOnce();
+    expect(partition).toMatchObject({ hasLostRecords: true, highWatermark: 1 });
+    expect(error).toHaveBeenCalledOnce();
+    expect(String(Reflect.get(error.mock.calls[0]![0], "error"))).toContain(invariant);
   });
 });
