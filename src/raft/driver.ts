@@ -249,6 +249,10 @@ export class RaftDriver implements RaftClient {
     return { leaderId: this.#node.leaderId, leaderEpoch: this.#node.epoch };
   }
 
+  get isVoter(): boolean {
+    return this.#node.isVoter;
+  }
+
   get nextOffset(): number {
     return this.#node.endOffset;
   }

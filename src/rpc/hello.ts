@@ -24,12 +24,19 @@ export interface Hello {
   readonly brokerEpoch: number | null;
   /** The address at which other nodes can reach this one, or null if it has none. */
   readonly address: RpcAddress | null;
+  /** The node's metadata quorum. Absent until it has joined one. */
+  readonly quorum?: { readonly id: Uuid; readonly isVoter: boolean } | undefined;
 }
 
 /** The result of `checkHello`: the peer's handshake, or the reason for rejecting it. */
 export type HelloCheck =
   | { readonly kind: "peer"; readonly hello: Hello }
-  | { readonly kind: "rejected"; readonly message: string };
+  | {
+      readonly kind: "rejected";
+      readonly message: string;
+      /** The peer's handshake, if its only fault is that it belongs to another quorum. */
+      readonly ofOtherQuorum?: Hello;
+    };
 
 /** Encodes a handshake with the current protocol version. */
 export function encodeHello(hello: Hello): Buffer {
@@ -41,13 +48,15 @@ export function encodeHello(hello: Hello): Buffer {
     brokerEpoch: hello.brokerEpoch,
     host: hello.address?.host ?? "",
     port: hello.address?.port ?? 0,
+    quorumId: hello.quorum === undefined ? Buffer.alloc(0) : uuidToBytes(hello.quorum.id),
+    isVoter: hello.quorum?.isVoter ?? false,
   });
 }
 
 /**
  * Validates a peer's handshake against this node's own. It is rejected if it is malformed, has another
- * protocol version or cluster id, or has this node's id. This catches misconfiguration; only TLS
- * authenticates a peer.
+ * protocol version, cluster id or quorum, or has this node's id. This catches misconfiguration; only
+ * TLS authenticates a peer.
  */
 export function checkHello(bytes: Buffer, self: Hello): HelloCheck {
   try {
@@ -77,7 +86,8 @@ export function nodeIdIn(bytes: Buffer): number | null {
   }
 }
 
-function checkIdentity(hello: Hello, self: Hello): HelloCheck {
+/** Validates a decoded handshake. The result can change when this node joins a quorum. */
+export function checkIdentity(hello: Hello, self: Hello): HelloCheck {
   const { nodeId, clusterId } = hello;
   if (clusterId !== self.clusterId) {
     // The peer receives this text, so it must not contain the local cluster id.
@@ -89,11 +99,18 @@ function checkIdentity(hello: Hello, self: Hello): HelloCheck {
     if (hello.directoryId === self.directoryId) return rejected(REACHED_ITSELF);
     return rejected(`two nodes have node.id=${nodeId}; give each node a unique id`);
   }
+  if (hello.quorum && self.quorum && hello.quorum.id !== self.quorum.id) {
+    const message =
+      `nodes ${nodeId} and ${self.nodeId} have the same cluster id but different metadata quorums, ` +
+      "because a controller founded a new one on an empty disk; start the nodes of the unwanted " +
+      "quorum with empty log directories";
+    return { kind: "rejected", message, ofOtherQuorum: hello };
+  }
   return { kind: "peer", hello };
 }
 
 function helloFromWire(message: wire.Hello): Hello {
-  const { host, port } = message;
+  const { host, port, quorumId, isVoter } = message;
   if (port > 65_535) throw new ProtobufError(`port ${port} is out of range`);
   if (!isValidHost(host)) throw new ProtobufError("the host is not a host name or an IP address");
   return {
@@ -102,6 +119,7 @@ function helloFromWire(message: wire.Hello): Hello {
     directoryId: uuidField(message.directoryId, "directory id"),
     brokerEpoch: message.brokerEpoch ?? null,
     address: port === 0 ? null : { host, port },
+    quorum: quorumId.length === 0 ? undefined : { id: uuidField(quorumId, "quorum id"), isVoter },
   };
 }
 

@@ -1,5 +1,4 @@
 import { must } from "../base/assert.ts";
-import type { DiskError } from "../base/disk.ts";
 import type { Uuid } from "../base/ids.ts";
 import type { Ports } from "../base/ports.ts";
 import { TimerQueue } from "../base/timer-queue.ts";
@@ -127,11 +126,11 @@ export interface BrokerHost {
   /** The process's log levels, if clients may change them (KIP-412). */
   readonly logLevels?: LogLevels;
   /**
-   * Called when the metadata log of a node in a multi-node cluster has failed permanently. The
-   * process must exit without a clean shutdown: with stale metadata it would keep acting as leader
-   * of partitions that have moved (rule `fsync-failure-is-final`).
+   * Called when the metadata log of a node in a multi-node cluster has failed permanently, or
+   * belongs to a second quorum. The process must exit without a clean shutdown: with stale metadata
+   * it would keep acting as leader of partitions that have moved (rule `fsync-failure-is-final`).
    */
-  readonly onMetadataLost?: (error: DiskError) => void;
+  readonly onMetadataLost?: (error: Error) => void;
   /**
    * Whether `onMetadataLost` is also called in a single-node cluster. By default such a node keeps
    * serving its other log directories, and reports the failure through its health checks.
@@ -571,7 +570,7 @@ class NodeBroker implements Broker {
     return node;
   }
 
-  #onMetadataLost(error: DiskError): void {
+  #onMetadataLost(error: Error): void {
     if (this.#closing !== null) return;
     if (peerOptionsOf(this.#config) === null && this.#host.stopsAsSingleNode !== true) return;
     this.#host.onMetadataLost?.(error);

@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
-import { type DiskError, isResourceExhausted } from "../base/disk.ts";
+import { DiskError, isResourceExhausted } from "../base/disk.ts";
+import type { Uuid } from "../base/ids.ts";
 import type { Ports } from "../base/ports.ts";
 import { randomUuid } from "../base/random.ts";
 import type { RpcAddress } from "../base/rpc.ts";
@@ -10,6 +11,7 @@ import type { RaftTiming } from "../raft/core/state.ts";
 import { RaftDriver, type RaftPeers } from "../raft/driver.ts";
 import { formQuorum } from "../raft/bootstrap/form-quorum.ts";
 import { readQuorumId, writeQuorumId } from "../raft/bootstrap/quorum-id.ts";
+import { markSecondQuorum, secondQuorumError } from "../raft/bootstrap/second-quorum.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import type { RaftStats } from "../raft/stats.ts";
 import type { SnapshotConfig } from "../raft/log/snapshot-manager.ts";
@@ -60,7 +62,7 @@ export interface NodeMetadataDependencies {
   readonly signal: AbortSignal;
   /** Test hook: wraps the Raft client that the metadata manager uses. */
   readonly watchRaft: (raft: RaftClient) => RaftClient;
-  readonly onMetadataLost: (error: DiskError) => void;
+  readonly onMetadataLost: (error: Error) => void;
 }
 
 /** The components through which a node reads the cluster metadata and talks to the controller. */
@@ -88,7 +90,7 @@ export async function openNodeMetadata(
   const { ports, logs, timers, onClose } = dependencies;
   const { clock, random, logger } = ports;
   const bootstrapRecords = await bootstrapCredentialRecords(options.bootstrapCredentials, random);
-  const node: LateComponents = { raft: null, metadata: null, lifecycle: null };
+  const node: LateComponents = { quorumId: null, raft: null, metadata: null, lifecycle: null };
   const { profile } = options.metadata.defaults.topicConfigs;
   const peers =
     options.quorum === null ? null : await openPeers(dependencies, options.quorum, node, profile);
@@ -155,6 +157,7 @@ function announceController(
  * it is open.
  */
 interface LateComponents {
+  quorumId: Uuid | null;
   raft: RaftDriver | null;
   metadata: MetadataManager | null;
   lifecycle: BrokerLifecycle | null;
@@ -163,14 +166,18 @@ interface LateComponents {
 const NO_LEADER_KNOWN = { leaderId: null, leaderEpoch: 0 };
 
 async function openPeers(
-  { ports, logs, timers, onClose }: NodeMetadataDependencies,
+  dependencies: NodeMetadataDependencies,
   options: QuorumOptions,
   node: LateComponents,
   profile: Profile,
 ): Promise<NodePeers> {
+  const { ports, logs, timers, onClose } = dependencies;
   const { clock, random, logger, openRpc } = ports;
   const { clusterId } = logs;
-  const { directoryId } = logs.metadataDirectory;
+  const { path, directoryId } = logs.metadataDirectory;
+  // A node that founds a quorum by itself must reject the members of another from the start.
+  node.quorumId =
+    (await readQuorumId(ports.disk, path)) ?? (foundsAlone(options) ? directoryId : null);
   const peers = await NodePeers.open(
     { clock, logger, openRpc, timers, random: random.fork("peers") },
     options,
@@ -179,6 +186,10 @@ async function openPeers(
       state: () => ({
         clusterId,
         directoryId,
+        quorum:
+          node.quorumId === null
+            ? undefined
+            : { id: node.quorumId, isVoter: node.raft?.isVoter === true },
         brokerEpoch: node.lifecycle?.brokerEpoch ?? null,
         leader: node.raft?.leader ?? NO_LEADER_KNOWN,
         voterAddress: (nodeId) => voterAddress(node.raft, nodeId),
@@ -195,9 +206,43 @@ async function openPeers(
       giveUpLease: () => {
         if (profile !== "kafka") node.lifecycle?.giveUpLease();
       },
+      onOtherQuorum: () => {
+        if (foundsAlone(options) && node.raft?.quorum.voters.length === 1)
+          void stopSecondQuorum(dependencies);
+      },
     },
   );
   onClose(() => peers.close());
+  await listenForPeers(peers, options, ports);
+  return peers;
+}
+
+/** Whether the config names this node as the only voter. */
+function foundsAlone({ nodeId, voters }: QuorumOptions): boolean {
+  return voters.length === 1 && voters[0]?.nodeId === nodeId;
+}
+
+/** Exits for good, because clients that reach this node would see a cluster without their topics. */
+async function stopSecondQuorum({
+  ports,
+  logs,
+  onMetadataLost,
+}: NodeMetadataDependencies): Promise<void> {
+  const { path } = logs.metadataDirectory;
+  try {
+    await markSecondQuorum(ports.disk, path);
+  } catch (error) {
+    // Without the marker, a restarted node exits when the next voter connects.
+    if (!(error instanceof DiskError)) throw error;
+  }
+  onMetadataLost(secondQuorumError(path));
+}
+
+async function listenForPeers(
+  peers: NodePeers,
+  options: QuorumOptions,
+  { logger }: Ports,
+): Promise<void> {
   try {
     await peers.listen();
   } catch (error) {
@@ -217,7 +262,6 @@ async function openPeers(
       throw listenError(endPoint, error);
     });
   }
-  return peers;
 }
 
 async function openRaft(
@@ -255,6 +299,7 @@ async function openRaft(
     },
     signal,
   );
+  node.quorumId = quorumId;
   if (joinedId === null) await writeQuorumId(disk, logDirectory, quorumId);
   const { isController, timing, fetchMaxBytes } = quorum;
   const voters: RaftPeers["voters"] = keys.map((key) => ({

@@ -14,6 +14,7 @@ import {
   type FormedQuorum,
 } from "./formation.ts";
 import { FORMATION_FILE, readFormationState, writeFormationState } from "./formation-state.ts";
+import { checkNoSecondQuorum } from "./second-quorum.ts";
 import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "../log/durable-point.ts";
 import { METADATA_PARTITION } from "../log/metadata-log.ts";
 import {
@@ -76,6 +77,7 @@ export async function formQuorum(
   const { disk } = ports;
   const { logDirectory, self, quorumId, isController } = options;
   const metadataDirectory = `${logDirectory}/${METADATA_PARTITION}`;
+  await checkNoSecondQuorum(disk, logDirectory);
   const state = await readFormationState(disk, logDirectory);
   const hasJoined = quorumId !== null || state.kind === "formed";
   const hasRecords = await hasLog(disk, metadataDirectory);

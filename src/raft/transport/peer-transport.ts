@@ -9,7 +9,13 @@ import {
   type RpcService,
   type RpcStream,
 } from "../../base/rpc.ts";
-import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "../../rpc/hello.ts";
+import {
+  encodeHello,
+  type Hello,
+  checkHello,
+  checkIdentity,
+  REACHED_ITSELF,
+} from "../../rpc/hello.ts";
 import { PeerLink, type PeerLinkDependencies, RECONNECT_WITHIN_MS } from "../../rpc/peer-link.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import { decodeRaftMessage, encodeRaftMessage } from "./raft-codec.ts";
@@ -35,6 +41,8 @@ export interface PeerTransportOptions {
    * The follower may have seen a reset (see `takeResetLeaderId`).
    */
   readonly onFollowerLost?: () => void;
+  /** Called when a voter of another quorum with the same cluster id has tried to connect. */
+  readonly onOtherQuorum?: () => void;
 }
 
 type Sender = Pick<RpcStream, "send" | "queuedBytes">;
@@ -296,6 +304,7 @@ export class PeerTransport implements RaftTransport {
     const result = checkHello(bytes, self);
     if (result.kind === "rejected") {
       this.#logRejection(remote, result.message);
+      if (result.ofOtherQuorum?.quorum?.isVoter === true) this.#options.onOtherQuorum?.();
       return { kind: "rejected", message: result.message };
     }
     const { hello } = result;
@@ -356,6 +365,12 @@ export class PeerTransport implements RaftTransport {
 
   #onMessage(peer: Hello, stream: Sender, bytes: Buffer, reject: (message: string) => void): void {
     const { nodeId, directoryId } = peer;
+    // The stream may have opened before this node joined its quorum.
+    const identity = checkIdentity(peer, this.#options.hello());
+    if (identity.kind === "rejected") {
+      reject(identity.message);
+      return;
+    }
     let message: RaftMessage;
     try {
       message = decodeRaftMessage(bytes);

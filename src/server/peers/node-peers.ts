@@ -74,6 +74,7 @@ export interface NodePeersOptions {
 export interface NodeState {
   readonly clusterId: string;
   readonly directoryId: Hello["directoryId"];
+  readonly quorum: Hello["quorum"];
   readonly brokerEpoch: number | null;
   readonly leader: LeaderAndEpoch;
   /** Returns the address of a voter that is not in the static config, or null if it is unknown. */
@@ -108,6 +109,8 @@ export interface NodeParts {
    * `fast-failure-detection`).
    */
   readonly giveUpLease: () => void;
+  /** See `PeerTransportOptions.onOtherQuorum`. */
+  readonly onOtherQuorum: () => void;
 }
 
 const STARTING = { kind: "rejected", message: "The node is starting" } as const;
@@ -138,25 +141,19 @@ export class NodePeers {
     dependencies: NodePeersDependencies,
     options: NodePeersOptions,
     rpc: Rpc,
-    { profile, state, service, giveUpLease }: NodeParts,
+    { profile, state, service, giveUpLease, onOtherQuorum }: NodeParts,
   ) {
     this.rpc = rpc;
     this.#options = options;
     this.#port = options.advertised.port;
     const link = { ...dependencies, rpc };
     this.hello = (): Hello => {
-      const { clusterId, directoryId, brokerEpoch } = state();
+      const { clusterId, directoryId, quorum, brokerEpoch } = state();
       const address = { host: options.advertised.host, port: this.#port };
-      return { clusterId, directoryId, brokerEpoch, address, nodeId: options.nodeId };
+      return { clusterId, directoryId, quorum, brokerEpoch, address, nodeId: options.nodeId };
     };
     const { hello } = this;
-    const others = options.voters.filter(({ nodeId }) => nodeId !== options.nodeId);
-    const addresses = new Map(
-      others.map(({ nodeId, host, port }) => [
-        nodeId,
-        { host, port, source: "controller.quorum.voters" },
-      ]),
-    );
+    const addresses = otherVoterAddresses(options);
     this.#configuredAddresses = addresses;
     const bootstrap = options.bootstrap.map(({ host, port }) => ({
       host,
@@ -168,6 +165,7 @@ export class NodePeers {
       addresses,
       bootstrap,
       onFollowerLost: giveUpLease,
+      onOtherQuorum,
     });
     const leader = (): LeaderAndEpoch => state().leader;
     this.channel = new ControlClient(link, {
@@ -383,4 +381,10 @@ export class NodePeers {
     await this.transport.close();
     for (const listener of this.#listeners.splice(0)) await listener.close();
   }
+}
+
+function otherVoterAddresses(options: NodePeersOptions): ReadonlyMap<number, RpcAddress> {
+  const source = "controller.quorum.voters";
+  const others = options.voters.filter(({ nodeId }) => nodeId !== options.nodeId);
+  return new Map(others.map(({ nodeId, host, port }) => [nodeId, { host, port, source }]));
 }

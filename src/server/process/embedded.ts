@@ -1,7 +1,6 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { DiskError } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
 import { type Logger, SILENT_LOGGER } from "../../base/logger.ts";
 import { whyPlatformIsUnsupported } from "../../base/platform.ts";
@@ -98,7 +97,7 @@ class EmbeddedHost {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  #onMetadataLost(cause: DiskError): void {
+  #onMetadataLost(cause: Error): void {
     if (this.#failure !== null) return;
     this.#failure = new Error(
       `The broker has stopped because its metadata log has failed: ${cause.message}`,

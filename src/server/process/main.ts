@@ -1,7 +1,6 @@
 import { isatty } from "node:tty";
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
-import type { DiskError } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { QuorumStateError } from "../../raft/log/quorum-state.ts";
@@ -71,7 +70,7 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     staleImage: () => supervision?.staleImage ?? null,
     ledger: supervision?.interception.ledger,
     limits: maxOpenFiles === null ? {} : { maxOpenFiles },
-    onMetadataLost: (error: DiskError) => void lifecycle.metadataLost(error),
+    onMetadataLost: (error: Error) => void lifecycle.metadataLost(error),
   };
   const adminAddress = config["holdfast.admin.address"];
   const directory = metadataLogDirOf(config);
@@ -238,12 +237,15 @@ class ProcessLifecycle {
    * Exits because the metadata log has failed, which would leave this node acting on stale
    * metadata.
    */
-  async metadataLost(error: DiskError): Promise<void> {
-    this.#dependencies.logger.fatal(
-      { error },
-      "Exiting: the log directory that holds the metadata log has failed, so this node can no longer " +
-        "follow the cluster metadata. Check the disk, then restart the node.",
-    );
+  async metadataLost(error: Error): Promise<void> {
+    const { logger } = this.#dependencies;
+    if (error instanceof QuorumStateError) logger.fatal({}, error.message);
+    else
+      logger.fatal(
+        { error },
+        "Exiting: the log directory that holds the metadata log has failed, so this node can no longer " +
+          "follow the cluster metadata. Check the disk, then restart the node.",
+      );
     await this.#exit(EXIT_CODES.fatal);
   }
 

@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { RpcAddress } from "../../../../src/base/rpc.ts";
-import { encodeHello } from "../../../../src/rpc/hello.ts";
+import { encodeHello, type Hello } from "../../../../src/rpc/hello.ts";
 import type { ReplicaKey } from "../../../../src/raft/core/voters.ts";
 import { PeerTransport, RAFT_SERVICE } from "../../../../src/raft/transport/peer-transport.ts";
 import type { RaftMessage } from "../../../../src/raft/transport/transport.ts";
@@ -24,6 +24,7 @@ interface Node {
 
 interface NodeOptions {
   readonly clusterId?: string;
+  readonly quorum?: () => Hello["quorum"];
   readonly directoryByte?: number;
   readonly bootstrap?: readonly RpcAddress[];
   readonly addresses?: ReadonlyMap<number, RpcAddress>;
@@ -73,6 +74,7 @@ describe("PeerTransport", () => {
           directoryId: directory(options.directoryByte ?? id),
           brokerEpoch: null,
           address: addressOf(machine),
+          quorum: options.quorum?.(),
         }),
         addresses: options.addresses ?? new Map(others.map((other) => [other, addressOf(other)])),
         bootstrap: options.bootstrap ?? [],
@@ -364,5 +366,21 @@ describe("PeerTransport", () => {
     await nodes.runFor(3_000);
     expect([one.received, two.received]).toEqual([[], []]);
     expect(two.warnings.join()).toContain("the node is shutting down");
+  });
+
+  test("stops receiving from a node once it has joined another quorum than that node's", async () => {
+    let hasJoined = false;
+    const one = await start(1, { quorum: () => ({ id: directory(1), isVoter: true }) });
+    const two = await start(2, {
+      quorum: () => (hasJoined ? { id: directory(3), isVoter: false } : undefined),
+    });
+    await nodes.runFor(2_000);
+    one.transport.send(2, fetch(1));
+    await nodes.runFor(100);
+    hasJoined = true;
+    one.transport.send(2, fetch(2));
+    await nodes.runFor(2_000);
+    expect(two.received.map(([, message]) => message)).toEqual([fetch(1)]);
+    expect(two.warnings).toContainEqual(expect.stringContaining("different metadata quorums"));
   });
 });
