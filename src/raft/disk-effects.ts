@@ -190,6 +190,7 @@ export class DiskEffects {
         isLeading: (epoch) => node()?.leadingEpoch === epoch,
         endOffset: () => node()?.endOffset ?? 0,
         onUnreadable,
+        onSnapshotLost: () => this.snapshots.request(),
       },
       { maxBytes: peers.fetchMaxBytes },
     );

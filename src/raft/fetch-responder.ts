@@ -18,6 +18,8 @@ export interface FetchResponderDependencies {
    * `repair-from-replica`).
    */
   readonly onUnreadable: (error: KafkaError | DiskError) => void;
+  /** Called when a replica needs the newest snapshot, and its file is corrupt or missing. */
+  readonly onSnapshotLost: () => void;
 }
 
 /**
@@ -73,15 +75,21 @@ export class FetchResponder {
   }
 
   async #sendSnapshotChunk(to: number, position: SnapshotPosition): Promise<void> {
-    const { transport, snapshots, isLeading } = this.#dependencies;
+    const { transport, snapshots, isLeading, onSnapshotLost } = this.#dependencies;
     const { id, epoch } = position;
-    const chunk = await this.#tryRead(to, async () => ({
-      read: await snapshots.readChunk(id, position.position, this.#maxBytes),
-    }));
+    const chunk = await this.#tryRead(to, async () => {
+      // The replica discards a corrupt snapshot and starts again, so only the leader can end that loop.
+      const isIntact = position.position > 0 || (await snapshots.validate(id));
+      return {
+        read: isIntact ? await snapshots.readChunk(id, position.position, this.#maxBytes) : null,
+      };
+    });
     if (chunk === null || !isLeading(epoch)) return;
     const { read } = chunk;
-    if (read === null) transport.send(to, { kind: "snapshotGone", epoch, id });
-    else transport.send(to, { kind: "snapshotChunk", ...position, ...read });
+    if (read !== null) transport.send(to, { kind: "snapshotChunk", ...position, ...read });
+    // A response would make the replica request the same snapshot at once. It retries after its timeout.
+    else if (snapshots.isNewestLost) onSnapshotLost();
+    else transport.send(to, { kind: "snapshotGone", epoch, id });
   }
 
   /**

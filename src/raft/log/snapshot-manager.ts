@@ -72,7 +72,7 @@ export class SnapshotManager {
   /** Counts committed bytes passed to the state machine. Enough of them trigger a new snapshot. */
   onDelivered(sizeBytes: number): void {
     this.#newBytes += sizeBytes;
-    if (this.#newBytes >= this.#config.maxBytes) this.#notifyDue();
+    if (this.#newBytes >= this.#config.maxBytes) this.request();
   }
 
   /**
@@ -82,7 +82,7 @@ export class SnapshotManager {
   async take(endOffset: number, timestampMs: number, records: Iterable<Buffer>): Promise<boolean> {
     const { snapshots, directoryWrites } = this.#dependencies;
     const node = this.#dependencies.node();
-    const id = node?.snapshotIdAt(endOffset) ?? null;
+    const id = this.#idAt(endOffset);
     if (this.#isTaking || node === null || id === null) return false;
     const snapshot = { id, head: { timestampMs, voters: node.votersAt(endOffset).all } };
     this.#isTaking = true;
@@ -90,7 +90,7 @@ export class SnapshotManager {
       await snapshots.write(snapshot, records);
       // A snapshot fetched from the leader may have replaced the log in the meantime.
       const isKept = await directoryWrites.run(async () => {
-        const isWanted = this.#dependencies.node()?.snapshotIdAt(endOffset)?.epoch === id.epoch;
+        const isWanted = this.#idAt(endOffset)?.epoch === id.epoch;
         await (isWanted ? snapshots.keep(snapshot) : snapshots.discard(snapshot));
         return isWanted;
       });
@@ -103,6 +103,15 @@ export class SnapshotManager {
     } finally {
       this.#isTaking = false;
     }
+  }
+
+  /** Returns the id for a snapshot ending at `endOffset`, or null if none is wanted there. */
+  #idAt(endOffset: number): SnapshotId | null {
+    const node = this.#dependencies.node();
+    if (node === null) return null;
+    const { newest, isNewestLost } = this.#dependencies.snapshots;
+    if (isNewestLost && newest?.id.endOffset === endOffset) return { ...newest.id };
+    return node.snapshotIdAt(endOffset);
   }
 
   /**
@@ -173,12 +182,13 @@ export class SnapshotManager {
     const { maxIntervalMs } = this.#config;
     if (maxIntervalMs <= 0 || this.#onDue === null) return;
     this.#timer = this.#dependencies.timers.after(maxIntervalMs, () => {
-      if (this.#newBytes > 0) this.#notifyDue();
+      if (this.#newBytes > 0) this.request();
       this.#arm();
     });
   }
 
-  #notifyDue(): void {
+  /** Requests a snapshot from the state machine, unless one is being written. */
+  request(): void {
     if (this.#isTaking) return;
     this.#newBytes = 0;
     this.#onDue?.();

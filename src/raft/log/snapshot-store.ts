@@ -1,3 +1,4 @@
+import { isNotFound } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
 import { Mailbox } from "../../base/mailbox.ts";
@@ -43,7 +44,7 @@ const PART_SUFFIX = ".part";
 export class SnapshotStore {
   readonly #ports: SnapshotStorePorts;
   readonly #directory: string;
-  /** The snapshot ids in ascending order. The last one has been validated. */
+  /** The snapshot ids in ascending order, without those that are known to be corrupt. */
   #all: SnapshotId[];
   #newest: StoredSnapshot | null;
   /** Serializes chunk writes. There is one transfer at a time, and a new one supersedes the old. */
@@ -94,6 +95,11 @@ export class SnapshotStore {
 
   get newest(): StoredSnapshot | null {
     return this.#newest;
+  }
+
+  /** Whether `validate` has rejected the newest snapshot, and none has been written since. */
+  get isNewestLost(): boolean {
+    return this.#newest !== null && this.#find(this.#newest.id) === undefined;
   }
 
   /** The id of the second newest snapshot, or null if there is none. */
@@ -148,6 +154,29 @@ export class SnapshotStore {
   }
 
   /**
+   * Reads a snapshot to its end, and returns whether it is intact. One that is corrupt or missing no
+   * longer counts as a fallback, and is left on disk for inspection. Throws DiskError.
+   */
+  async validate(id: SnapshotId): Promise<boolean> {
+    const stored = this.#find(id);
+    if (stored === undefined) return false;
+    try {
+      await this.read(id, ignore);
+      return true;
+    } catch (error) {
+      if (!(error instanceof SnapshotError) && !isNotFound(error)) throw error;
+      // It may have been deleted or written again in the meantime.
+      if (!this.#all.includes(stored)) return false;
+      this.#all = this.#all.filter((each) => each !== stored);
+      this.#ports.logger.error(
+        { error },
+        "A metadata snapshot is corrupt or missing; replacing it",
+      );
+      return false;
+    }
+  }
+
+  /**
    * Reads a chunk of a snapshot, along with the file's total size. Returns null if the snapshot no
    * longer exists. Throws DiskError.
    */
@@ -156,7 +185,7 @@ export class SnapshotStore {
     position: number,
     maxBytes: number,
   ): Promise<{ readonly sizeBytes: number; readonly bytes: Buffer } | null> {
-    if (!this.#all.some((each) => snapshotFileName(each) === snapshotFileName(id))) return null;
+    if (this.#find(id) === undefined) return null;
     const file = await openUnlessMissing(this.#ports.disk, this.#pathOf(id));
     if (file === null) return null;
     try {
@@ -213,6 +242,10 @@ export class SnapshotStore {
       );
       return { kind: "snapshotRejected", id };
     }
+  }
+
+  #find({ endOffset, epoch }: SnapshotId): SnapshotId | undefined {
+    return this.#all.find((each) => each.endOffset === endOffset && each.epoch === epoch);
   }
 
   #pathOf(id: SnapshotId): string {

@@ -7,6 +7,7 @@ import type { VoterChange } from "../../../src/raft/core/voters.ts";
 import { RaftDriver } from "../../../src/raft/driver.ts";
 import { CHECKPOINT_FILE } from "../../../src/raft/log/durable-point.ts";
 import { QuorumStateError } from "../../../src/raft/log/quorum-state.ts";
+import { snapshotIdOf } from "../../../src/raft/log/snapshot-file.ts";
 import { SnapshotStore } from "../../../src/raft/log/snapshot-store.ts";
 import { awaitConvergence, clearFaults, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
@@ -356,6 +357,39 @@ describe("snapshots", () => {
     await awaitConvergence(world);
     expect(world.checks.fetchedSnapshotCount).toBeGreaterThan(0);
   });
+
+  test.each([
+    ["corrupt", 0],
+    ["corrupt", 3],
+    ["missing", 0],
+  ])(
+    "are replaced by a leader whose newest is %s, with %i records after it",
+    async (how, count) => {
+      const { world, leader } = await formed(14);
+      const { application } = must(leader.process, "Process is not running");
+      for (let round = 0; round < 2; round += 1) {
+        await awaitConvergence(world);
+        application.onSnapshotDue();
+        await world.runFor(1_000);
+      }
+      await offer(world, count);
+      await edit(world, leader, async (disk) => {
+        const newest = (await disk.list(METADATA_DIRECTORY)).findLast(snapshotIdOf);
+        const path = `${METADATA_DIRECTORY}/${newest!}`;
+        if (how === "missing") await disk.remove(path);
+        else await (await disk.open(path)).writev([Buffer.from("!")], 100);
+      });
+      const joining = follower(world);
+      world.wipe(joining);
+      world.start(joining);
+      await world.until(
+        () => joining.deliveredOffset === leader.deliveredOffset,
+        "the node to join",
+      );
+      expect(world.leader).toBe(leader);
+      await awaitConvergence(world);
+    },
+  );
 
   test("fall back to the previous one if the newest is corrupt", async () => {
     const { world } = await formed(14, { snapshotBytes: 2_000 });
