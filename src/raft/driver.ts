@@ -6,6 +6,7 @@ import type { Uuid } from "../base/ids.ts";
 import type { Random } from "../base/random.ts";
 import { type ErrorName, KafkaError } from "../protocol/errors/kafka-error.ts";
 import { buildBatch } from "../protocol/records/batch-builder.ts";
+import { DirectoryError } from "../storage/format/directory-error.ts";
 import type { DirectoryLog } from "../storage/manager/directory-health.ts";
 import type { Log } from "../storage/log/log.ts";
 import { votersIn } from "./log/control-records.ts";
@@ -19,12 +20,13 @@ import type { ReplicaKey, Voter, VoterChange, VoterChangeRejection } from "./cor
 import { Delivery, logFailedError } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import {
-  alignLogWithSnapshot,
+  checkMetadataLog,
   type MetadataLog,
   type MetadataLogPorts,
+  minRecoveryPoint,
   openMetadataLog,
 } from "./log/metadata-log.ts";
-import { checkQuorumState, readQuorumState } from "./log/quorum-state.ts";
+import { checkQuorumState, QuorumStateError, readQuorumState } from "./log/quorum-state.ts";
 import type {
   LeaderAndEpoch,
   QuorumDescription,
@@ -223,17 +225,8 @@ export class RaftDriver implements RaftClient {
     const isSingleNode = peers === undefined;
     const metadataLog = await openMetadataLog(ports, { logDirectory, isSingleNode, onDiskFailure });
     try {
-      const quorumState = await readQuorumState(ports.disk, metadataLog.directory);
-      const isEmpty = metadataLog.log.logEndOffset === 0;
-      checkQuorumState(quorumState, {
-        ...metadataLog,
-        isEmpty,
-        self,
-        isSingleNode,
-        logger: ports.logger,
-      });
-      const view = await readLogState(metadataLog, ports, { self, peers });
-      const driver = new RaftDriver(ports, options, { ...metadataLog, self, view, quorumState });
+      const state = await loadCoreState(metadataLog, ports, { self, peers });
+      const driver = new RaftDriver(ports, options, { ...metadataLog, ...state, self });
       driver.#step({ kind: "start" });
       if (isSingleNode) await driver.#waitUntilLeader();
       return driver;
@@ -436,7 +429,7 @@ export class RaftDriver implements RaftClient {
   #isValidFetchResponse(from: ReplicaKey, response: FetchResponse): boolean {
     const problem =
       findFetchCorruption(response, this.#peers?.validateRecord) ??
-      this.#node.validateFetchResponse(response);
+      this.#node.validateFetchResponse(response, this.#metadataLog.durablePoint.committedOffset);
     if (problem === null) return true;
     this.#ports.logger.warn(
       { from, problem },
@@ -512,6 +505,8 @@ export class RaftDriver implements RaftClient {
       }
       case "commit":
         this.#delivery.commit(effect.highWatermark);
+        // A truncation would delete the checkpoint's temporary file.
+        if (this.#effects.isLogSettled) this.#metadataLog.durablePoint.commit(effect.highWatermark);
         break;
       case "leaderChange":
         this.#onLeaderChange(effect);
@@ -571,15 +566,11 @@ export class RaftDriver implements RaftClient {
     else if (!this.#isStepping) this.#delivery.run();
   }
 
-  /**
-   * Lets the core acknowledge the records below `endOffset`. The first records of a segment wait
-   * for the checkpoint, which otherwise lags: only a recovery point inside the last segment reveals
-   * the loss of that file (invariant `no-vote-without-state`).
-   */
+  /** Lets the core acknowledge the records below `endOffset`, once the checkpoint allows it. */
   #reportFlushed(endOffset: number): void {
     const { durablePoint } = this.#metadataLog;
-    const neededOffset = Math.min(endOffset, (this.#log.segments.list.at(-1)?.baseOffset ?? 0) + 1);
-    if (!this.#hasOtherVoters || durablePoint.covers(neededOffset)) {
+    const neededOffset = minRecoveryPoint(this.#log);
+    if (this.#isHalted || !this.#hasOtherVoters || durablePoint.covers(neededOffset)) {
       this.#step({ kind: "flushed", endOffset });
       return;
     }
@@ -605,8 +596,9 @@ export class RaftDriver implements RaftClient {
 
   async #recover(): Promise<void> {
     // Log recovery deletes temporary files, so wait for the writes that use them.
-    await this.#metadataLog.durablePoint.stop();
     await this.#effects.settle();
+    // If recovery finds records missing, the node exits, and the next startup must miss them too.
+    await this.#metadataLog.durablePoint.flush();
     await this.#log.recover();
   }
 
@@ -620,23 +612,23 @@ export class RaftDriver implements RaftClient {
    */
   async #restartCore(): Promise<void> {
     try {
-      const quorumState = await readQuorumState(this.#ports.disk, this.log.directory);
-      await alignLogWithSnapshot(this.#metadataLog);
+      await checkMetadataLog(this.#metadataLog, this.#peers === null);
       const quorum = { self: this.#self, peers: this.#peers ?? undefined };
-      const view = await readLogState(this.#metadataLog, this.#ports, quorum);
+      const state = await loadCoreState(this.#metadataLog, this.#ports, quorum);
       if (this.#isClosed || this.#log.failure !== null) return;
       this.#failure = null;
       this.#delivery.resume();
-      this.#node = this.#newNode({ view, quorumState });
+      this.#node = this.#newNode(state);
       this.#ports.logger.info(
         { highWatermark: this.highWatermark },
         "Metadata log recovered; resuming",
       );
       this.#step({ kind: "start" });
     } catch (error) {
-      if (error instanceof DiskError) this.#log.fail(error);
-      // A KafkaError means that the log has failed again, which its listener has already handled.
-      else if (!(error instanceof KafkaError)) throw error;
+      if (!isStorageError(error)) throw error;
+      // If the log has failed again, its listener has handled that.
+      const isHandled = error instanceof KafkaError && this.#log.failure !== null;
+      if (!isHandled && !this.#isClosed) this.#onUnreadable(error);
     }
   }
 
@@ -655,13 +647,31 @@ export class RaftDriver implements RaftClient {
   }
 }
 
-/** Builds the core's view of the log from what is currently on disk. */
-async function readLogState(
+/**
+ * Reads the state with which the core starts, at startup and after a full disk. Throws
+ * QuorumStateError, DiskError, or KafkaError as `Log.read` does.
+ */
+async function loadCoreState(
   metadataLog: MetadataLog,
-  { clock }: RaftDriverPorts,
-  quorum: { readonly self: ReplicaKey; readonly peers: RaftPeers | undefined },
-): Promise<RecoveredLog> {
-  const self: Voter = { ...quorum.self, endpoints: [] };
-  if (quorum.peers === undefined) return recoveredSingleNodeLog(metadataLog, [self]);
-  return recoveredLog(metadataLog, clock, quorum.peers.voters);
+  { disk, clock, logger }: RaftDriverPorts,
+  { self, peers }: { readonly self: ReplicaKey; readonly peers: RaftPeers | undefined },
+): Promise<Pick<StartupState, "view" | "quorumState">> {
+  const { log, directory, durablePoint } = metadataLog;
+  const isSingleNode = peers === undefined;
+  const isEmpty = log.logEndOffset === 0;
+  const quorumState = await readQuorumState(disk, directory);
+  checkQuorumState(quorumState, { directory, isEmpty, self, isSingleNode, logger });
+  if (isSingleNode)
+    return { quorumState, view: recoveredSingleNodeLog(metadataLog, [{ ...self, endpoints: [] }]) };
+  if (!durablePoint.covers(minRecoveryPoint(log))) {
+    durablePoint.advance(log.flushedEndOffset);
+    await durablePoint.flush();
+  }
+  return { quorumState, view: await recoveredLog(metadataLog, clock, peers.voters) };
+}
+
+function isStorageError(error: unknown): error is Error {
+  return [DiskError, DirectoryError, QuorumStateError, KafkaError].some(
+    (type) => error instanceof type,
+  );
 }

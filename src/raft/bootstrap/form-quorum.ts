@@ -15,7 +15,12 @@ import {
 } from "./formation.ts";
 import { FORMATION_FILE, readFormationState, writeFormationState } from "./formation-state.ts";
 import { checkNoSecondQuorum } from "./second-quorum.ts";
-import { CHECKPOINT_FILE, readCheckpoint, writeCheckpoint } from "../log/durable-point.ts";
+import {
+  CHECKPOINT_FILE,
+  EMPTY_CHECKPOINT,
+  readCheckpoint,
+  writeCheckpoint,
+} from "../log/durable-point.ts";
 import { METADATA_PARTITION } from "../log/metadata-log.ts";
 import {
   QUORUM_STATE_FILE,
@@ -301,7 +306,7 @@ class FormationDriver {
     await disk.mkdir(directory);
     await disk.syncDir(logDirectory);
     if ((await readQuorumState(disk, directory)) !== null) return;
-    await writeCheckpoint(disk, directory, 0);
+    await writeCheckpoint(disk, directory, EMPTY_CHECKPOINT);
     await writeQuorumState(disk, directory, NEW_VOTER);
   }
 }

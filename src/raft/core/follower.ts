@@ -94,8 +94,13 @@ export function sendFetch(state: RaftState, to: number): void {
  * Returns the reason why a fetch response contradicts the local log, or null if it does not. A stale
  * response is not checked, because `onFetchResponse` ignores it.
  */
-export function validateFetchResponse(state: RaftState, response: FetchResponse): string | null {
-  const { log, highWatermark } = state;
+export function validateFetchResponse(
+  state: RaftState,
+  response: FetchResponse,
+  committedOffset: number,
+): string | null {
+  const { log } = state;
+  const highWatermark = Math.max(state.highWatermark, committedOffset);
   const { epoch, fetchOffset, lastFetchedEpoch, outcome } = response;
   if (epoch < state.epoch || fetchOffset !== log.endOffset || lastFetchedEpoch !== log.lastEpoch) {
     return null;

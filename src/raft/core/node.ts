@@ -155,9 +155,10 @@ export class RaftNode {
   /**
    * Returns the reason why no correct leader could have sent this response, or null if one could.
    * `step` asserts these conditions, so a response from the network must be validated first.
+   * `committedOffset` is the checkpointed high watermark, which outlasts a restart.
    */
-  validateFetchResponse(response: FetchResponse): string | null {
-    return validateFetchResponse(this.#state, response);
+  validateFetchResponse(response: FetchResponse, committedOffset: number): string | null {
+    return validateFetchResponse(this.#state, response, committedOffset);
   }
 
   /** The replication progress of the other replicas. Empty unless this node is the leader. */

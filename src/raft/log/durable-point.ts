@@ -15,6 +15,15 @@ import { readUnlessMissing } from "../../storage/format/log-files.ts";
  */
 export const CHECKPOINT_FILE = "recovery-point-offset-checkpoint";
 const PARTITION = { topic: "__cluster_metadata", partitionIndex: 0 } as const;
+const HIGH_WATERMARK = { topic: "high-watermark", partitionIndex: 0 } as const;
+
+/** The content of the checkpoint file: the recovery point and the high watermark. */
+export interface Checkpoint {
+  readonly offset: number;
+  readonly committedOffset: number;
+}
+
+export const EMPTY_CHECKPOINT: Checkpoint = { offset: 0, committedOffset: 0 };
 
 /**
  * Max time that the checkpoint may lag behind the log's fsyncs. Writing it costs three fsyncs
@@ -46,13 +55,11 @@ export class DurablePoint {
   readonly wasLost: boolean;
   readonly #dependencies: DurablePointDependencies;
   readonly #directory: string;
-  /**
-   * The offset in the file, or null if it is unknown because a write is in progress or has failed.
-   */
-  #writtenOffset: number | null;
+  /** The content of the file, or null if it is unknown because a write is in progress or has failed. */
+  #written: Checkpoint | null;
   /** A lower bound of the offset in the file, which holds during a write too. */
   #coveredOffset: number;
-  #offset: number;
+  #current: Checkpoint;
   #timer: Timer | null = null;
   /** Resolves once all requested writes have finished. */
   #writing = Promise.resolve();
@@ -65,14 +72,14 @@ export class DurablePoint {
   private constructor(
     dependencies: DurablePointDependencies,
     directory: string,
-    offset: number | null,
+    stored: Checkpoint | null,
   ) {
-    this.wasLost = offset === null;
+    this.wasLost = stored === null;
     this.#dependencies = dependencies;
     this.#directory = directory;
-    this.#offset = offset ?? 0;
-    this.#writtenOffset = this.#offset;
-    this.#coveredOffset = this.#offset;
+    this.#current = stored ?? EMPTY_CHECKPOINT;
+    this.#written = this.#current;
+    this.#coveredOffset = this.offset;
   }
 
   /** Loads the checkpoint. If the file is missing or corrupt, the offset starts at 0. */
@@ -80,12 +87,17 @@ export class DurablePoint {
     dependencies: DurablePointDependencies,
     directory: string,
   ): Promise<DurablePoint> {
-    const offset = await readCheckpoint(dependencies.disk, directory);
-    return new DurablePoint(dependencies, directory, offset);
+    const stored = await readCheckpoint(dependencies.disk, directory);
+    return new DurablePoint(dependencies, directory, stored);
   }
 
   get offset(): number {
-    return this.#offset;
+    return this.#current.offset;
+  }
+
+  /** The offset below which this node, in this or an earlier run, has seen the log committed. */
+  get committedOffset(): number {
+    return this.#current.committedOffset;
   }
 
   /** Whether the file is known to hold at least `offset`. */
@@ -95,8 +107,16 @@ export class DurablePoint {
 
   /** Records that the log is fsynced up to `offset`. The file is updated within `LAG_MS`. */
   advance(offset: number): void {
-    if (offset <= this.#offset) return;
-    this.#offset = offset;
+    if (offset > this.offset) this.#update({ ...this.#current, offset });
+  }
+
+  /** Records the high watermark. The file is updated within `LAG_MS`. */
+  commit(committedOffset: number): void {
+    if (committedOffset > this.committedOffset) this.#update({ ...this.#current, committedOffset });
+  }
+
+  #update(checkpoint: Checkpoint): void {
+    this.#current = checkpoint;
     if (this.#hasFailed) return;
     this.#timer ??= this.#dependencies.timers.after(LAG_MS, () => {
       this.#timer = null;
@@ -120,10 +140,14 @@ export class DurablePoint {
    * truncation deletes temporary files. Throws DiskError.
    */
   async lowerTo(offset: number): Promise<void> {
+    if (offset < this.offset) this.#current = { ...this.#current, offset };
+    await this.flush();
+  }
+
+  /** Brings the file up to date, and leaves no write scheduled. Throws DiskError. */
+  async flush(): Promise<void> {
     await this.stop();
-    this.#offset = Math.min(this.#offset, offset);
-    if (this.#writtenOffset === null || this.#writtenOffset > offset)
-      await this.#replace(this.#offset);
+    if (this.#written !== this.#current) await this.#replace();
   }
 
   /**
@@ -136,9 +160,9 @@ export class DurablePoint {
   }
 
   async #writeIfChanged(): Promise<void> {
-    if (this.#offset === this.#writtenOffset || this.#hasFailed) return;
+    if (this.#current === this.#written || this.#hasFailed) return;
     try {
-      await this.#replace(this.#offset);
+      await this.#replace();
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#hasFailed = !isResourceExhausted(error);
@@ -146,21 +170,23 @@ export class DurablePoint {
     }
   }
 
-  async #replace(offset: number): Promise<void> {
-    this.#writtenOffset = null;
-    this.#coveredOffset = Math.min(this.#coveredOffset, offset);
-    await writeCheckpoint(this.#dependencies.disk, this.#directory, offset);
-    this.#writtenOffset = offset;
-    this.#coveredOffset = offset;
+  async #replace(): Promise<void> {
+    const checkpoint = this.#current;
+    this.#written = null;
+    this.#coveredOffset = Math.min(this.#coveredOffset, checkpoint.offset);
+    await writeCheckpoint(this.#dependencies.disk, this.#directory, checkpoint);
+    this.#written = checkpoint;
+    this.#coveredOffset = checkpoint.offset;
   }
 }
 
 /** Reads the checkpoint. Returns null if it is missing or corrupt. Throws DiskError. */
-export async function readCheckpoint(disk: Disk, directory: string): Promise<number | null> {
+export async function readCheckpoint(disk: Disk, directory: string): Promise<Checkpoint | null> {
   const bytes = await readUnlessMissing(disk, `${directory}/${CHECKPOINT_FILE}`);
   if (bytes === null) return null;
   try {
-    return decodeOffsetCheckpoint(bytes)[0]?.offset ?? null;
+    const [durable, committed] = decodeOffsetCheckpoint(bytes);
+    return durable ? { offset: durable.offset, committedOffset: committed?.offset ?? 0 } : null;
   } catch (error) {
     if (error instanceof CorruptFileError) return null;
     throw error;
@@ -171,9 +197,12 @@ export async function readCheckpoint(disk: Disk, directory: string): Promise<num
 export async function writeCheckpoint(
   disk: Disk,
   directory: string,
-  offset: number,
+  { offset, committedOffset }: Checkpoint,
 ): Promise<void> {
-  const content = encodeOffsetCheckpoint([{ ...PARTITION, offset }]);
+  const content = encodeOffsetCheckpoint([
+    { ...PARTITION, offset },
+    { ...HIGH_WATERMARK, offset: committedOffset },
+  ]);
   await replaceFile(disk, `${directory}/${CHECKPOINT_FILE}`, content);
   await disk.syncDir(directory);
 }

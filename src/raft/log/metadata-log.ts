@@ -110,6 +110,23 @@ export async function openMetadataLog(
     );
   }
   const snapshots = await SnapshotStore.open(ports, directory);
+  try {
+    await checkMetadataLog({ log, snapshots }, isSingleNode);
+  } catch (error) {
+    await log.abandon();
+    throw error;
+  }
+  return { log, directory, durablePoint, snapshots };
+}
+
+/**
+ * Checks that the newest snapshot and a recovered log together hold every fsynced record. Throws
+ * DirectoryError if they do not, or KafkaError KAFKA_STORAGE_ERROR.
+ */
+export async function checkMetadataLog(
+  { log, snapshots }: Pick<MetadataLog, "log" | "snapshots">,
+  isSingleNode: boolean,
+): Promise<void> {
   const newest = snapshots.newest?.id ?? LOG_BEGINNING;
   // The snapshot replaces missing segments below its end.
   const hole = log.corruptRanges.findLast(
@@ -118,28 +135,23 @@ export async function openMetadataLog(
   if (hole !== undefined) await log.removeSegmentsBelow(hole.endOffset, "a snapshot covers them");
   const corruption = findCorruption(log, newest);
   if (corruption !== null) {
-    await log.abandon();
     throw new DirectoryError(
       "CORRUPT_METADATA",
-      `The metadata log in ${directory} is corrupt below its recovery point (${corruption}). ` +
+      `The metadata log in ${log.directory} is corrupt below its recovery point (${corruption}). ` +
         (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
     );
   }
-  await alignLogWithSnapshot({ log, snapshots });
-  return { log, directory, durablePoint, snapshots };
+  // Complete a snapshot installation that a crash or a full disk interrupted.
+  if (!containsSnapshotEnd(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
 }
 
 /**
- * Resets the log to the end of the newest snapshot if it lacks that snapshot's last record. This
- * completes a snapshot installation that a crash or a full disk interrupted. Throws KafkaError
- * KAFKA_STORAGE_ERROR.
+ * Returns the recovery point that must be on disk before the fsynced records are acknowledged. The
+ * checkpoint may otherwise lag, but only an offset inside the last segment reveals the loss of that
+ * file (invariant `no-vote-without-state`).
  */
-export async function alignLogWithSnapshot({
-  log,
-  snapshots,
-}: Pick<MetadataLog, "log" | "snapshots">): Promise<void> {
-  const newest = snapshots.newest?.id ?? LOG_BEGINNING;
-  if (!containsSnapshotEnd(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
+export function minRecoveryPoint({ flushedEndOffset, segments }: Log): number {
+  return Math.min(flushedEndOffset, (segments.list.at(-1)?.baseOffset ?? 0) + 1);
 }
 
 function containsSnapshotEnd(log: Log, { endOffset, epoch }: SnapshotId): boolean {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
-import type { Disk } from "../../../src/base/disk.ts";
+import type { Disk, DiskError } from "../../../src/base/disk.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
 import type { VoterChange } from "../../../src/raft/core/voters.ts";
@@ -67,6 +67,10 @@ async function startupErrorOf(world: QuorumWorld, machine: Machine): Promise<Err
 
 async function edit(world: QuorumWorld, machine: Machine, work: (disk: Disk) => Promise<void>) {
   await world.run(work(machine.host.disk.process()));
+}
+
+async function corruptFirstBatch(disk: Disk): Promise<void> {
+  await (await disk.open(FIRST_SEGMENT)).writev([Buffer.from("!")], 100);
 }
 
 describe("a quorum of three voters and an observer", () => {
@@ -317,6 +321,61 @@ describe("a voter that has lost records (no-vote-without-state)", () => {
     world.kill(leader);
     await edit(world, leader, (disk) => disk.remove(FIRST_SEGMENT));
     expect(await startupErrorOf(world, leader)).toMatchObject({ code: "CORRUPT_METADATA" });
+  });
+
+  test.each([
+    ["its segment is missing", (disk: Disk) => disk.remove(FIRST_SEGMENT)],
+    ["its first batch is corrupt", corruptFirstBatch],
+    ["quorum-state is missing", (disk: Disk) => disk.remove(`${METADATA_DIRECTORY}/quorum-state`)],
+  ])("fails for good after a full disk if %s", async (_name, work) => {
+    const { world } = await formed(11);
+    await awaitConvergence(world);
+    const machine = follower(world);
+    const { log } = driverOf(machine);
+    world.fillDisk(machine);
+    world.offer();
+    await world.until(() => log.failure !== null, "the append to fail");
+    await edit(world, machine, work);
+    // The directory's monitor fails the log if its recovery throws.
+    await world.freeDiskSpace(machine).catch((error: unknown) => log.fail(error as DiskError));
+    await world.runFor(1_000);
+    expect(log.failure?.code).toMatch(/EIO|ENODATA/);
+    world.kill(machine);
+    expect((await startupErrorOf(world, machine)).message).toContain("empty log directory");
+  });
+
+  test("does not start after a truncation that met corruption below its offset", async () => {
+    const { world, leader } = await formed(3);
+    await awaitConvergence(world);
+    world.isolate(leader);
+    world.offer();
+    await nextLeader(world, leader);
+    await edit(world, leader, async (disk) => (await disk.open(FIRST_SEGMENT)).truncate(100));
+    world.healNetwork();
+    await world.until(() => driverOf(leader).log.failure !== null, "the truncation to fail");
+    world.kill(leader);
+    expect(await startupErrorOf(world, leader)).toMatchObject({ code: "CORRUPT_METADATA" });
+  });
+
+  test("cannot make a restarted node truncate committed records (no-committed-metadata-truncation)", async () => {
+    const { world, leader } = await formed(11);
+    await awaitConvergence(world);
+    await world.runFor(2_000);
+    const intact = follower(world);
+    const {
+      nextOffset: fetchOffset,
+      leader: { leaderEpoch: epoch },
+    } = driverOf(intact);
+    for (const machine of world.machines) world.losePower(machine);
+    world.start(leader);
+    world.isolate(leader);
+    world.start(intact);
+    await world.until(() => intact.process?.driver !== null, "the node to start");
+    intact.process?.transport.listener?.onMessage(leader.key, {
+      ...{ kind: "fetchResponse", epoch, fetchOffset, lastFetchedEpoch: epoch, highWatermark: 0 },
+      outcome: { kind: "diverging", epoch, endOffset: fetchOffset - 1 },
+    });
+    expect(driverOf(intact).nextOffset).toBe(fetchOffset);
   });
 
   test("does not start without its recovery point in the epoch in which it added the second voter", async () => {
