@@ -1,9 +1,13 @@
+import { InvariantError } from "../../base/assert.ts";
 import { ignore } from "../../base/ignore.ts";
+import type { Logger } from "../../base/logger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { RaftAppend, RaftClient } from "../../raft/raft-client.ts";
 import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { ImageBuilder } from "../metadata/image-builder.ts";
+import type { TopicConfigs } from "../metadata/topic-configs.ts";
+import { assertInvariants } from "./invariants.ts";
 import { recordBatches } from "./record-batches.ts";
 import { checkClusterSupport, isGated } from "./upgrade-gate.ts";
 
@@ -20,6 +24,11 @@ export interface AppendedResult<A> {
   readonly lastOffset: number | null;
   /** Resolves when the log is committed up to `lastOffset`. Rejects with KafkaError. */
   readonly committed: Promise<void>;
+}
+
+export interface ActiveControllerDependencies {
+  readonly raft: RaftClient;
+  readonly logger: Logger;
 }
 
 type AppendStatus = Omit<AppendedResult<unknown>, "response">;
@@ -43,9 +52,15 @@ const NOTHING_PENDING: AppendStatus = { lastOffset: null, committed: Promise.res
  */
 export class ActiveController {
   readonly #raft: RaftClient;
+  readonly #logger: Logger;
+  readonly #topicConfigs: TopicConfigs;
   #leadership: Leadership | null = null;
+  /** The last invariant violation that was logged. Retries repeat it many times per second. */
+  #lastViolation = "";
 
-  constructor(raft: RaftClient) {
+  constructor({ raft, logger }: ActiveControllerDependencies, topicConfigs: TopicConfigs) {
+    this.#logger = logger;
+    this.#topicConfigs = topicConfigs;
     this.#raft = raft;
   }
 
@@ -69,28 +84,21 @@ export class ActiveController {
   /**
    * Runs one operation on the latest image and appends its records. Throws KafkaError:
    * NOT_CONTROLLER, UNSUPPORTED_VERSION if a node could not replay the records, an append error,
-   * or whatever the operation throws.
+   * UNKNOWN_SERVER_ERROR if the operation violates an invariant, or whatever the operation throws.
    */
   run<A>(
     decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
   ): AppendedResult<A> {
     const leadership = this.#leadership;
     if (leadership === null) throw new KafkaError("NOT_CONTROLLER");
-    const decided = decide(leadership.image, this.#raft.nextOffset);
+    const decided = this.#rejectViolation(() => decide(leadership.image, this.#raft.nextOffset));
     const { records, voterChange, response, respondsImmediately = false } = decided;
     if (respondsImmediately && records.length === 0) {
       return { response, ...NOTHING_PENDING, lastOffset: decided.offsetToApply ?? null };
     }
     if (records.some(isGated)) checkClusterSupport(leadership.image, this.#raft.quorum);
     const write = (values: readonly Buffer[], appendToLog: () => RaftAppend): void => {
-      // Replay first. A record that cannot be replayed must not reach the log, where it would crash
-      // every node at every start.
-      const builder = new ImageBuilder(leadership.image);
-      const { leaderEpoch } = leadership;
-      const baseOffset = this.#raft.nextOffset;
-      const lastOffset = baseOffset + Math.max(1, values.length) - 1;
-      builder.replayBatch({ baseOffset, lastOffset, leaderEpoch, timestampMs: 0, records: values });
-      const { image } = builder.build();
+      const image = this.#rejectViolation(() => this.#imageAfter(leadership, values));
       const append = appendToLog();
       leadership.image = image;
       leadership.lastAppend = append;
@@ -109,5 +117,37 @@ export class ActiveController {
     // operations.
     const { lastOffset, committed } = leadership.lastAppend;
     return { response, lastOffset, committed };
+  }
+
+  /**
+   * Returns the image that appending a batch would produce, and asserts its invariants. A record that
+   * cannot be replayed must not reach the log either, where it would crash every node at every start.
+   */
+  #imageAfter({ image, leaderEpoch }: Leadership, records: readonly Buffer[]): MetadataImage {
+    const builder = new ImageBuilder(image);
+    const baseOffset = this.#raft.nextOffset;
+    const lastOffset = baseOffset + Math.max(1, records.length) - 1;
+    builder.replayBatch({ baseOffset, lastOffset, leaderEpoch, timestampMs: 0, records });
+    const delta = builder.build();
+    assertInvariants(delta, this.#topicConfigs);
+    return delta.image;
+  }
+
+  /**
+   * Runs a step that has no side effects, and turns its InvariantError into a failure of the operation.
+   * The process does not exit, because each successor would repeat the step and exit too.
+   */
+  #rejectViolation<A>(step: () => A): A {
+    try {
+      return step();
+    } catch (error) {
+      if (!(error instanceof InvariantError)) throw error;
+      const message =
+        "The controller rejected a metadata change that violates an invariant. " +
+        "This is a bug in Holdfast; please report it with the active controller's log.";
+      if (error.message !== this.#lastViolation) this.#logger.error({ error }, message);
+      this.#lastViolation = error.message;
+      throw new KafkaError("UNKNOWN_SERVER_ERROR", message, { cause: error });
+    }
   }
 }

@@ -223,7 +223,7 @@ export class BestLogElections {
         if (response !== null) continue;
         this.#pending.delete(key);
       } catch (error) {
-        if (error instanceof KafkaError) break;
+        if (error instanceof KafkaError) continue;
         throw error;
       }
       elected.push(`${topic.name}-${partitionIndex}`);

@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {
@@ -215,6 +216,12 @@ export function electBestLog(
   const rules = partitionRules(image, topicConfigs)(topic);
   const best = chooseBestLeader(image, partition, rules, command);
   if (best.kind === "wait") return errorResult("ELIGIBLE_LEADERS_NOT_AVAILABLE");
+  if (!rules.isUncleanElectionEnabled) {
+    const details = () => ({ topic: topic.name, partition, logEnds: [...command.logEnds] });
+    const haveAllReported = partition.lastKnownElr.every((id) => command.logEnds.has(id));
+    assert(haveAllReported, "a clean best-log election must compare all candidates", details);
+    assert(best.kind === "elect", "a clean best-log election must elect a candidate", details);
+  }
   const record = electionRecord(
     image,
     topic,

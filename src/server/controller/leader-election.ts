@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { NO_LEADER, type PartitionImage } from "../metadata/image.ts";
 
 /**
@@ -71,9 +72,36 @@ export function electLeader(
       : [leader, ...replicas];
   const clean = inOrder.find(isValid);
   if (clean !== undefined) return electClean(members, clean);
-  return (
-    electFromLastKnownElr(members, params) ?? electUnclean(members, params) ?? leaderless(members)
+  const fallback = electFromLastKnownElr(members, params) ?? electUnclean(members, params);
+  if (fallback === null) return leaderless(members);
+  assertFallback(members, params, fallback);
+  return fallback;
+}
+
+/**
+ * Asserts that a leader from outside the ISR and ELR was a legitimate choice (invariant
+ * `unclean-election-opt-in`). The records alone do not show whether an operator requested it.
+ */
+function assertFallback(
+  members: CandidateSets,
+  params: ElectionParams,
+  elected: ElectionResult,
+): void {
+  const { election, isUncleanElectionEnabled } = params;
+  const details = () => ({ members, election, elected });
+  assert(
+    elected.isr.length + elected.eligibleLeaderReplicas.length === 1,
+    "a leader from outside the ISR and ELR must become their only member",
+    details,
   );
+  const hasEligible = members.isr.length + members.eligibleLeaderReplicas.length > 0;
+  if (!hasEligible && members.lastKnownElr.includes(elected.leader)) return;
+  assert(
+    isUncleanElectionEnabled || election.kind === "unclean",
+    "an unclean election must be enabled or requested",
+    details,
+  );
+  assert(elected.recoveryState === RECOVERING, "an unclean leader must be RECOVERING", details);
 }
 
 /**

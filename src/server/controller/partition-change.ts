@@ -320,7 +320,7 @@ function completeReplicasAfter(
  * Whether the ISR is large enough to commit: it has min.insync.replicas members, or all replicas if
  * there are fewer.
  */
-function meetsMinIsr(
+export function meetsMinIsr(
   isr: readonly number[],
   replicas: readonly number[],
   { minInsyncReplicas }: PartitionRules,

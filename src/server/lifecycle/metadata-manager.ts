@@ -120,7 +120,7 @@ export class MetadataManager {
     this.#notifyLeaderChange = dependencies.onLeaderChange ?? (() => undefined);
     this.#notifyActive = dependencies.onActive ?? (() => undefined);
     this.#options = options;
-    const controller = new ActiveController(dependencies.raft);
+    const controller = new ActiveController(dependencies, options.defaults.topicConfigs);
     this.#controller = controller;
     const { nodeId, defaults, configRules } = options;
     const context: ControllerContext = {

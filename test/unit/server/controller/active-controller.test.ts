@@ -1,11 +1,14 @@
 import { describe, expect, test } from "vitest";
+import { must } from "../../../../src/base/assert.ts";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { VoterChange } from "../../../../src/raft/core/voters.ts";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { RaftClient } from "../../../../src/raft/raft-client.ts";
 import { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import { BROKER_HEARTBEAT } from "../../../../src/server/controller/broker-commands.ts";
 import {
+  registerBroker,
   registerController,
   registerIncarnation,
 } from "../../../../src/server/controller/broker-registration.ts";
@@ -16,10 +19,23 @@ import {
   SUPPORTED_FEATURES,
 } from "../../../../src/server/controller/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
+import { partitionRecord } from "../../../../src/server/controller/image-records.ts";
 import { REGISTERED_FEATURES } from "../../../../src/server/controller/upgrade-gate.ts";
-import type { FeatureRange, MetadataImage } from "../../../../src/server/metadata/image.ts";
+import type {
+  FeatureRange,
+  MetadataImage,
+  PartitionImage,
+} from "../../../../src/server/metadata/image.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
-import { clusterOf, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
+import {
+  apply,
+  clusterOf,
+  DEFAULTS,
+  registration,
+  topic,
+  uuid,
+  withTopics,
+} from "./cluster-image.ts";
 import { CONTEXT } from "./fake-controller.ts";
 
 const REMOVAL = { kind: "remove", voter: { nodeId: 3, directoryId: uuid() } } as const;
@@ -56,9 +72,12 @@ function setUp(
       return reserve(1);
     },
   } as unknown as RaftClient;
-  const controller = new ActiveController(raft);
+  const errors: string[] = [];
+  const error = (fields: object) => void errors.push(String(Reflect.get(fields, "error")));
+  const logger = { ...SILENT_LOGGER, error };
+  const controller = new ActiveController({ raft, logger }, DEFAULTS.topicConfigs);
   controller.activate(4, image);
-  return { controller, changes };
+  return { controller, changes, errors };
 }
 
 const voters = () => ({ records: [], voterChange: REMOVAL, response: "done" });
@@ -151,14 +170,89 @@ test("losing all batches of an operation fails it without an unhandled rejection
 });
 
 test("does not append a record that it cannot replay", () => {
-  const { controller } = setUp(clusterOf(1));
+  const { controller, errors } = setUp(clusterOf(1));
   const before = controller.image!.offset;
   const records = [metadataRecord("removeTopic", { topicId: uuid() })];
-  expect(() => controller.run(() => ({ records, response: null }))).toThrow("existing topic");
+  expect(() => controller.run(() => ({ records, response: null }))).toThrow(KafkaError);
+  expect(errors).toEqual([expect.stringContaining("existing topic")]);
   expect(
     controller.run((_image, nextOffset) => ({ records: [], response: nextOffset })),
   ).toMatchObject({
     response: before + 1,
+  });
+});
+
+describe("an operation that violates an invariant", () => {
+  const created = withTopics(
+    clusterOf(1, 2, 3),
+    topic("x", {
+      assignments: [{ partitionIndex: 0, brokerIds: [1, 2, 3] }],
+      configs: [{ name: "min.insync.replicas", value: "2" }],
+    }),
+  );
+  const { topicId, partitions } = created.topicsByName.get("x")!;
+  type Fields = Partial<PartitionImage>;
+  const state = (fields: Fields) => partitionRecord(topicId, { ...partitions[0]!, ...fields });
+  const on = (...replicas: number[]): Fields => ({
+    replicas,
+    directories: replicas.map(() => uuid()),
+  });
+
+  function expectRejected(
+    image: MetadataImage,
+    records: () => readonly Buffer[],
+    violation: string,
+  ) {
+    const { controller, errors } = setUp(image);
+    const run = () => controller.run(() => ({ records: records(), response: null }));
+    expect(run).toThrow(KafkaError);
+    expect(run).toThrow("violates an invariant");
+    expect(errors).toEqual([expect.stringContaining(violation)]);
+    expect(controller.image).toBe(image);
+    expect(controller.run(creation("next")).lastOffset).toBe(image.offset + 2);
+  }
+
+  test.each<[violation: string, before: Fields, change: Fields]>([
+    ["must have a replica", {}, on()],
+    ["replicas must be distinct", {}, on(1, 2, 3, 3)],
+    ["must have a directory", {}, { directories: [uuid()] }],
+    ["only replicas can be added", {}, { addingReplicas: [4] }],
+    ["both added and removed", {}, { addingReplicas: [3], removingReplicas: [3] }],
+    ["candidates must be replicas", {}, { lastKnownElr: [4] }],
+    ["must be disjoint", {}, { eligibleLeaderReplicas: [3] }],
+    ["leader must be in the ISR", {}, { isr: [2, 3] }],
+    ["must not overlap", {}, { lastKnownElr: [3] }],
+    ["outside an ISR that can commit", {}, { isr: [1, 2], eligibleLeaderReplicas: [3] }],
+    ["partition epoch must increase", {}, { partitionEpoch: 0 }],
+    ["leader epoch must not decrease", { leaderEpoch: 2 }, { leaderEpoch: 1 }],
+    ["a new leader must begin", {}, { leader: 2 }],
+    ["removing a replica must begin", { isr: [1, 2] }, on(1, 2)],
+    ["active broker may be elected", { ...on(1, 4), isr: [1, 4] }, { leader: 4, leaderEpoch: 1 }],
+    ["active broker may join", on(1, 2, 3, 4), { isr: [1, 4] }],
+    ["without a leader", { leader: -1, isr: [] }, { isr: [2] }],
+    ["may join the ELR", { isr: [1] }, { eligibleLeaderReplicas: [2] }],
+    ["may become a complete replica", { isr: [1] }, { completeReplicas: [2] }],
+    [
+      "new replicas must be in sync",
+      { isr: [1, 2], addingReplicas: [3] },
+      { ...on(1, 3), isr: [1], leaderEpoch: 1 },
+    ],
+    ["enough copies", { isr: [1, 2] }, { ...on(1, 3), isr: [1], leaderEpoch: 1 }],
+  ])("is not appended, although it could be replayed: %s", (violation, before, change) => {
+    const image = apply(created, [state(before)]);
+    const records = [state({ ...before, partitionEpoch: 1, ...change })];
+    expectRejected(image, () => records, violation);
+    expect(apply(image, records).offset).toBe(image.offset + 1);
+  });
+
+  test("is rejected if it fences a leader, or assigns a wrong broker epoch", () => {
+    const epoch = created.brokers.get(1)!.brokerEpoch;
+    expectRejected(created, () => [metadataRecord("fenceBroker", { id: 1, epoch })], "leaderships");
+    expectRejected(created, () => registerBroker(created, registration(4), 0).records, "offset");
+  });
+
+  test("is rejected if one of its own assertions fails", () => {
+    expectRejected(created, () => must<Buffer[]>(null, "a planted bug"), "a planted bug");
   });
 });
 

@@ -40,6 +40,8 @@ import {
   balanceLeaders,
   electLeaderlessPartitions,
 } from "../../../../src/server/controller/leader-balance.ts";
+import { assertInvariants } from "../../../../src/server/controller/invariants.ts";
+import { deltaBetween } from "../../../../src/server/metadata/image-builder.ts";
 import { alterPartitionReassignments } from "../../../../src/server/controller/partition-reassignments.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { apply, DEFAULTS, registration, topic, uuid } from "./cluster-image.ts";
@@ -524,6 +526,10 @@ export class ClusterModel {
     this.#values.push(...written);
     const before = this.image;
     this.image = apply(before, written);
+    // The controller's own assertions must accept whatever a correct controller does.
+    if (Object.keys(this.#planted).length === 0) {
+      assertInvariants(deltaBetween(before, this.image), topicConfigs);
+    }
     const { problem, elections } = checkInvariants({
       ...{ before, image: this.image, operation, replication: this.#replication },
       isRunning: (brokerId) => this.#isCurrent(brokerId),
