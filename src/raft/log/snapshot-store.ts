@@ -169,7 +169,7 @@ export class SnapshotStore {
       if (!this.#all.includes(stored)) return false;
       this.#all = this.#all.filter((each) => each !== stored);
       this.#ports.logger.error(
-        { error },
+        { reason: String(error) },
         "A metadata snapshot is corrupt or missing; replacing it",
       );
       return false;
