@@ -5,13 +5,18 @@ import { validateGroupConfig } from "./group-configs.ts";
 import {
   BROKER_RESOURCE,
   CLIENT_METRICS_RESOURCE,
+  clusterOverrides,
   type ConfigImage,
   configOf,
   GROUP_RESOURCE,
   type MetadataImage,
   NO_LEADER,
+  type PartitionImage,
   TOPIC_RESOURCE,
+  topicOverrides,
 } from "../metadata/image.ts";
+import type { PartitionChange } from "./partition-change.ts";
+import type { Profile } from "../config/profiles.ts";
 import { fitsOneBatch } from "./record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
@@ -67,7 +72,8 @@ export function alterConfigs(
     );
     if (next.kind === "rejected") return next.error;
     const error = validateResource(image, resource, next.configs, rules);
-    if (error === null) records.push(...recordsFor(image, resource, next.configs));
+    if (error === null)
+      records.push(...recordsFor(image, resource, next.configs, rules.topicConfigs));
     return error;
   });
   if (!fitsOneBatch(records)) {
@@ -99,7 +105,7 @@ export function publishMinInsyncReplicas(
   const cluster = { resourceType: BROKER_RESOURCE, resourceName: "" };
   const current = configOf(image, cluster.resourceType, cluster.resourceName);
   const next = new Map([...current, [MIN_INSYNC_REPLICAS, own.value]]);
-  return { records: recordsFor(image, cluster, next), response: null };
+  return { records: recordsFor(image, cluster, next, topicConfigs), response: null };
 }
 
 function listDefault(
@@ -185,6 +191,7 @@ function recordsFor(
   image: MetadataImage,
   { resourceType, resourceName }: Omit<AlteredResource, "change">,
   next: ConfigImage,
+  { profile }: TopicConfigs,
 ): readonly Buffer[] {
   const current = configOf(image, resourceType, resourceName);
   const record = (name: string, value: string | null): Buffer =>
@@ -201,32 +208,46 @@ function recordsFor(
   // value (rule `strict-min-isr`).
   const topicName = resourceType === TOPIC_RESOURCE ? resourceName : "";
   const clearElr = metadataRecord("clearElr", { topicName });
-  return [...records, clearElr, ...restoreElrOfLeaderless(image, topicName)];
+  const topics =
+    topicName === ""
+      ? [...image.topicsById.values()]
+      : [image.topicsByName.get(topicName) ?? []].flat();
+  const restored = topics.flatMap(({ name, topicId, partitions }) => {
+    const [own, cluster] =
+      topicName === "" ? [topicOverrides(image, name), next] : [next, clusterOverrides(image)];
+    const minIsr = Number(own.get(MIN_INSYNC_REPLICAS) ?? cluster.get(MIN_INSYNC_REPLICAS) ?? 1);
+    return partitions.flatMap((partition) => {
+      const kept = candidatesToKeep(partition, minIsr, profile);
+      const partitionId = partition.partitionIndex;
+      return kept === null
+        ? []
+        : metadataRecord("partitionChange", { topicId, partitionId, ...kept });
+    });
+  });
+  return [...records, clearElr, ...restored];
 }
 
 /**
- * Returns records that restore what a ClearElrRecord clears from leaderless partitions. Those
- * partitions cannot commit anything, so the sets remain valid. Without them only an unclean election
- * could bring the partition back.
+ * Returns the leader candidates to restore after a ClearElrRecord, or null if there are none.
+ *
+ * - A partition without a leader cannot commit anything, so its sets remain valid. Without them only
+ *   an unclean election could bring it back.
+ * - While the ISR is below the new min ISR, the candidates may hold the only other copies. They stay
+ *   in the last known ELR, in case the leader loses its files. Kafka forgets them.
  */
-function restoreElrOfLeaderless(image: MetadataImage, topicName: string): Buffer[] {
-  const only = image.topicsByName.get(topicName);
-  const topics =
-    topicName === "" ? [...image.topicsById.values()] : only === undefined ? [] : [only];
-  return topics.flatMap(({ topicId, partitions }) =>
-    partitions
-      .filter(({ leader, eligibleLeaderReplicas, lastKnownElr, completeReplicas }) => {
-        const cleared = [...eligibleLeaderReplicas, ...lastKnownElr, ...completeReplicas];
-        return leader === NO_LEADER && cleared.length > 0;
-      })
-      .map(({ partitionIndex, eligibleLeaderReplicas, lastKnownElr, completeReplicas }) =>
-        metadataRecord("partitionChange", {
-          topicId,
-          partitionId: partitionIndex,
-          eligibleLeaderReplicas,
-          lastKnownElr,
-          ...(completeReplicas.length > 0 && { completeReplicas }),
-        }),
-      ),
-  );
+function candidatesToKeep(
+  { leader, isr, eligibleLeaderReplicas, lastKnownElr, completeReplicas }: PartitionImage,
+  minIsr: number,
+  profile: Profile,
+): PartitionChange | null {
+  const candidates = [...eligibleLeaderReplicas, ...lastKnownElr];
+  if (candidates.length + completeReplicas.length === 0) return null;
+  if (leader === NO_LEADER) {
+    return {
+      eligibleLeaderReplicas,
+      lastKnownElr,
+      ...(completeReplicas.length > 0 && { completeReplicas }),
+    };
+  }
+  return isr.length < minIsr && profile !== "kafka" ? { lastKnownElr: candidates } : null;
 }

@@ -19,6 +19,8 @@ const ELR_FEATURE = "eligible.leader.replicas.version";
 const SAFE_DOWNGRADE = 2;
 const TIMEOUT_MS = 4_000;
 const PREFERRED = 0;
+const TOPIC_RESOURCE = 2;
+const SET_CONFIG = 0;
 
 /**
  * An admin client that creates and deletes topics and moves replicas, as Kafka's command-line tools
@@ -123,14 +125,42 @@ export class TopicAdmin {
     return this.moveLeadership(topicPartition, [...new Set([brokerId, ...replicas])]);
   }
 
-  /**
-   * Asks a random broker to move its replica of a random partition to a random log directory
-   * (KIP-113).
-   */
-  async moveBetweenDisks(): Promise<void> {
+  /** Tries once to set a config of a topic. */
+  async setConfig(topic: string, name: string, value: string): Promise<void> {
+    this.#cluster.result.logEvent(`  set ${name}=${value} on ${topic}`);
+    const configs = [{ name, configOperation: SET_CONFIG, value }];
+    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: topic, configs }];
+    await this.#tryOnce(async (client, connection) => {
+      const body = { resources, validateOnly: false };
+      await client.request(connection, APIS.incrementalAlterConfigs, { version: 1, body });
+    });
+  }
+
+  /** Tries once to delete all committed records, or those below a random offset of the leader's log. */
+  async deleteAnyRecords(partition: PartitionRef): Promise<void> {
     const { random } = this.#world;
-    const { topic, partitionIndex } = pick(random, this.#cluster.partitions);
-    const { id, options } = pick(random, this.#cluster.brokers);
+    const leader = this.#cluster.partitionLeader(partition);
+    const log = leader && this.#cluster.replica(leader, partition)?.log;
+    if (!log) return;
+    const { topic, partitionIndex } = partition;
+    const within =
+      log.logEndOffset - randomBelow(random, log.logEndOffset - log.logStartOffset + 1);
+    const offset = randomBelow(random, 4) === 0 ? -1 : within;
+    this.#cluster.result.logEvent(`  delete ${topic}-${partitionIndex} below offset ${offset}`);
+    const topics = [{ name: topic, partitions: [{ partitionIndex, offset }] }];
+    const toLeader = { ...this.#world, bootstrapPorts: [leader.options.clientPort] };
+    await this.#tryOnce(async (client, connection) => {
+      const body = { topics, timeoutMs: TIMEOUT_MS };
+      await client.request(connection, APIS.deleteRecords, { version: 2, body });
+    }, toLeader);
+  }
+
+  /** Requests that a replica, by default a random one, moves to a random log directory (KIP-113). */
+  async moveBetweenDisks(
+    { topic, partitionIndex }: PartitionRef = pick(this.#world.random, this.#cluster.partitions),
+    { id, options } = pick(this.#world.random, this.#cluster.brokers),
+  ): Promise<void> {
+    const { random } = this.#world;
     const path = pick(random, [options.logDirectory, ...options.otherDirectories]);
     this.#cluster.result.logEvent(`  move ${topic}-${partitionIndex} on broker ${id} to ${path}`);
     const body = { dirs: [{ path, topics: [{ name: topic, partitions: [partitionIndex] }] }] };
@@ -165,12 +195,16 @@ export class TopicAdmin {
     await this.reassign(topicPartition, replicas);
   }
 
+  /** Tries once to reassign the partition. Null cancels the reassignment in progress. */
   async reassign(
     { topic, partitionIndex }: PartitionRef,
-    replicas: readonly number[],
+    replicas: readonly number[] | null,
   ): Promise<void> {
-    this.#cluster.result.logEvent(`  reassign ${topic}-${partitionIndex} to ${replicas.join()}`);
-    const topics = [{ name: topic, partitions: [{ partitionIndex, replicas: [...replicas] }] }];
+    const target = replicas?.join() ?? "its old replicas";
+    this.#cluster.result.logEvent(`  reassign ${topic}-${partitionIndex} to ${target}`);
+    const topics = [
+      { name: topic, partitions: [{ partitionIndex, replicas: replicas && [...replicas] }] },
+    ];
     await this.#tryOnce(async (client, connection) => {
       const body = { topics, timeoutMs: TIMEOUT_MS };
       await client.request(connection, APIS.alterPartitionReassignments, { version: 1, body });

@@ -95,7 +95,7 @@ const PLANTED: readonly (readonly [string, Planted, RegExp])[] = [
   [
     "a change of min.insync.replicas does not clear the ELR",
     { record: (entry, value) => (entry.kind === "clearElr" ? null : value) },
-    /elr-has-committed/,
+    /elr-has-committed|overlap/,
   ],
   [
     "the leader epoch is not bumped after an unclean restart",
