@@ -8,6 +8,7 @@ export type PartitionLog = Pick<
   | "advanceLogStartOffset"
   | "append"
   | "appendReplicated"
+  | "config"
   | "corruptRanges"
   | "directory"
   | "earliestLeaderEpoch"

@@ -74,8 +74,6 @@ export interface ClientWorld {
 export interface ClientTopic {
   readonly name: string;
   readonly partitionCount: number;
-  /** The topic's name in the history. Default: `name`. */
-  readonly label?: string;
 }
 
 /** A topic whose id is known. */
@@ -92,11 +90,11 @@ export interface TopicPartition {
 
 /** Lists all partitions of the topics, in order. */
 export function partitionsOf(topics: readonly ClientTopic[]): TopicPartition[] {
-  return topics.flatMap(({ name, label = name, partitionCount }) =>
+  return topics.flatMap(({ name, partitionCount }) =>
     Array.from({ length: partitionCount }, (_, partitionIndex) => ({
       topic: name,
       partitionIndex,
-      key: `${label}-${partitionIndex}`,
+      key: `${name}-${partitionIndex}`,
     })),
   );
 }

@@ -73,17 +73,10 @@ export class HistoryRecorder {
 
   /**
    * Runs the history checker and reports its errors as findings. Call it after the final reader has
-   * finished. `deletedKeys` are partitions of deleted topics, whose records may be gone.
+   * finished.
    */
-  check(
-    result: CheckResult,
-    {
-      mayLose,
-      deletedKeys = [],
-    }: { readonly mayLose: boolean; readonly deletedKeys?: readonly string[] },
-  ): Report {
+  check(result: CheckResult, { mayLose }: { readonly mayLose: boolean }): Report {
     const report = checkHistory(this.operations, {
-      keys: new Map(deletedKeys.map((key) => [key, { logStartOffset: Infinity }])),
       finalReader: FINAL_READER,
       alsoTolerated: mayLose ? ERROR_TYPES.filter((type) => !NEVER_TOLERATED.has(type)) : [],
     });

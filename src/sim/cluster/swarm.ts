@@ -1,4 +1,8 @@
 import { type Random, randomBelow } from "../../base/random.ts";
+import type { FaultOptions } from "./faults.ts";
+
+/** The faults of a run, and the names that it draws from. */
+export type FaultMix = Required<Pick<FaultOptions, "faults" | "mix">>;
 
 /** With fewer kinds of fault, a run would test little. */
 const MIN_ENABLED = 4;
@@ -22,4 +26,16 @@ export function drawFaultMix(names: readonly string[], random: Random): string[]
     .toSorted((a, b) => a.rank - b.rank)
     .slice(0, enabledCount)
     .flatMap(({ name, weight }) => Array.from({ length: weight }, () => name));
+}
+
+/** Adds faults to a mix. Together they get about `ratio` times the weight of those already in it. */
+export function addFaults(
+  { faults, mix }: FaultMix,
+  added: FaultMix["faults"],
+  ratio: number,
+): FaultMix {
+  const names = Object.keys(added);
+  const weight = Math.ceil((ratio * mix.length) / names.length);
+  const weighted = names.flatMap((name) => Array.from({ length: weight }, () => name));
+  return { faults: { ...faults, ...added }, mix: [...mix, ...weighted] };
 }

@@ -276,4 +276,27 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
     from: "return this.#dependencies.isRegistered(from);",
     to: "return true;",
   },
+  {
+    name: "a recreated topic inherits a log start offset that went stale during a checkpoint write",
+    file: "storage/manager/directory-checkpoints.ts",
+    from: "this.#isStale(name, key))) await this.#write(name);\n      }\n",
+    to:
+      "this.#isStale(name, key))) await this.#write(name);\n      }\n" +
+      "for (const [name, values] of this.#entries) this.#listed.set(name, new Set(values.keys()));",
+  },
+  {
+    name: "local-loss-stays-local: a reopened log is not checked for missing segments",
+    file: "storage/log/changes.ts",
+    from: "    // The report is for the recovery at startup.\n",
+    to:
+      "const hasHole = old.segments.list.some((each) => each.corruptRanges.all.length > 0);\n" +
+      "if (!hasHole) Object.assign(options, { replicaRole: undefined, knownEpochs: undefined });\n" +
+      "old.truncationOffset = 0;\n",
+  },
+  {
+    name: "local-loss-stays-local: a truncation also drops the corrupt records below its offset",
+    file: "storage/log/truncation.ts",
+    from: "nextOffset = lastOffset + 1;",
+    to: "point.endOffset = nextOffset = lastOffset + 1;",
+  },
 ];

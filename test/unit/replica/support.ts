@@ -66,7 +66,7 @@ export class FakeLog implements PartitionLog {
   hasUnreportedLoss = false;
   /** Records at or beyond this offset do not count as written. */
   writeLimit = Infinity;
-  config: LogConfig | null = null;
+  config = LOG_CONFIG;
   /** The number of reads so far. */
   readCount = 0;
   /** Whether `readCached` finds the batches. */

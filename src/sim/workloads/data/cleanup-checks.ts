@@ -34,13 +34,15 @@ export interface ReadRange {
 
 /** Checks that records leave one partition only as its retention and compaction config allows. */
 export class CleanupChecks {
-  readonly policy: CleanupPolicy;
+  policy: CleanupPolicy;
   readonly #world: ClusterWorld;
   readonly #name: string;
   readonly #committed: CommittedLog;
   /** By node id: the offset below which the node was allowed to delete while it was the leader. */
   readonly #expiredEndOffsets = new Map<number, number>();
   #deletedEndOffset = 0;
+  /** The highest valid offset of a DeleteRecords request that a leader has received. */
+  #requestedEndOffset = 0;
 
   constructor(world: ClusterWorld, name: string, policy: CleanupPolicy, committed: CommittedLog) {
     this.#world = world;
@@ -49,13 +51,25 @@ export class CleanupChecks {
     this.#committed = committed;
   }
 
-  /** The offset below which some leader has deleted the records by retention. */
+  /** The offset below which some leader has deleted the records. */
   get deletedEndOffset(): number {
     return this.#deletedEndOffset;
   }
 
   get hasRetention(): boolean {
     return this.policy.retentionMs < Infinity || this.policy.retentionBytes < Infinity;
+  }
+
+  /** Notes a config change. Once a topic has been compacted, its replicas keep the gaps. */
+  onConfig(overrides: ConfigImage): void {
+    if (!this.policy.compacts) this.policy = cleanupPolicyOf(overrides);
+  }
+
+  /** Notes a DeleteRecords request, in which -1 stands for the leader's high watermark. */
+  onDeleteRecords(offset: number, highWatermark: number): void {
+    if (offset > highWatermark) return;
+    const endOffset = offset === -1 ? highWatermark : offset;
+    this.#requestedEndOffset = Math.max(this.#requestedEndOffset, endOffset);
   }
 
   /**
@@ -118,7 +132,11 @@ export class CleanupChecks {
   }
 
   #deletableEndOffset({ id }: ClusterNode): number {
-    return Math.max(this.#deletedEndOffset, this.#expiredEndOffsets.get(id) ?? 0);
+    return Math.max(
+      this.#deletedEndOffset,
+      this.#requestedEndOffset,
+      this.#expiredEndOffsets.get(id) ?? 0,
+    );
   }
 
   #mayBeCompacted(record: CheckedRecord): boolean {

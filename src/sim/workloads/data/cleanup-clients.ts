@@ -5,7 +5,7 @@ import { type ProducerWorld, SimProducer } from "../../clients/producer.ts";
 import { HistoryRecorder } from "../../clients/recorder.ts";
 import type { PlannedTopic } from "../../cluster/plan.ts";
 import type { PartitionRef } from "../../cluster/world.ts";
-import type { CleanupChecks } from "./cleanup-checks.ts";
+import type { PartitionTracker } from "./partition-tracker.ts";
 import type { ReplicaChecks } from "./replica-checks.ts";
 
 /**
@@ -21,8 +21,6 @@ export async function runCleanupClients(
   checks: ReplicaChecks,
 ): Promise<void> {
   const world = { ...clientWorld, topics: [topic], history: new HistoryRecorder() };
-  const cleanupOf = (partition: PartitionRef): CleanupChecks =>
-    must(checks.trackerOf(partition), "a partition that was read is tracked").cleanup;
   // As in Kafka, a new replica cannot know the producer state of batches that were cleaned up.
   const producer = new SimProducer(
     { ...world, mayLose: true },
@@ -37,12 +35,7 @@ export async function runCleanupClients(
       maxBackdateMs: topic.maxBackdateMs ?? 0,
     },
   );
-  const consumerWorld: ConsumerWorld = {
-    ...world,
-    deletedEndOffsetOf: (partition) => cleanupOf(partition).deletedEndOffset,
-    onRead: (partition, range) =>
-      cleanupOf(partition).checkRead({ reader: "a consumer", ...range }),
-  };
+  const consumerWorld = withReadChecks(world, checks);
   const consume = async (): Promise<void> => {
     const { clock, random, sleep, isOver } = world;
     while (!isOver()) {
@@ -52,4 +45,21 @@ export async function runCleanupClients(
     }
   };
   await Promise.all([producer.run(), consume()]);
+}
+
+/** Makes a consumer skip deleted records, and checks what it reads against the committed log. */
+export function withReadChecks(world: ConsumerWorld, checks: ReplicaChecks): ConsumerWorld {
+  const trackerOf = (partition: PartitionRef): PartitionTracker =>
+    must(
+      checks.trackerOf(partition, world.topicIds?.get(partition.topic)),
+      "a partition that was read is tracked",
+    );
+  return {
+    ...world,
+    deletedEndOffsetOf: (partition) => trackerOf(partition).cleanup.deletedEndOffset,
+    onRead: (partition, range) => {
+      const { mayLose, cleanup } = trackerOf(partition);
+      if (!mayLose) cleanup.checkRead({ reader: "a consumer", ...range });
+    },
+  };
 }

@@ -4,8 +4,9 @@ import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { PartitionRef } from "../../cluster/world.ts";
-import { recoveryPointOf, storedLog, whileDown } from "./lost-files.ts";
+import { recoveryPointOf, whileDown } from "./lost-files.ts";
 import type { ReplicaChecks } from "./replica-checks.ts";
+import { storedLog } from "./stored-log.ts";
 
 /** Returns the corrupted content of a file. */
 type Corruption = (bytes: Buffer, below: (bound: number) => number) => Buffer;

@@ -1,11 +1,10 @@
 import type { Random } from "../../../base/random.ts";
 import { type ProducerOptions, type ProducerWorld, SimProducer } from "../../clients/producer.ts";
 import { formCluster, isInSync, until } from "../../cluster/convergence.ts";
-import type { FaultOptions } from "../../cluster/faults.ts";
 import { GroupClients } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { permanentTopics } from "../../cluster/plan.ts";
-import { drawFaultMix } from "../../cluster/swarm.ts";
+import { addFaults, drawFaultMix, type FaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import { Triggers } from "../../cluster/triggers.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
@@ -66,7 +65,7 @@ export class DataCluster {
   }
 
   /** Returns all faults, and the mix of them that this run uses. */
-  drawFaults(): Required<Pick<FaultOptions, "faults" | "mix">> {
+  drawFaults(): FaultMix {
     const { admin, groups, triggers, checks } = this;
     const general = dataFaults(this.#plan, {
       admin,
@@ -83,10 +82,8 @@ export class DataCluster {
     const faults = { ...general, ...lostFiles };
     const { corruptedTopic: topic } = this.#plan;
     if (topic === undefined) return { faults, mix };
-    const name = "corrupt segments";
     const corrupt = corruptSegmentsFault({ topic, partitionIndex: 0 }, checks, admin);
-    const share = Array.from({ length: Math.ceil(mix.length / 3) }, () => name);
-    return { faults: { ...faults, [name]: corrupt }, mix: [...mix, ...share] };
+    return addFaults({ faults, mix }, { "corrupt segments": corrupt }, 1 / 3);
   }
 
   /** Starts a producer, which gets its metadata only from `broker` if that is given. */

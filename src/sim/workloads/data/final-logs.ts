@@ -33,7 +33,12 @@ export async function checkFinalLogs(world: ClusterWorld, checks: ReplicaChecks)
     let first: { readonly id: number; readonly bytes: Buffer } | null = null;
     for (const { id, replica } of replicas) {
       const { offset, endOffset, bytes } = await readBelow(world, replica, highWatermark);
-      if (first === null || cleanup.hasRetention || cleanup.policy.compacts) {
+      if (
+        first === null ||
+        cleanup.hasRetention ||
+        cleanup.deletedEndOffset > 0 ||
+        cleanup.policy.compacts
+      ) {
         first = { id, bytes };
         const records = decodeRecords(bytes);
         cleanup.checkRead({ reader: `node ${id}`, offset, endOffset, records });

@@ -1,11 +1,15 @@
+import { must } from "../../../base/assert.ts";
+import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import type { Replica } from "../../../replica/hosted-topic.ts";
 import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
-import { type PartitionImage, topicOverrides } from "../../../server/metadata/image.ts";
+import type { PartitionImage } from "../../../server/metadata/image.ts";
 import { partitionDirectoryName } from "../../../storage/format/file-names.ts";
 import { isMissingRange } from "../../../storage/segment/corruption.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
+import { plannedMinIsr } from "../../cluster/plan.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
 import type { PartitionTracker } from "./partition-tracker.ts";
+import { soundEndOffset, storedLog } from "./stored-log.ts";
 
 /** The records that a replica loses with its files. The range is empty if it loses none. */
 export interface Loss {
@@ -28,6 +32,14 @@ interface PendingLoss extends Loss {
   hasWonElection: boolean;
 }
 
+/** A replica whose files were removed or corrupted while its broker ran. It may not have noticed. */
+interface StruckReplica {
+  readonly node: ClusterNode;
+  readonly partition: PartitionRef;
+  /** The log end offset at that time, or Infinity while the fault is in progress. */
+  endOffset: number;
+}
+
 /**
  * Follows each replica that has lost files until it is repaired (rule `local-loss-stays-local`),
  * and tells the faults which losses the cluster must survive.
@@ -36,6 +48,7 @@ export class LossChecks {
   readonly #world: ClusterWorld;
   readonly #trackerOf: TrackerOf;
   readonly #losses = new Map<PartitionTracker, PendingLoss>();
+  readonly #struck = new Map<PartitionTracker, StruckReplica>();
 
   constructor(world: ClusterWorld, trackerOf: TrackerOf) {
     this.#world = world;
@@ -50,6 +63,7 @@ export class LossChecks {
     const state = this.#world.partition(partition);
     const tracker = this.#trackerOf(partition);
     if (state === undefined || tracker === undefined || this.#losses.has(tracker)) return false;
+    if (tracker.mayLose || this.nodeWithBadFiles(partition) !== null) return false;
     if (offset === endOffset) return true;
     const isCopiedUpTo = (end: number, ids: readonly number[]): boolean =>
       ids.some((id) => id !== node.id && tracker.shadow(id).mustKeepOffset >= end);
@@ -65,11 +79,46 @@ export class LossChecks {
   }
 
   /** Whether the ISR, ELR and last known ELR always have two replicas with all committed records. */
-  tracksTwoCopies({ topic }: PartitionRef): boolean {
-    const { plan, reference } = this.#world;
-    const key = "min.insync.replicas";
-    const minIsr = Number(topicOverrides(reference.image, topic).get(key) ?? plan.config[key]);
-    return plan.isElrEnabled && minIsr > 1;
+  tracksTwoCopies({ topic }: Pick<PartitionRef, "topic">): boolean {
+    const { plan } = this.#world;
+    // The config of a recreated topic can get weaker at any time.
+    const isPlanned = isInternalTopic(topic) || plan.topics.some(({ name }) => name === topic);
+    return plan.isElrEnabled && isPlanned && plannedMinIsr(plan, topic) > 1;
+  }
+
+  /** Whether a running replica may lose or corrupt any of its files, because all others are sound. */
+  mayStrike(node: ClusterNode, partition: PartitionRef): boolean {
+    const tracker = this.#trackerOf(partition);
+    if (tracker === undefined || this.#losses.has(tracker)) return false;
+    if (this.#world.replica(node, partition) === undefined) return false;
+    return this.tracksTwoCopies(partition) && (this.nodeWithBadFiles(partition) ?? node) === node;
+  }
+
+  /** Runs a fault that `mayStrike` has allowed. */
+  async whileStriking(
+    node: ClusterNode,
+    partition: PartitionRef,
+    fault: () => Promise<void>,
+  ): Promise<void> {
+    const tracker = must(this.#trackerOf(partition), "an open partition is tracked");
+    const shadow = tracker.shadow(node.id);
+    const struck = { node, partition, endOffset: Infinity };
+    this.#struck.set(tracker, struck);
+    tracker.onFilesLost(node.id);
+    shadow.hasBadFiles = true;
+    await fault();
+    struck.endOffset = shadow.endOffset;
+  }
+
+  /** The node that was struck while it ran, until it is in the ISR with sound files on its disk. */
+  nodeWithBadFiles(partition: PartitionRef): ClusterNode | null {
+    const tracker = this.#trackerOf(partition);
+    const struck = tracker && this.#struck.get(tracker);
+    if (tracker === undefined || struck === undefined) return null;
+    if (!this.#isSoundAgain(tracker, struck)) return struck.node;
+    this.#struck.delete(tracker);
+    Object.assign(tracker.shadow(struck.node.id), { hasBadFiles: false, hasLostFiles: false });
+    return null;
   }
 
   /** Call it when the files have been removed from a node that is down. */
@@ -113,6 +162,20 @@ export class LossChecks {
       if (node.process?.isStarted === true && isInIsrOrElr(state, node.id))
         this.#checkRepaired(tracker, loss, replica);
     }
+  }
+
+  #isSoundAgain(
+    { cleanup }: PartitionTracker,
+    { node, partition, endOffset }: StruckReplica,
+  ): boolean {
+    const world = this.#world;
+    const stored = storedLog(world, node, partition);
+    return (
+      stored !== null &&
+      world.partition(partition)?.isr.includes(node.id) === true &&
+      world.replica(node, partition)?.log.corruptRanges.length === 0 &&
+      soundEndOffset(node, stored, cleanup.deletedEndOffset) > endOffset
+    );
   }
 
   #onOpened(

@@ -6,11 +6,7 @@ import {
   isBatchCrcValid,
 } from "../../../protocol/records/batch.ts";
 import { decodeOffsetCheckpoint } from "../../../storage/format/checkpoint.ts";
-import {
-  offsetOfFileName,
-  parentDirectory,
-  partitionDirectoryName,
-} from "../../../storage/format/file-names.ts";
+import { parentDirectory, partitionDirectoryName } from "../../../storage/format/file-names.ts";
 import { waitFor } from "../../cluster/convergence.ts";
 import { journalPaths, replayedSegments } from "../../cluster/durable-journal.ts";
 import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
@@ -18,14 +14,7 @@ import type { ClusterNode } from "../../cluster/node.ts";
 import { SECOND_DIRECTORY } from "../../cluster/plan.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
 import type { Loss, LossChecks } from "./loss-checks.ts";
-
-/** A replica's files on a node that is powered off. */
-interface StoredLog {
-  readonly directory: string;
-  readonly names: readonly string[];
-  /** The base offsets of the segments, ascending. */
-  readonly baseOffsets: readonly number[];
-}
+import { logDirectoriesOf, type StoredLog, storedLog } from "./stored-log.ts";
 
 /** The files to remove, and the offsets that are lost with them. */
 interface Removal extends Pick<Loss, "offset" | "endOffset"> {
@@ -51,7 +40,8 @@ const DIRECTORY_CHECKPOINTS = [
   "cleaner-offset-checkpoint",
 ];
 
-const SELECTORS: Readonly<Record<string, Selector>> = {
+/** The files that a log can lose, by name. */
+export const SELECTORS: Readonly<Record<string, Selector>> = {
   "first segment": (log, below) => segments(log, 0, 1 + below(2), below),
   "middle segment": (log, below) => {
     const index = 1 + below(Math.max(1, log.baseOffsets.length - 2));
@@ -244,27 +234,6 @@ function segments(
   return { paths, offset, endOffset: baseOffsets[endIndex] ?? Infinity };
 }
 
-/** Finds a replica's files. Returns null unless they are in exactly one log directory. */
-export function storedLog(
-  world: ClusterWorld,
-  node: ClusterNode,
-  partition: PartitionRef,
-): StoredLog | null {
-  if (world.partition(partition)?.replicas.includes(node.id) !== true) return null;
-  const { durable } = node.disk;
-  const name = partitionDirectoryName(partition.topic, partition.partitionIndex);
-  const [parent, other] = logDirectoriesOf(node).filter((each) =>
-    durable.namesIn(each).includes(name),
-  );
-  if (parent === undefined || other !== undefined) return null;
-  const directory = `${parent}/${name}`;
-  const names = durable.namesIn(directory).sort();
-  // Recovery would restore the segments of an interrupted swap from these files.
-  if (names.some((each) => each.endsWith(".swap"))) return null;
-  const baseOffsets = names.flatMap((each) => offsetOfFileName(each, ".log") ?? []);
-  return { directory, names, baseOffsets };
-}
-
 export function recoveryPointOf(
   node: ClusterNode,
   log: StoredLog,
@@ -285,10 +254,6 @@ function replicasOn({ reference }: ClusterWorld, { id }: ClusterNode): Partition
       .filter(({ replicas }) => replicas.includes(id))
       .map(({ partitionIndex }) => ({ topic: name, partitionIndex })),
   );
-}
-
-function logDirectoriesOf({ options }: ClusterNode): string[] {
-  return [options.logDirectory, ...options.otherDirectories];
 }
 
 function remove(world: ClusterWorld, node: ClusterNode, paths: readonly string[]): void {

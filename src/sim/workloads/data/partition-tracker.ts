@@ -33,7 +33,7 @@ export class PartitionTracker {
   readonly cleanup: CleanupChecks;
   readonly committed = new CommittedLog();
   readonly #result: CheckResult;
-  readonly #mayLose: boolean;
+  #mayLose: boolean;
   readonly #batches = new ShadowBatches();
   readonly #shadows = new Map<number, ShadowLog>();
   /** The leader's node id for each leader epoch. */
@@ -64,6 +64,14 @@ export class PartitionTracker {
     this.cleanup = new CleanupChecks(world, this.name, policy, this.committed);
   }
 
+  /**
+   * Whether the config and the faults permit losing committed records. If so, only the invariants
+   * that still hold are checked.
+   */
+  get mayLose(): boolean {
+    return this.#mayLose;
+  }
+
   /** The highest high watermark that any leader has reached. */
   get committedEndOffset(): number {
     return this.#lastCommitted()?.nextOffset ?? 0;
@@ -86,7 +94,11 @@ export class PartitionTracker {
   onOpen(nodeId: number, { logStartOffset, logEndOffset }: PartitionLog): void {
     const shadow = this.shadow(nodeId);
     shadow.hasLostFiles = false;
-    const { endOffset, mustKeepOffset } = shadow;
+    const { endOffset, mustKeepOffset, unflushedEndOffset } = shadow;
+    // A later commit with flush.messages=1 covers the records that were not fsynced before.
+    const mayBeUnflushed = mustKeepOffset <= unflushedEndOffset;
+    if (mayBeUnflushed && logEndOffset < Math.min(endOffset, unflushedEndOffset))
+      this.#mayLose = true;
     // A crash can interrupt a follower that discards a log of which the leader has deleted all.
     const isDeleted = mustKeepOffset <= this.cleanup.deletedEndOffset;
     if (!this.#mayLose && !isDeleted) {
@@ -105,6 +117,16 @@ export class PartitionTracker {
       () =>
         `${this.name}: the log of node ${nodeId} ended at offset ${endOffset}, but was recovered to ${logEndOffset}, which is not one of its batch boundaries`,
     );
+  }
+
+  /** Notes the state of an open log after an event. */
+  observe(nodeId: number, log: PartitionLog): void {
+    const shadow = this.shadow(nodeId);
+    const { logEndOffset } = log;
+    if (log.config.flushMessages > 1)
+      shadow.unflushedEndOffset = Math.max(shadow.unflushedEndOffset, logEndOffset);
+    // A log with bad files can get shorter whenever it reads them again, as after a full disk.
+    if (shadow.hasBadFiles && logEndOffset < shadow.endOffset) this.#rollBack(nodeId, logEndOffset);
   }
 
   /** Notes that a replica has lost files while another one has a sound copy. */
@@ -284,6 +306,12 @@ export class PartitionTracker {
   checkReceivedCommitted(rule: Rule, nodeId: number, text: () => string): void {
     const needed = this.#lastCommitted();
     if (needed !== null && !this.#mayLose) this.#checkHas(rule, nodeId, needed, text);
+  }
+
+  /** Counts the nodes that have received every committed batch. */
+  copyCount(nodeIds: readonly number[]): number {
+    const needed = this.#lastCommitted();
+    return nodeIds.filter((id) => needed === null || this.shadow(id).hasReceived(needed)).length;
   }
 
   #checkHas(rule: Rule, nodeId: number, batch: ShadowBatch, text: () => string): void {

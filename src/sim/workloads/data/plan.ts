@@ -9,9 +9,9 @@ export interface DataPlan extends ClusterPlan {
   /** The number of consumers. Each reads all partitions from the beginning. */
   readonly readerCount: number;
   readonly groups: GroupPlan;
-  /** Whether an extra topic is repeatedly created and deleted during the run. */
-  readonly hasRecreatedTopic: boolean;
-  /** Whether the faults include the loss of files on stopped brokers. */
+  /** Whether extra topics are repeatedly created and deleted during the run. */
+  readonly hasRecreatedTopics: boolean;
+  /** Whether the faults include the loss of files. */
   readonly losesFiles: boolean;
   /** The topic whose old segments get corrupted on one broker. Default: none. */
   readonly corruptedTopic?: string | undefined;
@@ -64,7 +64,7 @@ export function planOf(random: Random): DataPlan {
       rebalanceTimeoutMs: 2_000,
       expiryMs: null,
     },
-    hasRecreatedTopic: randomBelow(random, 2) === 0,
+    hasRecreatedTopics: randomBelow(random, 2) === 0,
     losesFiles: false,
     isElrEnabled: randomBelow(random, 5) > 0,
     config: {

@@ -11,8 +11,14 @@ import {
 import { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import { Partition } from "../../../replica/partition/partition.ts";
+import type { RecordDeletions } from "../../../replica/record-deletions.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
-import type { MetadataImage, PartitionImage, TopicImage } from "../../../server/metadata/image.ts";
+import {
+  type MetadataImage,
+  type PartitionImage,
+  type TopicImage,
+  topicOverrides,
+} from "../../../server/metadata/image.ts";
 import type { Ack } from "../../clients/producer.ts";
 import { tapControlRequests } from "../../cluster/control-tap.ts";
 import type { ClusterNode, NodeProcess } from "../../cluster/node.ts";
@@ -39,27 +45,24 @@ export class ReplicaChecks {
   readonly losses: LossChecks;
   readonly transitions: TransitionChecks;
   readonly #world: ClusterWorld;
-  /**
-   * Whether the config and the faults permit losing committed records. If so, only the invariants
-   * that still hold are checked.
-   */
-  readonly #mayLose: boolean;
   /** Keyed by "topic id/partition index". */
   readonly #trackers = new Map<string, PartitionTracker>();
   readonly #seen = new WeakMap<Replica, ReplicaObservation>();
   readonly #leases = new LeaseWatch(() => this.#world.clock.nowMs);
   readonly #watchedLogs = new WeakSet<PartitionLog>();
+  readonly #watchedDeletions = new WeakSet<RecordDeletions>();
 
   constructor(world: ClusterWorld) {
     this.#world = world;
-    this.#mayLose = world.plan.mayLose;
     this.transitions = new TransitionChecks(world);
     this.losses = new LossChecks(world, (partition) => this.trackerOf(partition));
   }
 
   /** The partition's tracker, or undefined if no replica of it has been opened yet. */
-  trackerOf({ topic, partitionIndex }: PartitionRef): PartitionTracker | undefined {
-    const topicId = this.#world.reference.image.topicsByName.get(topic)?.topicId;
+  trackerOf(
+    { topic, partitionIndex }: PartitionRef,
+    topicId = this.#world.reference.image.topicsByName.get(topic)?.topicId,
+  ): PartitionTracker | undefined {
     return this.#trackers.get(`${topicId}/${partitionIndex}`);
   }
 
@@ -69,6 +72,7 @@ export class ReplicaChecks {
       if (process === null || process.replicas === null) continue;
       // The quorum leader is the active controller, so its own lease needs no heartbeat.
       if (process.raft?.leader.leaderId === node.id) this.#leases.confirm(process);
+      this.#watchDeletions(process.replicas.deletions);
       for (const topic of process.replicas.topics) {
         for (const [partitionIndex, hosted] of topic.partitions) {
           this.#checkReplica(node, topic, partitionIndex, hosted);
@@ -94,7 +98,7 @@ export class ReplicaChecks {
     if (tracker === undefined) return;
     const text = (): string =>
       `${tracker.name}: node ${brokerId} acknowledged offset ${endOffset - 1} with acks=${acks}`;
-    if (acks === -1 && !this.#mayLose) {
+    if (acks === -1 && !tracker.mayLose) {
       result.check("no-deposed-leader-ack", tracker.committedEndOffset >= endOffset, text);
     }
     for (const { id, process } of nodes) {
@@ -143,8 +147,12 @@ export class ReplicaChecks {
     this.transitions.onApplied(before, after);
     for (const topic of after.topicsById.values()) {
       const known = before.topicsById.get(topic.topicId);
-      if (known === undefined || known === topic) continue;
+      if (known === undefined) continue;
+      const overrides = topicOverrides(after, topic.name);
       for (const partition of topic.partitions) {
+        this.#trackers
+          .get(`${topic.topicId}/${partition.partitionIndex}`)
+          ?.cleanup.onConfig(overrides);
         const old = known.partitions[partition.partitionIndex];
         if (old !== undefined && old !== partition) this.#onChange(topic, old, partition);
       }
@@ -160,6 +168,7 @@ export class ReplicaChecks {
     if (hosted instanceof OfflinePartition) return;
     const seen = this.#seen.get(hosted) ?? this.#startWatching(node, topic, partitionIndex, hosted);
     if (seen.log !== hosted.log) this.#watchLog(node, seen, hosted);
+    seen.tracker.observe(node.id, hosted.log);
     this.#checkHighWatermark(node, seen, hosted);
     this.#checkLogStart(node, seen.tracker, hosted);
   }
@@ -169,7 +178,8 @@ export class ReplicaChecks {
     // Retention learns of an election before the follower replica is replaced.
     const isLeader = (): boolean =>
       hosted instanceof Partition || this.#controllerState(hosted)?.leader === node.id;
-    if (cleanup.hasRetention && isLeader()) cleanup.onLeading(node, tracker.shadow(node.id).last);
+    if (cleanup.hasRetention && hosted.log.config.cleanupPolicy.deletes && isLeader())
+      cleanup.onLeading(node, tracker.shadow(node.id).last);
     cleanup.onLogStart(node, hosted.log.logStartOffset);
   }
 
@@ -203,10 +213,12 @@ export class ReplicaChecks {
     this.#seen.set(hosted, seen);
     this.transitions.watch(node, hosted);
     this.#watchLog(node, seen, hosted);
+    tracker.observe(node.id, log);
     if (hosted instanceof Partition) {
       this.#onLeader(node, seen, hosted);
       // A leader that meets min ISR by itself commits its log as soon as it is created.
-      if (!this.#mayLose) seen.highWatermark = Math.min(highWatermark, tracker.committedEndOffset);
+      if (!tracker.mayLose)
+        seen.highWatermark = Math.min(highWatermark, tracker.committedEndOffset);
       this.#watchProposals(tracker, hosted);
       this.#watchResign(node, seen, hosted);
     } else {
@@ -228,6 +240,20 @@ export class ReplicaChecks {
     };
   }
 
+  /** Observes DeleteRecords on the broker, because a delayed request may reach a recreated topic. */
+  #watchDeletions(deletions: RecordDeletions): void {
+    if (this.#watchedDeletions.has(deletions)) return;
+    this.#watchedDeletions.add(deletions);
+    const deleteBefore = deletions.deleteBefore.bind(deletions);
+    deletions.deleteBefore = (partition, offset, timeoutMs) => {
+      this.trackerOf(partition, partition.topicId)?.cleanup.onDeleteRecords(
+        offset,
+        partition.highWatermark,
+      );
+      return deleteBefore(partition, offset, timeoutMs);
+    };
+  }
+
   #watchProposals(tracker: PartitionTracker, partition: Partition): void {
     const propose = partition.proposeIsr.bind(partition);
     partition.proposeIsr = (lagMaxMs, brokers) => {
@@ -246,7 +272,7 @@ export class ReplicaChecks {
   #onProposed(tracker: PartitionTracker, partition: Partition, nodeId: number): void {
     const { topicId, partitionIndex, leaderEpoch } = partition;
     // The controller rejects proposals from a deposed leader.
-    if (this.#mayLose || this.#controllerState(partition)?.leaderEpoch !== leaderEpoch) return;
+    if (tracker.mayLose || this.#controllerState(partition)?.leaderEpoch !== leaderEpoch) return;
     const replica = this.#replica(nodeId, topicId, partitionIndex);
     // A replica that has crashed since is rejected, or is removed from the ISR again (rule
     // `restart-fencing`).
@@ -335,6 +361,8 @@ export class ReplicaChecks {
 
   #onLeader(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
     seen.leaderEpoch = partition.leaderEpoch;
+    // A replica that is elected while it reports a loss serves nothing in that epoch.
+    if (partition.hasLostRecords && partition.log.hasUnreportedLoss) return;
     seen.tracker.onLeader(node.id, partition.leaderEpoch);
   }
 
@@ -348,7 +376,7 @@ export class ReplicaChecks {
     highWatermark: number,
   ): void {
     const { committedEndOffset } = tracker;
-    if (this.#mayLose) return;
+    if (tracker.mayLose) return;
     this.#world.result.check(
       "follower-high-watermark-bounded",
       highWatermark <= committedEndOffset,
@@ -389,6 +417,11 @@ export class ReplicaChecks {
     for (const id of partition.eligibleLeaderReplicas)
       tracker.checkReceivedCommitted("elr-has-committed", id, text);
     const removed = old.replicas.filter((id) => !partition.replicas.includes(id));
+    if (removed.length > 0 && this.losses.tracksTwoCopies({ topic: topic.name })) {
+      const neededCount = Math.min(2, partition.replicas.length, tracker.copyCount(old.replicas));
+      const hasCopies = tracker.mayLose || tracker.copyCount(partition.replicas) >= neededCount;
+      this.#world.result.check("reassignment-keeps-replicas", hasCopies, text);
+    }
     const wasNew = (id: number): boolean => old.addingReplicas.includes(id);
     // No replica was removed, or only those being added, because the reassignment was cancelled.
     if (removed.every(wasNew)) return;

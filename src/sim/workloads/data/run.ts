@@ -1,4 +1,3 @@
-import type { Uuid } from "../../../base/ids.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../base/random.ts";
 import type { Report } from "../../checker/report.ts";
 import { pick } from "../../clients/cluster-client.ts";
@@ -12,19 +11,21 @@ import {
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
-import { FaultSchedule } from "../../cluster/faults.ts";
+import { type Fault, FaultSchedule } from "../../cluster/faults.ts";
 import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { checkNonMemberIsIgnored } from "../../cluster/non-member.ts";
-import type { PlannedTopic } from "../../cluster/plan.ts";
-import { TopicAdmin } from "../../cluster/topic-admin.ts";
+import { addFaults, type FaultMix } from "../../cluster/swarm.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
+import { adminFaults } from "./admin-faults.ts";
 import { runCleanupClients } from "./cleanup-clients.ts";
 import { DataCluster } from "./data-cluster.ts";
 import { OPENING_FAULTS } from "./faults.ts";
 import { checkFinalLogs } from "./final-logs.ts";
 import { checkLargeBatch } from "./large-batch.ts";
+import { liveFileFaults } from "./live-file-faults.ts";
 import { type DataPlan, planOf } from "./plan.ts";
+import { RecreatedTopics } from "./recreated-topics.ts";
 import { withStorageVariations } from "./storage-plan.ts";
 import { checkUnopenableLogIsBypassed } from "./unopenable-log.ts";
 
@@ -37,7 +38,6 @@ const MIN_ACKED = 500;
 const MAX_DETECTION_MS = 1_500;
 /** Only every so many seeds replicate a large batch, because that takes as long as a third of a run. */
 const LARGE_BATCH_PERIOD = 12;
-const RECREATED_TOPIC = "fleeting";
 
 /**
  * A scripted scenario that replaces the random faults. All faults are repaired when it resolves.
@@ -105,8 +105,7 @@ class DataScenario {
   readonly #random: Random;
   readonly #seed: number;
   readonly #cluster: DataCluster;
-  /** The history keys of the partitions of every incarnation of the recreated topic. */
-  readonly #deletedKeys: string[] = [];
+  readonly #recreated: RecreatedTopics;
   faultyMs = 0;
   report: Report | null = null;
   #isOver = false;
@@ -117,10 +116,11 @@ class DataScenario {
     this.#plan = plan;
     this.#random = random;
     this.#cluster = new DataCluster(world, plan, random);
+    this.#recreated = new RecreatedTopics(world, this.#cluster);
     const opening = OPENING_FAULTS.at((seed - 1) % OPENING_FAULTS.length);
     this.faults = new FaultSchedule(
       world,
-      { ...this.#cluster.drawFaults(), opening, mayWipe: false },
+      { ...this.#drawFaults(), opening, mayWipe: false },
       random.fork("faults"),
     );
   }
@@ -136,6 +136,7 @@ class DataScenario {
     else await script({ world, faults: this.faults });
     this.faultyMs = clock.nowMs - beganMs;
     await this.faults.repairAll();
+    this.#restartStruckBrokers();
     this.#isOver = true;
     await Promise.all([...clients, this.#cluster.stopProducers()]);
     if (!(await until(world, isInSync, "all replicas to be in sync"))) return;
@@ -152,10 +153,33 @@ class DataScenario {
     }).readAll(CONVERGENCE_MS);
     await this.#cluster.groups.checkCommitted();
     await checkFinalLogs(world, this.#cluster.checks);
-    this.report = world.history.check(result, {
-      mayLose: this.#plan.mayLose,
-      deletedKeys: this.#deletedKeys,
-    });
+    this.report = world.history.check(result, this.#plan);
+  }
+
+  /** Adds the faults that only this workload's clients and checks allow for. */
+  #drawFaults(): FaultMix {
+    const { admin, triggers, checks } = this.#cluster;
+    const { losesFiles, isElrEnabled, hasRecreatedTopics } = this.#plan;
+    const random = this.#random.fork("added faults");
+    let mix = this.#cluster.drawFaults();
+    if (randomBelow(random, 3) > 0) mix = addFaults(mix, adminFaults(this.#plan, admin), 1 / 3);
+    if (hasRecreatedTopics) {
+      const crash: Fault = (schedule) => this.#recreated.crashAfterReset(schedule);
+      mix = addFaults(mix, { "crash after topics were recreated": crash }, 1 / 6);
+    }
+    if (losesFiles && isElrEnabled && randomBelow(random, 4) > 0)
+      mix = addFaults(mix, liveFileFaults({ admin, triggers, losses: checks.losses }), 1);
+    return mix;
+  }
+
+  /** Restarts the brokers that may still use removed files, so that the final checks read the disk. */
+  #restartStruckBrokers(): void {
+    const { losses } = this.#cluster.checks;
+    const nodes = this.#world.partitions.flatMap((each) => losses.nodeWithBadFiles(each) ?? []);
+    for (const node of new Set(nodes)) {
+      node.kill();
+      this.#world.start(node);
+    }
   }
 
   /** Checks that the cluster serves despite certain inputs, which would not show among random faults. */
@@ -179,12 +203,14 @@ class DataScenario {
   async #maybeCheckUnopenableLog(): Promise<void> {
     const random = this.#random.fork("unopenable log");
     const partition = pick(random, this.#world.partitions);
-    if (this.#cluster.checks.losses.tracksTwoCopies(partition) && randomBelow(random, 3) > 0)
+    const { losses } = this.#cluster.checks;
+    if (losses.nodeWithBadFiles(partition) !== null) return;
+    if (losses.tracksTwoCopies(partition) && randomBelow(random, 3) > 0)
       await checkUnopenableLogIsBypassed(this.#world, partition, random);
   }
 
   #startClients(): Promise<void>[] {
-    const { topics, producers, readerCount, hasRecreatedTopic } = this.#plan;
+    const { topics, producers, readerCount, hasRecreatedTopics } = this.#plan;
     const isOver = (): boolean => this.#isOver;
     return [
       ...producers.map((options) =>
@@ -200,64 +226,8 @@ class DataScenario {
         .map((topic) =>
           runCleanupClients(this.#cluster.producerWorld(topic.name), topic, this.#cluster.checks),
         ),
-      ...(hasRecreatedTopic ? [this.#runRecreatedTopic()] : []),
+      ...(hasRecreatedTopics ? [this.#recreated.run()] : []),
     ];
-  }
-
-  /**
-   * Repeatedly creates and deletes a topic, with new clients each time. The checker treats each
-   * incarnation as a separate partition, so records of an earlier one must not reappear (invariant
-   * `deleted-topic-stays-deleted`).
-   */
-  async #runRecreatedTopic(): Promise<void> {
-    const admin = new TopicAdmin(this.#world, RECREATED_TOPIC);
-    const [producerWorld, consumerWorld] = [
-      this.#cluster.producerWorld(RECREATED_TOPIC),
-      this.#cluster.producerWorld(""),
-    ];
-    const { random, sleep } = producerWorld;
-    for (let incarnation = 1; !this.#isOver; incarnation += 1) {
-      const label = `${RECREATED_TOPIC}.${incarnation}`;
-      const topic = {
-        name: RECREATED_TOPIC,
-        partitionCount: 1,
-        replicationFactor: 3,
-        config: {},
-        label,
-      };
-      this.#deletedKeys.push(`${label}-0`);
-      const topicIds = new Map([[RECREATED_TOPIC, await createFresh(admin, topic, random)]]);
-      let isDone = false;
-      const shared = { topics: [topic], topicIds, isOver: () => isDone || this.#isOver };
-      const producer = new SimProducer(
-        { ...producerWorld, ...shared },
-        { name: `producer.${incarnation}`, acks: -1, isIdempotent: true, batchesPerSecond: 3 },
-      );
-      const consumer = new SimConsumer(
-        { ...consumerWorld, ...shared },
-        { name: `reader.${incarnation}` },
-      );
-      const clients = [producer.run(), consumer.run(shared.isOver)];
-      await sleep(1_000 + randomBelow(random, 8_000));
-      isDone = true;
-      // Delete while the producer still waits for acknowledgements, even if some nodes are down.
-      await admin.delete(RECREATED_TOPIC);
-      producer.abandon();
-      await Promise.all(clients);
-    }
-  }
-}
-
-/**
- * Creates the topic and returns its id, deleting and retrying if it already exists. Clients need
- * the id, because lagging brokers report earlier incarnations and a delayed request may create
- * another.
- */
-async function createFresh(admin: TopicAdmin, topic: PlannedTopic, random: Random): Promise<Uuid> {
-  for (;;) {
-    const topicId = await admin.create(topic, randomBelow(random, 3));
-    if (topicId !== null) return topicId;
-    await admin.delete(topic.name);
   }
 }
 

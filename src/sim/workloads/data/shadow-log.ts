@@ -79,8 +79,15 @@ export class ShadowLog {
   mustKeepOffset = 0;
   /** Whether the replica has lost files since it last opened its log. */
   hasLostFiles = false;
-  /** The batches that the replica had when it last lost files. */
-  #beforeLoss: ReadonlySet<ShadowBatch> = new Set();
+  /**
+   * Whether files were removed or corrupted while the broker ran, and may still be. Later appends can
+   * then be lost too, because they go to a removed file or follow a corrupt batch.
+   */
+  hasBadFiles = false;
+  /** The end of the records that the replica has held while flush.messages was above 1. */
+  unflushedEndOffset = 0;
+  /** The batches that the replica had when it lost files. */
+  readonly #beforeLoss = new Set<ShadowBatch>();
 
   get endOffset(): number {
     return this.#batches.at(-1)?.nextOffset ?? this.#startOffset;
@@ -92,6 +99,7 @@ export class ShadowLog {
 
   push(batch: ShadowBatch): void {
     this.#batches.push(batch);
+    if (this.hasBadFiles) this.#beforeLoss.add(batch);
   }
 
   /** Removes and returns the batches that end after `endOffset`. */
@@ -104,14 +112,14 @@ export class ShadowLog {
 
   /** Requires the replica to keep a committed batch, unless it has already lost it with its files. */
   keep(batch: ShadowBatch): void {
-    if (this.hasLostFiles || !this.has(batch)) return;
+    if (this.hasLostFiles || this.hasBadFiles || !this.has(batch)) return;
     this.mustKeepOffset = Math.max(this.mustKeepOffset, batch.nextOffset);
   }
 
   onFilesLost(): void {
     this.hasLostFiles = true;
     this.mustKeepOffset = 0;
-    this.#beforeLoss = new Set(this.#batches);
+    for (const batch of this.#batches) this.#beforeLoss.add(batch);
   }
 
   /**

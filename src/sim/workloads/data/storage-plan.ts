@@ -6,7 +6,8 @@ import type { DataPlan } from "./plan.ts";
 const MAX_LONG = "9223372036854775807";
 /** segment.bytes cannot be less than a megabyte, so segments are rolled by time. */
 export const SMALL_SEGMENTS = { "segment.ms": "3000", "file.delete.delay.ms": "1000" };
-export const COMPACTED = { "cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.1" };
+const EAGER_CLEANER = { "min.cleanable.dirty.ratio": "0.1", "delete.retention.ms": "86400000" };
+export const COMPACTED = { "cleanup.policy": "compact", ...EAGER_CLEANER };
 
 const CLEANUP_CONFIGS: readonly Readonly<Record<string, string>>[] = [
   { "retention.ms": "12000" },
@@ -31,7 +32,7 @@ export function withStorageVariations(plan: DataPlan, random: Random): DataPlan 
   const hasCleanup = randomBelow(random, 2) === 0;
   const losesFiles = randomBelow(random, 2) === 0;
   const minIsr = { "min.insync.replicas": randomBelow(random, 3) === 0 ? "1" : "2" };
-  const cleanup = { "delete.retention.ms": "86400000", ...pick(random, CLEANUP_CONFIGS) };
+  const cleanup = pick(random, CLEANUP_CONFIGS);
   const isCorrupted = hasCleanup && !losesFiles;
   const hasMixedAges = isCorrupted && randomBelow(random, 4) > 0;
   const vary = (topic: PlannedTopic): PlannedTopic => {
@@ -45,7 +46,7 @@ export function withStorageVariations(plan: DataPlan, random: Random): DataPlan 
       ...topic,
       hasCleanup,
       maxBackdateMs,
-      config: { ...minIsr, ...SMALL_SEGMENTS, ...limits },
+      config: { ...minIsr, ...SMALL_SEGMENTS, ...EAGER_CLEANER, ...limits },
     };
   };
   return {

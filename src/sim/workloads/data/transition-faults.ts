@@ -316,7 +316,7 @@ interface LeaderAndFollower {
  * Chooses a partition's leader and one of its in-sync followers. Neither is the active controller,
  * because a fault on that node would keep the transition from being committed.
  */
-function chooseLeaderAndFollower(
+export function chooseLeaderAndFollower(
   schedule: FaultSchedule,
   partitions = schedule.world.partitions,
 ): LeaderAndFollower | null {
@@ -331,7 +331,8 @@ function chooseLeaderAndFollower(
   return choices.length === 0 ? null : schedule.pick(choices);
 }
 
-async function whileDisconnected(
+/** Runs the task while two nodes cannot reach each other. */
+export async function whileDisconnected(
   { world }: FaultSchedule,
   [one, other]: readonly [ClusterNode, ClusterNode],
   task: () => Promise<void>,

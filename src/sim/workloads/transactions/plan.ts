@@ -61,7 +61,7 @@ export function transactionPlanOf(random: Random): TransactionPlan {
     },
     producers: [{ name: "plain", acks: -1, isIdempotent: true, batchesPerSecond: 0.5 }],
     groups: { ...cluster.groups, memberCount: 0 },
-    hasRecreatedTopic: false,
+    hasRecreatedTopics: false,
     clients: {
       ...cluster.clients,
       requestTimeoutMs: 2_500,
