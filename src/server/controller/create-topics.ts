@@ -62,13 +62,18 @@ export function createTopics(
   access: Access,
 ): ControllerResult<readonly CreatableTopicResult[]> {
   const { unique, repeated } = splitRepeated(command.topics);
+  const allowed = new Set(unique.filter(({ name }) => authorizeTopicCreation(access, name)));
+  // The client controls the counts, so check their sum before allocating anything of that size.
+  let partitionCount = 0;
+  for (const topic of allowed) partitionCount += Math.max(0, partitionCountOf(topic, defaults));
+  if (partitionCount > MAX_RECORDS_PER_REQUEST) return tooManyPartitions(command);
   const topicConfigs = defaults.topicConfigs.forImage(image);
   const records: Buffer[] = [];
   const results: CreatableTopicResult[] = [];
   const newNames = new Map<string, string>();
   for (const [index, topic] of unique.entries()) {
     const topicId = must(command.topicIds[index], "every new topic must have a topic id");
-    const plan = authorizeTopicCreation(access, topic.name)
+    const plan = allowed.has(topic)
       ? planTopic(image, topic, topicId, { ...defaults, topicConfigs }, newNames)
       : { error: apiError("TOPIC_AUTHORIZATION_FAILED", "Authorization failed.") };
     if (plan.error !== null) {
@@ -86,16 +91,7 @@ export function createTopics(
   for (const name of repeated) {
     results.push(createTopicError(name, apiError("INVALID_REQUEST", "Duplicate topic name.")));
   }
-  if (!fitsOneBatch(records)) {
-    const error = apiError(
-      "POLICY_VIOLATION",
-      "Excessively large number of partitions per request.",
-    );
-    return {
-      records: [],
-      response: command.topics.map(({ name }) => createTopicError(name, error)),
-    };
-  }
+  if (!fitsOneBatch(records)) return tooManyPartitions(command);
   return { records: command.validateOnly ? [] : records, response: results };
 }
 
@@ -110,6 +106,18 @@ export function createTopicError(name: string, error: ApiError): CreatableTopicR
     replicationFactor: -1,
     configs: [],
   };
+}
+
+function partitionCountOf(topic: CreatableTopic, defaults: CreateTopicsDefaults): number {
+  if (topic.assignments.length > 0) return topic.assignments.length;
+  return topic.numPartitions === -1 ? defaults.numPartitions : topic.numPartitions;
+}
+
+function tooManyPartitions({
+  topics,
+}: CreateTopicsCommand): ControllerResult<readonly CreatableTopicResult[]> {
+  const error = apiError("POLICY_VIOLATION", "Excessively large number of partitions per request.");
+  return { records: [], response: topics.map(({ name }) => createTopicError(name, error)) };
 }
 
 /** Removes what a client without DescribeConfigs on the new topic may not see (KIP-525). */
@@ -226,14 +234,9 @@ function automaticAssignment(
     const message = "Number of partitions was set to an invalid non-positive value.";
     return { error: apiError("INVALID_PARTITIONS", message) };
   }
-  const partitionCount = topic.numPartitions === -1 ? defaults.numPartitions : topic.numPartitions;
+  const partitionCount = partitionCountOf(topic, defaults);
   const replicationFactor =
     topic.replicationFactor === -1 ? defaults.replicationFactor : topic.replicationFactor;
-  // The client controls the count, so check it before allocating anything of that size.
-  if (partitionCount > MAX_RECORDS_PER_REQUEST) {
-    const message = "Excessively large number of partitions per request.";
-    return { error: apiError("POLICY_VIOLATION", message) };
-  }
   const params = { partitionCount, replicationFactor, topicId, existing: [] };
   const result = placeReplicas(image, params);
   if (result.kind === "placed") return { assignment: result.placements };

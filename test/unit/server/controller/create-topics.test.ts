@@ -195,8 +195,24 @@ describe("CreateTopics rejects, with Kafka's message,", () => {
     ]);
   });
 
+  test("too many partitions in total, before it places any replica", () => {
+    const image = {
+      ...IMAGE,
+      get brokers(): never {
+        throw new Error("placed a replica");
+      },
+    };
+    const topics = Array.from({ length: 2_000 }, (_, index) =>
+      topic(`t${index}`, { numPartitions: 10_000 }),
+    );
+    const { response } = create(topics, { image, validateOnly: true });
+    expect(response.map(({ errorCode }) => errorName(errorCode))).toEqual(
+      topics.map(() => "POLICY_VIOLATION"),
+    );
+  });
+
   test("a whole request that exceeds the record limit", () => {
-    const topics = ["x", "y"].map((name) => topic(name, { numPartitions: 6_000 }));
+    const topics = ["x", "y"].map((name) => topic(name, { numPartitions: 5_000 }));
     const { response, records } = create(topics);
     expect(records).toEqual([]);
     expect(response.map(({ errorCode }) => errorName(errorCode))).toEqual([
