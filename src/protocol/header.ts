@@ -5,6 +5,7 @@ import { requestHeader, responseHeader } from "./messages/internal/headers.ts";
 import { Reader } from "./codec/reader.ts";
 import { type Encodable, includesVersion, type Message } from "./codec/schema.ts";
 import { Writer } from "./codec/writer.ts";
+import { MAX_RESPONSE_BYTES } from "./codec/limits.ts";
 
 /** The header of a Kafka request, and the position where its body starts. */
 export interface DecodedRequestHeader {
@@ -96,7 +97,7 @@ export function encodeRequestFrame<Req extends Message>(
 
 /**
  * Encodes a complete response frame, including its size prefix, as chunks to write to a socket.
- * Large record batches are not copied.
+ * Large record batches are not copied. Throws ProtocolError "too-large" beyond MAX_RESPONSE_BYTES.
  */
 export function encodeResponseFrame<Res extends Message>(
   api: Api<Message, Res>,
@@ -107,11 +108,11 @@ export function encodeResponseFrame<Res extends Message>(
   return encodeFrame((writer) => {
     encodeResponseHeader(writer, api, apiVersion, correlationId);
     codecFor(api.response, apiVersion).encodeTo(writer, body);
-  });
+  }, MAX_RESPONSE_BYTES);
 }
 
-function encodeFrame(write: (writer: Writer) => void): Buffer[] {
-  const writer = new Writer();
+function encodeFrame(write: (writer: Writer) => void, maxBytes?: number): Buffer[] {
+  const writer = new Writer(maxBytes);
   writer.int32(0);
   write(writer);
   writer.int32At(0, writer.length - FRAME_SIZE_BYTES);

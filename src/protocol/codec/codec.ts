@@ -1,7 +1,8 @@
 import { compileDecoder, compileEncoder } from "./compile.ts";
 import { decodeStruct, encodeStruct } from "./interpret.ts";
+import { MAX_TEXT_BYTES } from "./limits.ts";
 import { type Int64Mode, planMessage, type StructPlan } from "./plan.ts";
-import { MAX_LONG_STRINGS, Reader } from "./reader.ts";
+import { Reader } from "./reader.ts";
 import type { Encodable, Infer, Message } from "./schema.ts";
 import { asStruct, type StructValue } from "./values.ts";
 import { Writer } from "./writer.ts";
@@ -23,9 +24,9 @@ export interface Codec<M extends Message> {
   decodePrefix(bytes: Buffer, offset?: number): Infer<M>;
   /**
    * Encodes a message. Throws ProtocolError "not-encodable" if a field is missing, invalid, or
-   * unsupported in this version.
+   * unsupported in this version, and "too-large" if the result would exceed `maxBytes`.
    */
-  encode(value: Encodable<M>): Buffer;
+  encode(value: Encodable<M>, maxBytes?: number): Buffer;
   /** Like `encode`, but appends to a writer. Large byte fields are referenced instead of copied. */
   encodeTo(writer: Writer, value: Encodable<M>): void;
 }
@@ -69,7 +70,7 @@ export function makeCodec<M extends Message>(
   const plan = planMessage(message, version, options.int64 ?? "shipped");
   const isInterpreted = options.interpreted ?? false;
   const subject = `${message.name} v${version}`;
-  const maxLongStrings = message.name.endsWith("Request") ? MAX_LONG_STRINGS : Infinity;
+  const maxTextBytes = message.name.endsWith("Request") ? MAX_TEXT_BYTES : Infinity;
   let decode: DecodeStruct | undefined;
   let encode: EncodeStruct | undefined;
   const encodeTo = (writer: Writer, value: Encodable<M>): void => {
@@ -82,15 +83,17 @@ export function makeCodec<M extends Message>(
   };
   return {
     decode: (bytes, offset = 0) => {
-      const reader = new Reader(bytes, subject, offset, maxLongStrings);
+      const reader = new Reader(bytes, subject, offset, maxTextBytes);
       const value = read(reader);
       reader.finish();
       return value;
     },
-    decodePrefix: (bytes, offset = 0) => read(new Reader(bytes, subject, offset, maxLongStrings)),
-    encode: (value) => {
-      const writer = new Writer();
+    decodePrefix: (bytes, offset = 0) => read(new Reader(bytes, subject, offset, maxTextBytes)),
+    encode: (value, maxBytes = Infinity) => {
+      const writer = new Writer(maxBytes);
       encodeTo(writer, value);
+      // Joining copies the byte fields that the writer has only referenced.
+      if (writer.length > maxBytes) writer.failTooLarge();
       return joined(writer.finish());
     },
     encodeTo,

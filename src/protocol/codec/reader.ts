@@ -22,13 +22,6 @@ export const MAX_UNKNOWN_TAGS = 64;
 /** Heap overhead of one kept unknown tag, excluding its content. */
 const UNKNOWN_TAG_HEAP_BYTES = 160;
 
-/**
- * Max strings of LONG_STRING_BYTES or more in a request. V8 hashes such a string by its length alone,
- * so a handler that puts thousands of them in a Set or Map blocks the event loop for many seconds.
- */
-export const MAX_LONG_STRINGS = 200;
-const LONG_STRING_BYTES = 16 * 1024;
-
 const BASE_BUDGET_BYTES = 1024 * 1024;
 const BUDGET_FACTOR = 16;
 const MAX_BUDGET_BYTES = 64 * 1024 * 1024;
@@ -54,10 +47,11 @@ export class Reader {
   /** Exclusive end of the message, or of the tagged field being read. */
   end: number;
   #budgetBytes: number;
-  #longStringsLeft: number;
+  readonly #maxTextBytes: number;
+  #textBytes = 0;
 
-  constructor(buffer: Buffer, subject: string, position = 0, maxLongStrings = Infinity) {
-    this.#longStringsLeft = maxLongStrings;
+  constructor(buffer: Buffer, subject: string, position = 0, maxTextBytes = Infinity) {
+    this.#maxTextBytes = maxTextBytes;
     this.buffer = buffer;
     this.subject = subject;
     this.position = position;
@@ -306,11 +300,12 @@ export class Reader {
 
   #text(length: number): string | null {
     if (length <= 0) return length === 0 ? "" : this.#null(length);
-    if (length >= LONG_STRING_BYTES) {
-      this.#longStringsLeft -= 1;
-      if (this.#longStringsLeft < 0) this.fail("too-large", "too many strings of 16 KiB or more");
+    const start = this.#take(length);
+    this.#textBytes += length;
+    if (this.#textBytes > this.#maxTextBytes) {
+      this.fail("too-large", `the strings exceed ${this.#maxTextBytes} bytes`);
     }
-    return textAt(this.buffer, this.#take(length), length);
+    return textAt(this.buffer, start, length);
   }
 
   #slice(length: number): Buffer | null {

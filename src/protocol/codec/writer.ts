@@ -42,8 +42,11 @@ export class Writer {
   #references: Reference[] | null = null;
   #referencedBytes = 0;
   #tagDepth = 0;
+  readonly #maxBytes: number;
 
-  constructor() {
+  /** A write that would grow the buffer beyond `maxBytes` throws ProtocolError "too-large". */
+  constructor(maxBytes = Infinity) {
+    this.#maxBytes = maxBytes;
     this.buffer = idleScratch ?? Buffer.allocUnsafeSlow(SCRATCH_BYTES);
     idleScratch = null;
   }
@@ -273,6 +276,10 @@ export class Writer {
     this.position = contentEnd + shift;
   }
 
+  failTooLarge(): never {
+    throw new ProtocolError("too-large", `The message to send exceeds ${this.#maxBytes} bytes`);
+  }
+
   #takeOwn(): Buffer {
     const { buffer, position } = this;
     this.buffer = FINISHED;
@@ -285,7 +292,10 @@ export class Writer {
   }
 
   #grow(bytes: number): void {
-    const larger = Buffer.allocUnsafeSlow(Math.max(this.buffer.length * 2, this.position + bytes));
+    const neededBytes = this.position + bytes;
+    if (neededBytes > this.#maxBytes) this.failTooLarge();
+    const doubledBytes = Math.min(this.buffer.length * 2, this.#maxBytes);
+    const larger = Buffer.allocUnsafeSlow(Math.max(doubledBytes, neededBytes));
     larger.set(this.buffer.subarray(0, this.position));
     this.buffer = larger;
   }

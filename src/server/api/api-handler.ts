@@ -16,6 +16,7 @@ import type { Principal } from "../security/principal.ts";
 import type { Struct } from "../../protocol/requests/layout.ts";
 import type { Access } from "../security/acl/access.ts";
 import { type Authorization, denialOf, deniedResponse } from "./authorization.ts";
+import { checkLimits } from "../../protocol/codec/limits.ts";
 
 /** The context of a request, with what the handlers need to know about its client. */
 export interface RequestContext extends CallContext {
@@ -57,7 +58,7 @@ export interface ApiHandler {
   /**
    * Decodes the request body, runs the handler and encodes its response. The handler runs
    * synchronously up to its first await. Throws or rejects with ProtocolError if the body is
-   * malformed. Only the dispatcher calls this.
+   * malformed, or if the request or the response exceeds a limit. Only the dispatcher calls it.
    */
   respond(
     frame: Buffer,
@@ -91,6 +92,9 @@ export interface VersionRange {
  * work (the append) must happen before the function's first await. Expected errors belong in the
  * response. Anything the function throws is treated as a bug and closes the connection (see
  * dispatch.ts).
+ *
+ * `checkLimits` bounds the entries of a request, so a function may do constant work for each. If the
+ * work for an entry grows with the broker's state, it must not be done again for a repeated entry.
  */
 export function handlerFor<Req extends Message, Res extends Message>(
   api: Api<Req, Res>,
@@ -121,6 +125,7 @@ export function handlerFor<Req extends Message, Res extends Message>(
     respond(frame, bodyOffset, context, intercept) {
       const { meter } = context;
       const request = codecFor(api.request, context.apiVersion).decodePrefix(frame, bodyOffset);
+      checkLimits(api.request, request);
       // An interceptor works on untyped structs, and follows the schemas of `api` at run time.
       const result =
         intercept === undefined

@@ -13,9 +13,6 @@ export const QUOTA_ENTITY_TYPES: ReadonlySet<string> = new Set(["user", "client-
 
 const ENFORCED_KEYS = ["producer_byte_rate", "consumer_byte_rate", "request_percentage"];
 
-/** The max length of a string in version 0 of DescribeClientQuotas. */
-const MAX_NAME_BYTES = 32_767;
-
 /** The AlterClientQuotas command. Each entity gets all of its changes or none. */
 export const ALTER_CLIENT_QUOTAS = command(APIS.alterClientQuotas, {
   requires: "AlterConfigs",
@@ -69,7 +66,6 @@ function validateEntity(entity: QuotaEntity): string | null {
     if (!QUOTA_ENTITY_TYPES.has(type)) return `Unhandled client quota entity type: ${type}`;
     if (types.has(type)) return `Invalid client quota entity, duplicate entity entry ${type}`;
     if (name === "") return `Empty ${type} not supported`;
-    if (Buffer.byteLength(name ?? "") > MAX_NAME_BYTES) return `The ${type} name is too long`;
     types.add(type);
   }
   return types.has("ip")

@@ -4,7 +4,6 @@ import { type CodecOptions, makeCodec } from "../../../src/protocol/codec/codec.
 import { ProtocolError, type ProtocolErrorKind } from "../../../src/protocol/errors/kafka-error.ts";
 import {
   decodeBudgetBytes,
-  MAX_LONG_STRINGS,
   MAX_UNKNOWN_TAGS,
   Reader,
   UNKNOWN_TAGS,
@@ -51,19 +50,6 @@ describe.each(KINDS)("malicious input (interpreted: $interpreted)", (options) =>
     const bytes = offsetFetch.encode({ groupId: "g", topics, groups: [], requireStable: false });
     expect(bytes.length).toBeLessThan(350_000);
     expect(kindOf(() => offsetFetch.decode(bytes))).toBe("too-large");
-  });
-
-  test.each([
-    [MAX_LONG_STRINGS, 16_384, "none"],
-    [MAX_LONG_STRINGS + 1, 16_383, "none"],
-    [MAX_LONG_STRINGS + 1, 16_384, "too-large"],
-  ])("a request with %i strings of %i bytes has the error %s", (count, length, kind) => {
-    const topics = Array.from({ length: count }, () => ({
-      name: "t".repeat(length),
-      partitionIndexes: [],
-    }));
-    const bytes = offsetFetch.encode({ groupId: "g", topics, groups: [], requireStable: false });
-    expect(kindOf(() => offsetFetch.decode(bytes))).toBe(kind);
   });
 
   test("accepts large legitimate requests", () => {

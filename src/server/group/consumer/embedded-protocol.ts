@@ -13,6 +13,7 @@ import { subscribableNames } from "../../../protocol/topic-names.ts";
 import type { GroupMember } from "../shard/classic-group.ts";
 import type { ConsumerMember } from "../shard/consumer-group.ts";
 import { type PartitionKey, partitionKey, toTopicPartitions } from "../shard/partition-keys.ts";
+import { checkLimits } from "../../../protocol/codec/limits.ts";
 
 // Classic consumers embed subscriptions and assignments as bytes in JoinGroup and SyncGroup. In a
 // consumer group, the coordinator reads and writes these bytes in place of a group leader.
@@ -85,7 +86,9 @@ function decode<M extends Message>(message: M, bytes: Buffer): Infer<M> | null {
   const version = versionOf(bytes);
   if (version === null) return null;
   try {
-    return codecFor(message, version).decodePrefix(bytes, VERSION_BYTES);
+    const decoded = codecFor(message, version).decodePrefix(bytes, VERSION_BYTES);
+    checkLimits(message, decoded);
+    return decoded;
   } catch (error) {
     if (error instanceof ProtocolError) return null;
     throw error;

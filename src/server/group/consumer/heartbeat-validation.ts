@@ -2,9 +2,8 @@ import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../protocol/messages/68-consumer-group-heartbeat.ts";
 import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from "../shard/consumer-group.ts";
 
-/** Limits on one request. Longer lists would hardly fit in a record batch of the default size. */
+/** Max topics in one request. A longer list would hardly fit in a record batch of the default size. */
 export const MAX_SUBSCRIBED_TOPICS = 50_000;
-export const MAX_OWNED_PARTITIONS = 150_000;
 
 /** An id that Java's `trim` reduces to nothing: only spaces and ASCII control characters below them. */
 const BLANK = /^[^!-\uffff]*$/;
@@ -54,15 +53,9 @@ function validateEpoch(request: ConsumerGroupHeartbeatRequest): string | null {
     : null;
 }
 
-function validateSize({
-  subscribedTopicNames,
-  topicPartitions,
-}: ConsumerGroupHeartbeatRequest): string | null {
+function validateSize({ subscribedTopicNames }: ConsumerGroupHeartbeatRequest): string | null {
   if ((subscribedTopicNames?.length ?? 0) > MAX_SUBSCRIBED_TOPICS) {
     return `SubscribedTopicNames can't have more than ${MAX_SUBSCRIBED_TOPICS} topics.`;
   }
-  const count = topicPartitions?.reduce((sum, { partitions }) => sum + partitions.length, 0) ?? 0;
-  return count > MAX_OWNED_PARTITIONS
-    ? `TopicPartitions can't have more than ${MAX_OWNED_PARTITIONS} partitions.`
-    : null;
+  return null;
 }

@@ -2,6 +2,7 @@ import { assert, must } from "../../../base/assert.ts";
 import type { ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { GroupMetadataValue } from "../../../protocol/messages/internal/group-metadata.ts";
 import { subscribableNames } from "../../../protocol/topic-names.ts";
+import { MAX_ENTRIES } from "../../../protocol/codec/limits.ts";
 
 /**
  * The states of a classic group, as in Kafka. There is no Dead state, because a deleted group is
@@ -255,11 +256,12 @@ export function computeSubscribedTopics(group: ClassicGroup): ReadonlySet<string
 /**
  * Parses the topic list from a consumer's protocol metadata (ConsumerProtocolSubscription). Every
  * version starts with the same fields as version 0, so the rest is ignored. Returns null if the
- * metadata is malformed.
+ * metadata is malformed or has more entries than a request may have.
  */
 export function subscribedTopicsOf(metadata: Buffer): readonly string[] | null {
   if (metadata.length < 6 || metadata.readInt16BE(0) < 0) return null;
   const count = metadata.readInt32BE(2);
+  if (count > MAX_ENTRIES) return null;
   const topics: string[] = [];
   let position = 6;
   for (let i = 0; i < count; i += 1) {

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
+import { ProtocolError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { allKeys } from "../../../../src/server/config/keys.ts";
 import { SimWorld } from "../../../support/sim-world.ts";
 import { CASES } from "./kafka-configs/cases.ts";
@@ -121,21 +122,6 @@ const DIFFERENCES: Readonly<Record<string, Difference>> = {
       errorMessage: "Unknown operation type 9 is not allowed for the BROKER_LOGGER resource",
     }),
   },
-  "a value that is too long": {
-    why: "Kafka closes the connection",
-    ours: () => ({
-      responses: [
-        {
-          errorCode: 40,
-          errorMessage:
-            "The configuration value cannot be added because it exceeds the maximum value size of " +
-            "32767 bytes.",
-          resourceType: 2,
-          resourceName: "t1",
-        },
-      ],
-    }),
-  },
   "an unknown key of a broker": {
     why: "a misspelled durability config must not be accepted",
     ours: withError({
@@ -185,6 +171,11 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
     expect(RECORDED.map(({ name }) => name)).toEqual(CASES.map(({ name }) => name));
     for (const [index, each] of CASES.entries()) {
       const theirs = comparable(RECORDED[index]?.response);
+      if (RECORDED[index]?.response === null && !(each.name in DIFFERENCES)) {
+        // Kafka closed the connection.
+        await expect(node.send(each), each.name).rejects.toThrow(ProtocolError);
+        continue;
+      }
       const ours = withoutOwnKeys(comparable(await node.send(each)));
       const difference = DIFFERENCES[each.name];
       expect(ours, each.name).toEqual(difference === undefined ? theirs : difference.ours(theirs));
@@ -221,6 +212,19 @@ test("DescribeConfigs limits the number of non-topic resources per request", asy
     "A request may contain at most 1000 resources other than topics.",
     "A request may contain at most 1000 resources other than topics.",
   ]);
+});
+
+test("rejects a config value that outgrows the max size through APPEND", async () => {
+  const node = await ConfigNode.start();
+  const name = "metric.reporters";
+  await node.set([4, ""], { [name]: "a".repeat(20_000) });
+  const configs = [{ name, value: "b".repeat(20_000), configOperation: 2 }];
+  const request = {
+    resources: [{ resourceType: 4, resourceName: "", configs }],
+    validateOnly: false,
+  };
+  const response = await node.send({ api: "incrementalAlterConfigs", version: 1, request });
+  expect(JSON.stringify(response)).toContain("exceeds the maximum value size of 32767 bytes");
 });
 
 describe("ConfigAdmin", () => {
