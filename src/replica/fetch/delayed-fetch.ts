@@ -115,6 +115,7 @@ interface Pass {
   /** The partitions in which an open transaction hides committed records from this fetch. */
   readonly blocked: BlockedPartition[];
   readBytes: number;
+  abortedCount: number;
   /**
    * Whether to respond without waiting for `minBytes`, for example because a partition has an
    * error.
@@ -172,6 +173,12 @@ export interface FetchDependencies {
  * max.message.bytes.
  */
 const MAX_RESERVED_BYTES = 4 * 1024 * 1024;
+
+/**
+ * The number of aborted transactions at which a response is full. The limit in bytes does not bound
+ * them: one small batch may overlap thousands, and a request may repeat its partition.
+ */
+const MAX_ABORTED_TRANSACTIONS = 100_000;
 
 const EMPTY = Buffer.alloc(0);
 /**
@@ -345,6 +352,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       readable: [],
       blocked: [],
       readBytes: 0,
+      abortedCount: 0,
       isUrgent: false,
       isStarved: false,
     };
@@ -450,7 +458,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       const isFirst = pass.readBytes === 0;
       const leftBytes = Math.max(0, limitBytes - pass.readBytes);
       const maxBytes = Math.min(Math.max(0, readable.target.partitionMaxBytes), leftBytes);
-      if (maxBytes === 0 && !isFirst) {
+      if (!isFirst && (maxBytes === 0 || pass.abortedCount >= MAX_ABORTED_TRANSACTIONS)) {
         pass.isUrgent = true;
         continue;
       }
@@ -495,6 +503,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     const { records, nextOffset, release, aborted } = found;
     if (release !== undefined) this.#releases.push(release);
     if (aborted !== undefined) {
+      pass.abortedCount += aborted.length;
       response.abortedTransactions = aborted.map(({ producerId, firstOffset }) => ({
         producerId,
         firstOffset,

@@ -13,6 +13,9 @@ import { command } from "./commands.ts";
 import { apiError, errorFields, MAX_RECORDS_PER_REQUEST, metadataRecord } from "./controller.ts";
 import { fitsOneBatch } from "./record-batches.ts";
 
+/** Max product of a DeleteAcls request's filters and the ACLs that each is compared with. */
+const MAX_COMPARISONS = 25_000_000;
+
 /**
  * The CreateAcls command. The valid ACLs are created atomically, so that an Allow never takes effect
  * without the Deny beside it. Creating an ACL that exists succeeds and changes nothing.
@@ -50,6 +53,13 @@ export const DELETE_ACLS = command(APIS.deleteAcls, {
     ({ filters }) =>
     (image) => {
       const acls = [...image.acls.values()];
+      const maxFilters = Math.floor(MAX_COMPARISONS / acls.length);
+      if (filters.length > maxFilters) {
+        throw new KafkaError(
+          "POLICY_VIOLATION",
+          `With ${acls.length} ACLs, a request may have at most ${maxFilters} filters. Split it into several requests.`,
+        );
+      }
       const matchedIds: Uuid[] = [];
       const filterResults = filters.map((filter) => {
         const problem = validateFilter(filter);

@@ -84,6 +84,9 @@ const FIRST_VERSION_WITH_ABORTABLE = 11;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12;
 const FIRST_VERSION_WITH_TOPIC_IDS = 13;
 
+/** Max invalid records listed in one response. A compressed batch of a few bytes may have many. */
+const MAX_LISTED_RECORDS = 10_000;
+
 const NOT_LEADER = errorCode("NOT_LEADER_OR_FOLLOWER");
 
 /** The rejections of a well-framed batch for which Kafka also returns the log start offset. */
@@ -173,6 +176,7 @@ class ProduceAppend {
   readonly #acks = new AckGroup();
   readonly #awaited: AwaitedAck[] = [];
   #hasError = false;
+  #listedRecordCount = 0;
 
   constructor(
     dependencies: Omit<ProduceDependencies, "leaderOf">,
@@ -410,7 +414,11 @@ class ProduceAppend {
     response.logAppendTimeMs = -1;
     response.logStartOffset = -1;
     response.errorMessage = rejection.message;
-    if (rejection instanceof RecordValidationError) {
+    if (
+      rejection instanceof RecordValidationError &&
+      this.#listedRecordCount < MAX_LISTED_RECORDS
+    ) {
+      this.#listedRecordCount += rejection.recordErrors.length;
       response.recordErrors = rejection.recordErrors.map(({ batchIndex, message }) => ({
         batchIndex,
         batchIndexErrorMessage: message,

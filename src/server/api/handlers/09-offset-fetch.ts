@@ -11,6 +11,8 @@ import type { GroupCoordinator } from "../../group/coordinator.ts";
 import type { TopicLookup } from "../../metadata/image-queries.ts";
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import type { Access } from "../../security/acl/access.ts";
+import type { Clock } from "../../../base/clock.ts";
+import { mapInSlices } from "../../../base/time-slice.ts";
 
 type RequestGroup = OffsetFetchRequest["groups"][number];
 type RequestTopic = NonNullable<RequestGroup["topics"]>[number];
@@ -18,6 +20,7 @@ type ResponseGroup = OffsetFetchResponse["groups"][number];
 type ResponseTopic = ResponseGroup["topics"][number];
 
 interface Deps {
+  readonly clock: Clock;
   readonly coordinator: GroupCoordinator;
   readonly topics: TopicLookup;
 }
@@ -40,10 +43,12 @@ export function offsetFetchHandler(
   return handlerFor(APIS.offsetFetch, rights, async (request, context) => {
     const { apiVersion } = context;
     if (apiVersion >= 8) {
-      const groups = request.groups.map((group) =>
-        fetchGroup(deps, group, request.requireStable, context),
+      const groups = await mapInSlices(
+        deps.clock,
+        withoutRepeatedWildcards(request.groups),
+        (group) => fetchGroup(deps, group, request.requireStable, context),
       );
-      return { throttleTimeMs: 0, topics: [], groups: await Promise.all(groups) };
+      return { throttleTimeMs: 0, topics: [], groups };
     }
     const { groupId, requireStable } = request;
     const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null;
@@ -58,6 +63,12 @@ export function offsetFetchHandler(
       groups: [],
     };
   });
+}
+
+/** Keeps only the first request for all offsets of each group, so that they are collected once. */
+function withoutRepeatedWildcards(groups: readonly RequestGroup[]): RequestGroup[] {
+  const pending = new Set(groups.map(({ groupId }) => groupId));
+  return groups.filter(({ groupId, topics }) => topics !== null || pending.delete(groupId));
 }
 
 async function fetchGroup(
@@ -81,7 +92,7 @@ async function fetchGroup(
     const visible = result.value.filter(({ topic }) => access.allows("Describe", "Topic", topic));
     return { groupId, topics: allTopics(deps.topics, visible, usesIds), errorCode: 0 };
   }
-  const found = [...result.value];
+  const found = result.value.values();
   const response = group.topics.map((topic, index): ResponseTopic => {
     const query = wanted[index];
     const { name, topicId } = topic;
@@ -89,7 +100,7 @@ async function fetchGroup(
       const partitions = failedPartitions(topic.partitionIndexes, errorCode(query));
       return { name, topicId, partitions };
     }
-    const offsets = must(found.shift(), "the coordinator returns each topic of the query");
+    const offsets = must(found.next().value, "the coordinator returns each topic of the query");
     return { name, topicId, partitions: offsets.partitions.map(partitionResponse) };
   });
   return { groupId, topics: response, errorCode: 0 };

@@ -6,6 +6,7 @@ import type { ReplicaManager } from "../../../replica/manager.ts";
 import { toKafkaError } from "../../../replica/partition/rejection.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
+import { groupBy } from "../../../base/group-by.ts";
 
 // DeleteRecords, versions 0-2 (KIP-107); v2 is flexible.
 //
@@ -28,7 +29,7 @@ export function deleteRecordsHandler(dependencies: {
   const { replicas } = dependencies;
   const rights = { inHandler: "Delete on each topic" };
   return handlerFor(APIS.deleteRecords, rights, async ({ topics, timeoutMs }, { access }) => {
-    const requested = topics.filter(({ partitions }) => partitions.length > 0);
+    const requested = withoutRepeats(topics).filter(({ partitions }) => partitions.length > 0);
     // Start all deletions before awaiting any, so that one checkpoint covers them all.
     const responses = requested.map(async ({ name, partitions }) => ({
       name,
@@ -39,6 +40,16 @@ export function deleteRecordsHandler(dependencies: {
         : partitions.map(denied),
     }));
     return { throttleTimeMs: 0, topics: await Promise.all(responses) };
+  });
+}
+
+/** Keeps the last entry of each partition, as Kafka does. */
+function withoutRepeats(topics: DeleteRecordsRequest["topics"]): DeleteRecordsRequest["topics"] {
+  const byName = groupBy(topics, ({ name }) => name);
+  return Array.from(byName, ([name, entries]) => {
+    const all = entries.flatMap(({ partitions }) => partitions);
+    const byIndex = new Map(all.map((partition) => [partition.partitionIndex, partition]));
+    return { name, partitions: [...byIndex.values()] };
   });
 }
 

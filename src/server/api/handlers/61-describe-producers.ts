@@ -7,9 +7,10 @@ import type { Partition } from "../../../replica/partition/partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Access } from "../../security/acl/access.ts";
+import { groupBy } from "../../../base/group-by.ts";
 
 // DescribeProducers, version 0 (KIP-664): returns the producer state that a partition's leader
-// holds.
+// holds. A partition that is listed twice is described once, because it may have many producers.
 
 type PartitionResponse = DescribeProducersResponse["topics"][number]["partitions"][number];
 type ActiveProducer = PartitionResponse["activeProducers"][number];
@@ -22,10 +23,16 @@ export function describeProducersHandler({
   const rights = { inHandler: "Read on each topic" };
   return handlerFor(APIS.describeProducers, rights, ({ topics }, { access }) => ({
     throttleTimeMs: 0,
-    topics: topics.map(({ name, partitionIndexes }) => ({
-      name,
-      partitions: partitionIndexes.map((index) => describePartition(replicas, access, name, index)),
-    })),
+    topics: Array.from(
+      groupBy(topics, ({ name }) => name),
+      ([name, entries]) => {
+        const indexes = new Set(entries.flatMap(({ partitionIndexes }) => partitionIndexes));
+        const partitions = [...indexes].map((index) =>
+          describePartition(replicas, access, name, index),
+        );
+        return { name, partitions };
+      },
+    ),
   }));
 }
 

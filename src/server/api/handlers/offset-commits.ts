@@ -34,13 +34,13 @@ export async function commitKnownPartitions(
   const offsets = plan.flatMap(({ offsets }) => offsets);
   // As in Kafka, a request with no valid partition never reaches the coordinator.
   const result = offsets.length === 0 ? { error: null, value: [] } : await commit(offsets);
-  const codes = result.error === null ? [...result.value] : [];
+  const codes = (result.error === null ? result.value : []).values();
   const groupErrorCode = result.error === null ? 0 : errorCode(result.error);
   return plan.map(({ response, errors }): ResponseTopic => ({
     ...response,
     partitions: errors.map(({ partitionIndex, error }) => ({
       partitionIndex,
-      errorCode: error === null ? (codes.shift() ?? groupErrorCode) : errorCode(error),
+      errorCode: error === null ? (codes.next().value ?? groupErrorCode) : errorCode(error),
     })),
   }));
 }

@@ -198,6 +198,7 @@ function dataHandlers(
 }
 
 function groupHandlers({
+  clock,
   metadata,
   reportedImage,
   coordinator,
@@ -209,7 +210,7 @@ function groupHandlers({
   return [
     offsetCommitHandler({ coordinator, topics }),
     txnOffsetCommitHandler({ coordinator, topics, verifyWrite: verifier.verify }),
-    offsetFetchHandler({ coordinator, topics }),
+    offsetFetchHandler({ clock, coordinator, topics }),
     findCoordinatorHandler({
       partitionCount: (topic) => metadata.image.topicsByName.get(topic)?.partitions.length,
       ensureInternalTopic: (name) => metadata.ensureInternalTopic(name),
@@ -224,7 +225,7 @@ function groupHandlers({
     consumerGroupDescribeHandler({ coordinator }),
     describeGroupsHandler({ coordinator }),
     listGroupsHandler({ coordinator }),
-    deleteGroupsHandler({ coordinator }),
+    deleteGroupsHandler({ clock, coordinator }),
     offsetDeleteHandler({ coordinator, topics }),
   ];
 }

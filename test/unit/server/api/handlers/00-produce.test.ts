@@ -417,6 +417,21 @@ describe("Produce with invalid records", () => {
     config: { ...LOG_CONFIG, cleanupPolicy: { compacts: true, deletes: false } },
   } as const;
 
+  test("lists a limited number of records for the whole request", async () => {
+    const node = new Node();
+    await node.lead(COMPACTED);
+    const batches = Array.from({ length: 150 }, (): [string, number, Buffer] => [
+      "t",
+      0,
+      batch(100),
+    ]);
+    const response = await send(node, batches, { version: 9 });
+    if (typeof response === "symbol") throw new Error("expected a response");
+    const partitions = response.responses.flatMap((topic) => topic.partitionResponses);
+    expect(partitions.filter(({ errorCode }) => errorCode !== 0)).toHaveLength(150);
+    expect(partitions.flatMap(({ recordErrors }) => recordErrors).length).toBe(10_000);
+  });
+
   test.each([3, 7, 8, 9, 13])(
     "v%i reports per-record errors only from v8 (KIP-467)",
     async (version) => {

@@ -44,7 +44,11 @@ function request(version: number, ...groups: Query[]): OffsetFetchRequest {
 async function openHandler() {
   const world = await GroupWorld.open();
   await world.commit(42);
-  const handler = offsetFetchHandler({ coordinator: world.coordinator, topics: TOPICS });
+  const handler = offsetFetchHandler({
+    clock: world.clock,
+    coordinator: world.coordinator,
+    topics: TOPICS,
+  });
   const call = async (version: number, ...groups: Query[]) => {
     const response = await callBytes(handler, version, request(version, ...groups));
     return version < 8

@@ -110,7 +110,11 @@ test("makes OffsetFetch with requireStable fail for the pending partitions only"
   await call(3, [0, 1]);
   await world.endTransaction("commit");
   await call(4, [1]);
-  const handler = offsetFetchHandler({ coordinator: world.coordinator, topics: TOPICS });
+  const handler = offsetFetchHandler({
+    clock: world.clock,
+    coordinator: world.coordinator,
+    topics: TOPICS,
+  });
   for (const topics of [null, [{ name: "topic", partitionIndexes: [0, 1] }]]) {
     const response = await callBytes(handler, 7, {
       groupId: "group",

@@ -7,7 +7,7 @@ import { callBytes, versionsOf } from "../../coordinator/support/handler-calls.t
 test("deletes empty groups in every version, with an error code per group", async () => {
   const world = await GroupWorld.open();
   await world.stableGroup(1, { groupId: "busy" });
-  const handler = deleteGroupsHandler({ coordinator: world.coordinator });
+  const handler = deleteGroupsHandler({ clock: world.clock, coordinator: world.coordinator });
   expect(versionsOf(handler)).toEqual([0, 1, 2, 3]);
   for (const version of versionsOf(handler)) {
     await world.commit(1);
