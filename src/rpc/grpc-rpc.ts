@@ -36,7 +36,7 @@ export interface GrpcRpcOptions {
   readonly maxMessageBytes?: number;
 }
 
-/** Larger than a forwarded request of the default socket.request.max.bytes, which is 100 MiB. */
+/** Larger than a replicated batch that fills the default socket.request.max.bytes, which is 100 MiB. */
 const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 
 /** Each node needs about three connections. The limit keeps file descriptors free for the logs. */

@@ -45,6 +45,7 @@ import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { type Access, configDenial } from "../security/acl/access.ts";
 import type { TlsManager } from "../security/tls/manager.ts";
+import type { Requester } from "../lifecycle/controller-client.ts";
 
 type Metadata = Pick<MetadataManager, "image" | "execute">;
 
@@ -136,13 +137,18 @@ export class ConfigAdmin {
   /** Handles IncrementalAlterConfigs. Returns one result per resource, in request order. */
   alterIncrementally(
     request: IncrementalAlterConfigsRequest,
-    access: Access,
+    requester: Requester,
   ): Promise<Alteration[]> {
     const { validateOnly } = request;
-    return this.#alter(request, access, {
+    return this.#alter(request, requester.access, {
       prepare: (resource) => this.#prepareIncremental(resource, validateOnly),
       commit: (metadata, resources) =>
-        metadata.execute(INCREMENTAL_ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS, access),
+        metadata.execute(
+          INCREMENTAL_ALTER_CONFIGS,
+          { ...request, resources },
+          TIMEOUT_MS,
+          requester,
+        ),
     });
   }
 
@@ -150,11 +156,11 @@ export class ConfigAdmin {
    * Handles the legacy AlterConfigs, which replaces all of a resource's overrides: keys that are
    * not listed are removed.
    */
-  replace(request: AlterConfigsRequest, access: Access): Promise<Alteration[]> {
-    return this.#alter(request, access, {
+  replace(request: AlterConfigsRequest, requester: Requester): Promise<Alteration[]> {
+    return this.#alter(request, requester.access, {
       prepare: (resource) => this.#prepareLegacy(resource),
       commit: (metadata, resources) =>
-        metadata.execute(ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS, access),
+        metadata.execute(ALTER_CONFIGS, { ...request, resources }, TIMEOUT_MS, requester),
     });
   }
 

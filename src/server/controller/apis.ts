@@ -1,5 +1,5 @@
 import { codecFor } from "../../protocol/codec/codec.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import type { ActiveController, AppendedResult } from "./active-controller.ts";
 import {
@@ -21,7 +21,7 @@ import { ALTER_USER_SCRAM_CREDENTIALS } from "./scram-credentials.ts";
 import { AclAccess, type AclAccessDependencies } from "../security/acl/access.ts";
 import type { AclSubject } from "../security/acl/rules.ts";
 import { CREATE_ACLS, DELETE_ACLS } from "./acl-commands.ts";
-import { fromEnvelope } from "./envelope.ts";
+import { fromEnvelope, MAX_FORWARDED_BYTES } from "./envelope.ts";
 
 /**
  * A request forwarded to the active controller: a Kafka request body with its API key and version.
@@ -108,7 +108,14 @@ export class ControllerApis {
     const request = codecFor(api.request, apiVersion).decode(body);
     const { response, lastOffset, committed } = this.run(command, request, subject);
     await committed;
-    return { lastOffset, body: codecFor(api.response, apiVersion).encode(response) };
+    try {
+      const codec = codecFor(api.response, apiVersion);
+      return { lastOffset, body: codec.encode(response, MAX_FORWARDED_BYTES) };
+    } catch (error) {
+      if (!(error instanceof ProtocolError) || error.kind !== "too-large") throw error;
+      const message = "The request was processed, but its response is too large to forward.";
+      throw new KafkaError("UNKNOWN_SERVER_ERROR", message, { cause: error });
+    }
   }
 
   /**

@@ -9,6 +9,12 @@ interface EncodedRequest {
   readonly body: Buffer;
 }
 
+/**
+ * Max bytes of a forwarded request, and of its response. Both share a stream with the broker's
+ * heartbeats, so a message that stalls or breaks that stream gets the broker fenced.
+ */
+export const MAX_FORWARDED_BYTES = 16 * 1024 * 1024;
+
 /** The API key of Kafka's Envelope (KIP-590), which has the same purpose but other fields. */
 const ENVELOPE_KEY = 58;
 

@@ -217,7 +217,7 @@ export class BrokerLifecycle {
         BROKER_HEARTBEAT,
         this.#heartbeatRequest(),
         CATCH_UP_TIMEOUT_MS,
-        UNRESTRICTED,
+        { access: UNRESTRICTED },
       );
       return errorCode === 0;
     });

@@ -6,8 +6,15 @@ import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
 import type { AppendedResult } from "../controller/active-controller.ts";
 import type { ControllerResponse, ControllerApis, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerCommand } from "../controller/commands.ts";
-import { toEnvelope } from "../controller/envelope.ts";
-import type { AclSubject } from "../security/acl/rules.ts";
+import { MAX_FORWARDED_BYTES, toEnvelope } from "../controller/envelope.ts";
+import type { Access } from "../security/acl/access.ts";
+
+/** The client on whose behalf a command runs, or this node itself. */
+export interface Requester {
+  readonly access: Access;
+  /** Runs `callback` when the client's connection closes, or immediately if it already has. */
+  onClose?(callback: () => void): void;
+}
 
 /** The transport for sending requests to the active controller on another node. */
 export interface ControllerChannel {
@@ -58,18 +65,21 @@ export class ControllerClient {
    * effects of its first attempt.
    *
    * Rejects with KafkaError: the command's own error, an append error, or REQUEST_TIMED_OUT if no
-   * controller responds within `timeoutMs`.
+   * controller responds within `timeoutMs` or before the requester disconnects. Rejects with
+   * ProtocolError if the request is too large to forward.
    */
   run<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
-    subject: AclSubject | null,
+    requester: Requester,
   ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, channel } = this.#dependencies;
     if (channel === null)
-      return new Promise((resolve) => resolve(apis.run(command, request, subject)));
-    return this.#runWithRetries(channel, command, request, timeoutMs, subject);
+      return new Promise((resolve) =>
+        resolve(apis.run(command, request, requester.access.subject)),
+      );
+    return this.#runWithRetries(channel, command, request, timeoutMs, requester);
   }
 
   async #runWithRetries<Req extends Message, Res extends Message>(
@@ -77,19 +87,25 @@ export class ControllerClient {
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
-    subject: AclSubject | null,
+    requester: Requester,
   ): Promise<AppendedResult<Infer<Res>>> {
     const { apis, clock, isActive } = this.#dependencies;
     const { key: apiKey, maxVersion: apiVersion, response } = command.api;
     const deadlineMs = clock.nowMs() + timeoutMs;
-    for (;;) {
+    const { subject } = requester.access;
+    const client = { isConnected: true };
+    requester.onClose?.(() => (client.isConnected = false));
+    do {
       try {
         // Check on every attempt, since this node may have gained or lost leadership in the
         // meantime.
         if (isActive()) return apis.run(command, request, subject);
         // A decoded message is always encodable, but the type checker cannot prove that for a
         // generic message.
-        const body = codecFor(command.api.request, apiVersion).encode(request as Encodable<Req>);
+        const body = codecFor(command.api.request, apiVersion).encode(
+          request as Encodable<Req>,
+          MAX_FORWARDED_BYTES,
+        );
         const leftMs = Math.max(0, deadlineMs - clock.nowMs());
         const envelope = toEnvelope({ apiKey, apiVersion, body }, subject);
         const forwarded = await channel.request(envelope, leftMs);
@@ -108,6 +124,11 @@ export class ControllerClient {
       await new Promise<void>((resolve) =>
         this.#dependencies.timers.after(RETRY_BACKOFF_MS, resolve),
       );
-    }
+      // If the request itself has brought the controller down, a retry would do the same to the next.
+    } while (client.isConnected);
+    throw new KafkaError(
+      "REQUEST_TIMED_OUT",
+      "No controller responded before the connection began to close.",
+    );
   }
 }

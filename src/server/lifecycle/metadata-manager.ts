@@ -21,7 +21,7 @@ import {
   type ControllerRequest,
   type ControllerResponse,
 } from "../controller/apis.ts";
-import { type ControllerChannel, ControllerClient } from "./controller-client.ts";
+import { type ControllerChannel, ControllerClient, type Requester } from "./controller-client.ts";
 import {
   type ControllerCommand,
   type ControllerContext,
@@ -277,7 +277,9 @@ export class MetadataManager {
     request: Infer<Req>,
     timeoutMs: number,
   ): Promise<Omit<AppendedResult<Infer<Res>>, "committed">> {
-    const { committed, ...result } = await this.#client.run(command, request, timeoutMs, null);
+    const { committed, ...result } = await this.#client.run(command, request, timeoutMs, {
+      access: UNRESTRICTED,
+    });
     await this.#withTimeout(timeoutMs, committed);
     return result;
   }
@@ -287,24 +289,24 @@ export class MetadataManager {
    * so that the client's next request sees it. Errors are returned in the response. After
    * `timeoutMs` that is REQUEST_TIMED_OUT, although the command may still take effect. If this node
    * was the controller and loses leadership first, the command is retried on the next one, as in
-   * Kafka's forwarding. The controller authorizes the command for the client that has `access`.
+   * Kafka's forwarding. The controller authorizes the command for `requester`.
    */
   async execute<Req extends Message, Res extends Message>(
     command: ControllerCommand<Req, Res>,
     request: Infer<Req>,
     timeoutMs: number,
-    access: Access,
+    requester: Requester,
   ): Promise<Infer<Res>> {
     const startMs = this.#clock.nowMs();
     try {
-      const result = await this.#client.run(command, request, timeoutMs, access.subject);
+      const result = await this.#client.run(command, request, timeoutMs, requester);
       if (result.lastOffset === null) return result.response;
       const failure = await this.#whenApplied(result, timeoutMs);
       if (failure === null) return result.response;
       const isDeposed = failure.name === "NOT_CONTROLLER" && !this.#isClosed;
       if (!isDeposed) return command.errorResponse(request, result.response, failure);
       const leftMs = Math.max(0, timeoutMs - (this.#clock.nowMs() - startMs));
-      return await this.execute(command, request, leftMs, access);
+      return await this.execute(command, request, leftMs, requester);
     } catch (error) {
       if (error instanceof KafkaError)
         return command.errorResponse(request, null, toApiError(error));
@@ -328,7 +330,7 @@ export class MetadataManager {
     const errors = new Map<string, ApiError>();
     const { timeoutMs } = options;
     const request = { topics, timeoutMs, validateOnly: false };
-    const created = await this.execute(CREATE_TOPICS, request, timeoutMs, access);
+    const created = await this.execute(CREATE_TOPICS, request, timeoutMs, { access });
     for (const result of created.topics) {
       if (result.errorCode === 0) continue;
       const error = apiError(errorName(result.errorCode), result.errorMessage ?? undefined);

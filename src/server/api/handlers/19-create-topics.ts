@@ -15,7 +15,7 @@ import { ON_CONTROLLER } from "../authorization.ts";
 export function createTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.createTopics.request, typeof APIS.createTopics.response> {
-  return handlerFor(APIS.createTopics, ON_CONTROLLER, (request, { access }) =>
-    dependencies.metadata.execute(CREATE_TOPICS, request, request.timeoutMs, access),
+  return handlerFor(APIS.createTopics, ON_CONTROLLER, (request, context) =>
+    dependencies.metadata.execute(CREATE_TOPICS, request, request.timeoutMs, context),
   );
 }

@@ -17,7 +17,8 @@ export function deleteTopicsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
   readonly isDeletionEnabled: boolean;
 }): TypedApiHandler<typeof APIS.deleteTopics.request, typeof APIS.deleteTopics.response> {
-  return handlerFor(APIS.deleteTopics, ON_CONTROLLER, async (request, { apiVersion, access }) => {
+  return handlerFor(APIS.deleteTopics, ON_CONTROLLER, async (request, context) => {
+    const { apiVersion } = context;
     const references =
       apiVersion >= 6
         ? request.topics
@@ -30,6 +31,6 @@ export function deleteTopicsHandler(dependencies: {
       return { responses: references.map((reference) => deleteTopicError(reference, error)) };
     }
     const deletion = { ...request, topics: references };
-    return dependencies.metadata.execute(DELETE_TOPICS, deletion, request.timeoutMs, access);
+    return dependencies.metadata.execute(DELETE_TOPICS, deletion, request.timeoutMs, context);
   });
 }

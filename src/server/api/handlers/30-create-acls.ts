@@ -15,9 +15,9 @@ import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
 export function createAclsHandler(
   deps: AclAdminDependencies,
 ): TypedApiHandler<typeof APIS.createAcls.request, typeof APIS.createAcls.response> {
-  return handlerFor(APIS.createAcls, ON_CONTROLLER, (request, { access }) =>
+  return handlerFor(APIS.createAcls, ON_CONTROLLER, (request, context) =>
     deps.hasAuthorizer
-      ? deps.metadata.execute(CREATE_ACLS, request, QUORUM_TIMEOUT_MS, access)
+      ? deps.metadata.execute(CREATE_ACLS, request, QUORUM_TIMEOUT_MS, context)
       : CREATE_ACLS.errorResponse(request, null, SECURITY_DISABLED),
   );
 }

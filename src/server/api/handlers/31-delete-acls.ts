@@ -15,9 +15,9 @@ import { QUORUM_TIMEOUT_MS } from "./raft-voters.ts";
 export function deleteAclsHandler(
   deps: AclAdminDependencies,
 ): TypedApiHandler<typeof APIS.deleteAcls.request, typeof APIS.deleteAcls.response> {
-  return handlerFor(APIS.deleteAcls, ON_CONTROLLER, (request, { access }) =>
+  return handlerFor(APIS.deleteAcls, ON_CONTROLLER, (request, context) =>
     deps.hasAuthorizer
-      ? deps.metadata.execute(DELETE_ACLS, request, QUORUM_TIMEOUT_MS, access)
+      ? deps.metadata.execute(DELETE_ACLS, request, QUORUM_TIMEOUT_MS, context)
       : DELETE_ACLS.errorResponse(request, null, SECURITY_DISABLED),
   );
 }

@@ -9,8 +9,8 @@ import { ON_CONTROLLER } from "../authorization.ts";
 export function alterConfigsHandler(dependencies: {
   readonly configAdmin: Pick<ConfigAdmin, "replace">;
 }): TypedApiHandler<typeof APIS.alterConfigs.request, typeof APIS.alterConfigs.response> {
-  return handlerFor(APIS.alterConfigs, ON_CONTROLLER, async (request, { access }) => ({
+  return handlerFor(APIS.alterConfigs, ON_CONTROLLER, async (request, context) => ({
     throttleTimeMs: 0,
-    responses: await dependencies.configAdmin.replace(request, access),
+    responses: await dependencies.configAdmin.replace(request, context),
   }));
 }

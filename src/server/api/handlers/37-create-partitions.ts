@@ -14,7 +14,7 @@ export function createPartitionsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.createPartitions.request, typeof APIS.createPartitions.response> {
   const { metadata } = dependencies;
-  return handlerFor(APIS.createPartitions, ON_CONTROLLER, (request, { access }) =>
-    metadata.execute(CREATE_PARTITIONS, request, request.timeoutMs, access),
+  return handlerFor(APIS.createPartitions, ON_CONTROLLER, (request, context) =>
+    metadata.execute(CREATE_PARTITIONS, request, request.timeoutMs, context),
   );
 }

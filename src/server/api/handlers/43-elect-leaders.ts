@@ -11,9 +11,10 @@ import { ON_CONTROLLER } from "../authorization.ts";
 export function electLeadersHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.electLeaders.request, typeof APIS.electLeaders.response> {
-  return handlerFor(APIS.electLeaders, ON_CONTROLLER, async (request, { apiVersion, access }) => {
+  return handlerFor(APIS.electLeaders, ON_CONTROLLER, async (request, context) => {
+    const { apiVersion } = context;
     const { metadata } = dependencies;
-    const response = await metadata.execute(ELECT_LEADERS, request, request.timeoutMs, access);
+    const response = await metadata.execute(ELECT_LEADERS, request, request.timeoutMs, context);
     // Version 0 has no top-level error code. Every partition carries the error too.
     return apiVersion === 0 ? { ...response, errorCode: 0 } : response;
   });

@@ -12,8 +12,8 @@ export function incrementalAlterConfigsHandler(dependencies: {
   typeof APIS.incrementalAlterConfigs.request,
   typeof APIS.incrementalAlterConfigs.response
 > {
-  return handlerFor(APIS.incrementalAlterConfigs, ON_CONTROLLER, async (request, { access }) => ({
+  return handlerFor(APIS.incrementalAlterConfigs, ON_CONTROLLER, async (request, context) => ({
     throttleTimeMs: 0,
-    responses: await dependencies.configAdmin.alterIncrementally(request, access),
+    responses: await dependencies.configAdmin.alterIncrementally(request, context),
   }));
 }

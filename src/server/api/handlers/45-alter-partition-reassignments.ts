@@ -15,7 +15,7 @@ export function alterPartitionReassignmentsHandler({
   typeof APIS.alterPartitionReassignments.request,
   typeof APIS.alterPartitionReassignments.response
 > {
-  return handlerFor(APIS.alterPartitionReassignments, ON_CONTROLLER, (request, { access }) =>
-    metadata.execute(ALTER_PARTITION_REASSIGNMENTS, request, request.timeoutMs, access),
+  return handlerFor(APIS.alterPartitionReassignments, ON_CONTROLLER, (request, context) =>
+    metadata.execute(ALTER_PARTITION_REASSIGNMENTS, request, request.timeoutMs, context),
   );
 }

@@ -15,7 +15,7 @@ export function listPartitionReassignmentsHandler({
   typeof APIS.listPartitionReassignments.request,
   typeof APIS.listPartitionReassignments.response
 > {
-  return handlerFor(APIS.listPartitionReassignments, ON_CONTROLLER, (request, { access }) =>
-    metadata.execute(LIST_PARTITION_REASSIGNMENTS, request, request.timeoutMs, access),
+  return handlerFor(APIS.listPartitionReassignments, ON_CONTROLLER, (request, context) =>
+    metadata.execute(LIST_PARTITION_REASSIGNMENTS, request, request.timeoutMs, context),
   );
 }

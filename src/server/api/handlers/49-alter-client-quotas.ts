@@ -15,7 +15,7 @@ export function alterClientQuotasHandler({
 }: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.alterClientQuotas.request, typeof APIS.alterClientQuotas.response> {
-  return handlerFor(APIS.alterClientQuotas, ON_CONTROLLER, (request, { access }) =>
-    metadata.execute(ALTER_CLIENT_QUOTAS, request, TIMEOUT_MS, access),
+  return handlerFor(APIS.alterClientQuotas, ON_CONTROLLER, (request, context) =>
+    metadata.execute(ALTER_CLIENT_QUOTAS, request, TIMEOUT_MS, context),
   );
 }

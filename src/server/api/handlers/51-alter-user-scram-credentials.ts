@@ -13,7 +13,7 @@ const TIMEOUT_MS = 30_000;
 export function alterUserScramCredentialsHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): ApiHandler {
-  return handlerFor(APIS.alterUserScramCredentials, ON_CONTROLLER, (request, { access }) =>
-    dependencies.metadata.execute(ALTER_USER_SCRAM_CREDENTIALS, request, TIMEOUT_MS, access),
+  return handlerFor(APIS.alterUserScramCredentials, ON_CONTROLLER, (request, context) =>
+    dependencies.metadata.execute(ALTER_USER_SCRAM_CREDENTIALS, request, TIMEOUT_MS, context),
   );
 }

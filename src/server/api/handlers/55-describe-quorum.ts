@@ -27,12 +27,13 @@ export function describeQuorumHandler({
 }: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.describeQuorum.request, typeof APIS.describeQuorum.response> {
-  return handlerFor(APIS.describeQuorum, ON_CONTROLLER, async (request, { apiVersion, access }) => {
+  return handlerFor(APIS.describeQuorum, ON_CONTROLLER, async (request, context) => {
+    const { apiVersion } = context;
     if (!isForMetadataPartition(request)) {
       const none = { errorCode: errorCode("NONE"), errorMessage: null };
       return { ...none, topics: unknownPartitions(request), nodes: [] };
     }
-    const response = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS, access);
+    const response = await metadata.execute(DESCRIBE_QUORUM, request, QUORUM_TIMEOUT_MS, context);
     return apiVersion >= FIRST_VERSION_WITH_DIRECTORIES ? response : withoutDirectories(response);
   });
 }

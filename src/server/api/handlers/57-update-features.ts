@@ -24,7 +24,8 @@ const LAST_VERSION_WITH_RESULTS = 1;
 export function updateFeaturesHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.updateFeatures.request, typeof APIS.updateFeatures.response> {
-  return handlerFor(APIS.updateFeatures, ON_CONTROLLER, async (request, { apiVersion, access }) => {
+  return handlerFor(APIS.updateFeatures, ON_CONTROLLER, async (request, context) => {
+    const { apiVersion } = context;
     const { featureUpdates, timeoutMs } = request;
     const command = {
       ...request,
@@ -38,7 +39,7 @@ export function updateFeaturesHandler(dependencies: {
       UPDATE_FEATURES,
       command,
       timeoutMs,
-      access,
+      context,
     );
     if (response.errorCode === errorCode("CLUSTER_AUTHORIZATION_FAILED")) return response;
     if (response.errorCode !== errorCode("NONE")) {

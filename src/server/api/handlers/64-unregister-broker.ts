@@ -12,7 +12,7 @@ export function unregisterBrokerHandler({
 }: {
   readonly metadata: Pick<MetadataManager, "execute">;
 }): TypedApiHandler<typeof APIS.unregisterBroker.request, typeof APIS.unregisterBroker.response> {
-  return handlerFor(APIS.unregisterBroker, ON_CONTROLLER, (request, { access }) =>
-    metadata.execute(UNREGISTER_BROKER, request, QUORUM_TIMEOUT_MS, access),
+  return handlerFor(APIS.unregisterBroker, ON_CONTROLLER, (request, context) =>
+    metadata.execute(UNREGISTER_BROKER, request, QUORUM_TIMEOUT_MS, context),
   );
 }

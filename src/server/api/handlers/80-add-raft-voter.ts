@@ -13,7 +13,7 @@ export function addRaftVoterHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
   readonly clusterId: string;
 }): TypedApiHandler<typeof APIS.addRaftVoter.request, typeof APIS.addRaftVoter.response> {
-  return handlerFor(APIS.addRaftVoter, ON_CONTROLLER, (request, { access }) => {
+  return handlerFor(APIS.addRaftVoter, ON_CONTROLLER, (request, context) => {
     const { voterDirectoryId, listeners, timeoutMs } = request;
     const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
@@ -23,6 +23,6 @@ export function addRaftVoterHandler(dependencies: {
         "The new voter must have a directory id and at least one endpoint",
       );
     }
-    return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs, access);
+    return dependencies.metadata.execute(ADD_RAFT_VOTER, request, timeoutMs, context);
   });
 }

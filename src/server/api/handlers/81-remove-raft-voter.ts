@@ -12,9 +12,9 @@ export function removeRaftVoterHandler(dependencies: {
   readonly metadata: Pick<MetadataManager, "execute">;
   readonly clusterId: string;
 }): TypedApiHandler<typeof APIS.removeRaftVoter.request, typeof APIS.removeRaftVoter.response> {
-  return handlerFor(APIS.removeRaftVoter, ON_CONTROLLER, (request, { access }) => {
+  return handlerFor(APIS.removeRaftVoter, ON_CONTROLLER, (request, context) => {
     const problem = validateVoterRequest(request, dependencies.clusterId);
     if (problem !== null) return problem;
-    return dependencies.metadata.execute(REMOVE_RAFT_VOTER, request, QUORUM_TIMEOUT_MS, access);
+    return dependencies.metadata.execute(REMOVE_RAFT_VOTER, request, QUORUM_TIMEOUT_MS, context);
   });
 }

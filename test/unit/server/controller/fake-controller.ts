@@ -101,7 +101,9 @@ export async function createTopics(
   options: Options,
 ) {
   const request = { ...options, topics: [...topics] };
-  return (await manager.execute(CREATE_TOPICS, request, options.timeoutMs, UNRESTRICTED)).topics;
+  return (
+    await manager.execute(CREATE_TOPICS, request, options.timeoutMs, { access: UNRESTRICTED })
+  ).topics;
 }
 
 export async function deleteTopics(
@@ -110,5 +112,6 @@ export async function deleteTopics(
   { timeoutMs }: Pick<Options, "timeoutMs">,
 ) {
   const request = { topics: [...topics], topicNames: [], timeoutMs };
-  return (await manager.execute(DELETE_TOPICS, request, timeoutMs, UNRESTRICTED)).responses;
+  return (await manager.execute(DELETE_TOPICS, request, timeoutMs, { access: UNRESTRICTED }))
+    .responses;
 }
