@@ -174,13 +174,24 @@ const LIST_OF_ONE =
 export class Requests {
   readonly topicIds = new Map<string, Uuid>();
 
-  /** Sends a request that lists all of `names`. Where it takes a single resource, that is the first. */
+  /** Sends the request that `build` returns. */
   send(
     client: Client,
-    { api, values }: Pick<Usage, "api" | "values">,
+    usage: Pick<Usage, "api" | "values">,
     version: number,
     names: readonly string[],
   ): Promise<Struct> {
+    return client.request(usage.api, version, this.build(usage, version, names));
+  }
+
+  /** Builds a request that lists all of `names`. Where it takes a single resource, that is the first. */
+  build(
+    { api, values }: Pick<Usage, "api" | "values">,
+    version: number,
+    names: readonly string[],
+    /** The names of further lists that get an entry. */
+    filledLists: readonly string[] = [],
+  ): Struct {
     const given = { ...COMMON_VALUES, ...values };
     const structOf = (fields: Fields, name: string): Struct =>
       Object.fromEntries(
@@ -194,7 +205,8 @@ export class Requests {
       name: string,
     ): unknown => {
       if (element !== null) {
-        const listed = LIST_OF_NAMES.test(key) ? names : LIST_OF_ONE.test(key) ? [name] : [];
+        const hasOne = LIST_OF_ONE.test(key) || filledLists.includes(key);
+        const listed = LIST_OF_NAMES.test(key) ? names : hasOne ? [name] : [];
         return listed.map((each) => valueOf("", element, each));
       }
       if (key === "topicId") return this.topicIds.get(name) ?? unknownIdOf(name);
@@ -209,7 +221,7 @@ export class Requests {
       };
       return byKind[kind] ?? 0;
     };
-    return client.request(api, version, structOf(api.request.fields, names[0]!));
+    return structOf(api.request.fields, names[0]!);
   }
 
   /**
