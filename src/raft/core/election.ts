@@ -128,7 +128,9 @@ function blocksElection(state: RaftState, candidate: ReplicaKey, request: VoteRe
 
 export function onVoteResponse(state: RaftState, from: ReplicaKey, response: VoteResponse): void {
   const { role, voters } = state;
-  if (response.epoch !== state.epoch || !voters.has(from)) return;
+  if (response.epoch !== state.epoch) return;
+  restoreFallbackLeader(state, from, response);
+  if (!voters.has(from)) return;
   if (role.kind !== (response.isPreVote ? "prospective" : "candidate")) return;
   if (response.isGranted) {
     role.granted.set(replicaKeyString(from), from);
@@ -142,6 +144,25 @@ export function onVoteResponse(state: RaftState, from: ReplicaKey, response: Vot
   } else {
     checkElectionLost(state, role);
   }
+}
+
+/**
+ * Lets a node that has given up on its leader return to it if the pre-vote fails, once a response
+ * shows that the leader is still in office. A node that has missed its own removal has no other way
+ * back, because the leader sends BeginQuorumEpoch only to voters.
+ */
+function restoreFallbackLeader(
+  state: RaftState,
+  from: ReplicaKey,
+  { leaderId }: VoteResponse,
+): void {
+  const { role, self, voters } = state;
+  if (role.kind !== "prospective" || leaderId !== state.leaderId || leaderId === self.nodeId)
+    return;
+  // Another voter may not have noticed yet that the leader is down, so its response counts only if
+  // the leader got no request.
+  const canLeaderRespond = voters.all.some(({ nodeId }) => nodeId === leaderId);
+  if (from.nodeId === leaderId || !canLeaderRespond) role.fallbackLeaderId = leaderId;
 }
 
 /**

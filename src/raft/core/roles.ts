@@ -28,7 +28,7 @@ interface ElectionRound {
 export interface Prospective extends ElectionRound {
   readonly kind: "prospective";
   /** The leader to follow again if the pre-vote fails. */
-  readonly fallbackLeaderId: number | null;
+  fallbackLeaderId: number | null;
 }
 
 /** The role of a node that has bumped its epoch, voted for itself and is requesting votes. */
