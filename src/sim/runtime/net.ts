@@ -123,6 +123,8 @@ export class SimHost implements Net {
   ): Promise<Listener> {
     assert(address.tls === undefined, "the simulated network has no TLS");
     return new Promise((resolve) => {
+      // A process that is killed at a disk call runs on until the end of that tick.
+      if (this.#isDead) return;
       const port = this.#ports.bind(this, address.port, onConnection);
       this.#bound.add(port);
       resolve({

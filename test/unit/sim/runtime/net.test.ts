@@ -143,4 +143,13 @@ describe("SimNet", () => {
     await listener.close();
     await net.host().listen(address, () => undefined);
   });
+
+  test("does not let a killed process bind a port", async () => {
+    const { net } = world(6);
+    const address = { host: "127.0.0.1", port: 9092 };
+    const killed = net.host();
+    killed.kill();
+    void killed.listen(address, () => undefined);
+    await expect(net.host().listen(address, () => undefined)).resolves.toMatchObject(address);
+  });
 });
