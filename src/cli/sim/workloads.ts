@@ -44,7 +44,7 @@ const QUORUM_WORKLOAD: Workload<QuorumRunResult> = {
     const { nodes } = result.plan;
     const voterCount = nodes.filter(({ isController }) => isController).length;
     return (
-      `${nodes.length} nodes, ${voterCount} voters, ` +
+      `${nodes.length} nodes, ${voterCount} voters, ${result.voterChangeCount} voter changes, ` +
       `${result.eventCount} events, ${Math.round(result.virtualMs / 1000)} s, ` +
       `${faultCountOf(result)} faults, ${result.epochCount} leaders, ${result.commandCount} commands, ` +
       `${result.ackedCount} changes completed, ${result.unknownCount} with unknown outcome, ` +

@@ -7,6 +7,7 @@ import {
 } from "../../protocol/records/batch.ts";
 import { must } from "../../base/assert.ts";
 import { crc32c } from "../../base/crc32c.ts";
+import { CHECKPOINT_FILE } from "../../raft/log/durable-point.ts";
 import {
   parseQuorumState,
   QUORUM_STATE_FILE,
@@ -14,6 +15,7 @@ import {
   type StoredQuorumState,
 } from "../../raft/log/quorum-state.ts";
 import { snapshotIdOf } from "../../raft/log/snapshot-file.ts";
+import { CorruptFileError, decodeOffsetCheckpoint } from "../../storage/format/checkpoint.ts";
 import type { MemoryDisk } from "../runtime/memory-disk.ts";
 
 const BATCH_HEADER_BYTES = 61;
@@ -23,14 +25,15 @@ export interface DurableBatch {
   readonly baseOffset: number;
   readonly endOffset: number;
   readonly leaderEpoch: number;
+  readonly sizeBytes: number;
   /** CRC-32C of the whole batch, including the offset and epoch that the batch's own CRC omits. */
   readonly checksum: number;
 }
 
 /** A view of the part of a node's metadata log that would survive a power loss right now. */
 export class DurableLog {
+  readonly directory: string;
   readonly #durable: MemoryDisk;
-  readonly #directory: string;
   /**
    * Parse cache by segment name: the valid batches, the bytes they were parsed from, and their end
    * position.
@@ -44,12 +47,12 @@ export class DurableLog {
 
   constructor(durable: MemoryDisk, logDirectory: string) {
     this.#durable = durable;
-    this.#directory = `${logDirectory}/__cluster_metadata-0`;
+    this.directory = `${logDirectory}/__cluster_metadata-0`;
   }
 
   /** The durable quorum state, or null if the file is missing or corrupt. */
   state(): StoredQuorumState | null {
-    const bytes = this.#durable.contentOf(`${this.#directory}/${QUORUM_STATE_FILE}`);
+    const bytes = this.#durable.contentOf(`${this.directory}/${QUORUM_STATE_FILE}`);
     if (bytes === null) return null;
     // Cached, because this is called for every message that a node sends.
     if (!this.#knownState.bytes.equals(bytes)) {
@@ -82,8 +85,26 @@ export class DurableLog {
     return Math.max(0, ...ends);
   }
 
+  /** The size of the part of a segment that lies below the checkpointed recovery point. */
+  checkpointedBytes(segmentName: string): number {
+    const recoveryPoint = this.#recoveryPoint();
+    return this.#batchesOf(segmentName)
+      .filter(({ endOffset }) => endOffset <= recoveryPoint)
+      .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+  }
+
+  #recoveryPoint(): number {
+    const bytes = this.#durable.contentOf(`${this.directory}/${CHECKPOINT_FILE}`);
+    try {
+      return bytes === null ? 0 : (decodeOffsetCheckpoint(bytes)[0]?.offset ?? 0);
+    } catch (error) {
+      if (error instanceof CorruptFileError) return 0;
+      throw error;
+    }
+  }
+
   #names(): readonly string[] {
-    return this.#durable.namesIn(this.#directory);
+    return this.#durable.namesIn(this.directory);
   }
 
   /** The batches of each segment, in segment order. */
@@ -94,7 +115,7 @@ export class DurableLog {
 
   #batchesOf(name: string): readonly DurableBatch[] {
     const bytes = must(
-      this.#durable.contentOf(`${this.#directory}/${name}`),
+      this.#durable.contentOf(`${this.directory}/${name}`),
       "a listed segment exists",
     );
     const known = this.#known.get(name);
@@ -110,6 +131,7 @@ export class DurableLog {
         baseOffset: batchBaseOffset(bytes, position),
         endOffset: batchNextOffset(bytes, position),
         leaderEpoch: batchLeaderEpoch(bytes, position),
+        sizeBytes,
         checksum: crc32c(bytes.subarray(position, position + sizeBytes)),
       });
       position += sizeBytes;

@@ -40,8 +40,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     schedule.injectDiskFaults(schedule.anyNode(), DISK_FULL, 500 + schedule.below(4_000)),
   "bit flip": (schedule) => schedule.flipBit(schedule.anyNode()),
   "clock jump": (schedule) => schedule.jumpClock(schedule.anyNode()),
-  "wiped disk": (schedule) => schedule.wipe(),
-  "corrupt vote file": (schedule) => schedule.corruptVoteFile(),
 };
 
 /** Disk fault rules for a full disk: creating and writing files fail with ENOSPC. */
@@ -68,8 +66,6 @@ export interface FaultOptions {
   readonly faultyMs?: number;
   /** The longest time between two faults. Default: 4 seconds. */
   readonly maxGapMs?: number;
-  /** Whether one controller may lose its disk permanently. */
-  readonly mayWipe: boolean;
 }
 
 /** Faults continue for at least this long, and until the workload has done enough. */
@@ -92,7 +88,6 @@ export class FaultSchedule {
   readonly #random: Random;
   /** Faults that have not been undone yet. */
   readonly #pending = new Set<Promise<void>>();
-  #lostVoters = 0;
 
   constructor(world: ClusterWorld, options: FaultOptions, random: Random) {
     this.world = world;
@@ -155,7 +150,6 @@ export class FaultSchedule {
     for (const node of nodes) {
       node.process?.faults.setRules([]);
       node.process?.gate.open();
-      if (this.world.corruptedNodes.delete(node.id)) node.wipe();
       this.world.start(node);
     }
     result.logEvent("all faults are repaired");
@@ -381,39 +375,6 @@ export class FaultSchedule {
     return Promise.resolve();
   }
 
-  /**
-   * Replaces a node's disk with an empty one. At most one voter per run loses its state, so that
-   * committed metadata survives on the others.
-   */
-  async wipe(): Promise<void> {
-    const node = this.anyNode();
-    if (node.options.isController && !this.#mayLoseVoter()) return;
-    this.#logTarget(node);
-    node.wipe();
-    await this.world.sleep(this.below(5_000));
-    this.world.start(node);
-  }
-
-  /**
-   * Corrupts a controller's quorum-state file while it is powered off. The node must not vote again
-   * until its disk is wiped (invariant `no-vote-without-state`).
-   */
-  async corruptVoteFile(): Promise<void> {
-    const { controllers } = this.world;
-    const node = must(
-      controllers[this.below(controllers.length)],
-      "the index selects a controller",
-    );
-    if (!this.#mayLoseVoter()) return;
-    this.#logTarget(node);
-    node.powerOff();
-    const isCorrupted = node.corruptVoteFile(this.below(1_000));
-    if (isCorrupted) this.world.corruptedNodes.add(node.id);
-    this.world.start(node);
-    await this.world.sleep(3_000 + this.below(5_000));
-    this.world.start(node);
-  }
-
   #inject(name: string): void {
     this.world.result.logEvent(name);
     this.world.trace.add("fault", name);
@@ -421,12 +382,6 @@ export class FaultSchedule {
     const undone = must(this.#options.faults[name], "the fault name is known")(this);
     this.#pending.add(undone);
     void undone.then(() => this.#pending.delete(undone));
-  }
-
-  #mayLoseVoter(): boolean {
-    if (!this.#options.mayWipe || this.#lostVoters > 0) return false;
-    this.#lostVoters += 1;
-    return true;
   }
 
   #partitionInto(groups: readonly (readonly string[])[], forMs?: number): Promise<void> {

@@ -87,6 +87,8 @@ export interface NodeProcess {
 export class ClusterNode {
   readonly options: ClusterNodeOptions;
   readonly #dependencies: ClusterNodeDependencies;
+  /** The config with which the next process starts. */
+  config: BrokerConfig;
   disk: SimDisk;
   durableLog: DurableLog;
   process: NodeProcess | null = null;
@@ -100,11 +102,8 @@ export class ClusterNode {
    * shutdown.
    */
   cleanStarts: boolean[] = [];
-  /**
-   * Whether the quorum-state file was corrupted. The node must never vote with this disk again
-   * (invariant `no-vote-without-state`).
-   */
-  hasCorruptVoteFile = false;
+  /** Whether the last process refused to start on this disk, whose files were corrupted on purpose. */
+  refusesToStart = false;
   /** Number of times the disk was wiped, losing the node's votes and acknowledged writes. */
   wipeCount = 0;
   wallOffsetMs = 0;
@@ -113,6 +112,7 @@ export class ClusterNode {
   constructor(dependencies: ClusterNodeDependencies, options: ClusterNodeOptions) {
     this.#dependencies = dependencies;
     this.options = options;
+    this.config = options.config;
     this.disk = this.#newDisk();
     this.durableLog = new DurableLog(this.disk.durable, options.logDirectory);
   }
@@ -158,27 +158,23 @@ export class ClusterNode {
       trace,
     );
     try {
-      process.broker = await createBroker(
-        wrapPorts?.(tracedPorts) ?? tracedPorts,
-        this.options.config,
-        {
-          ...watcher.interceptionOf(this),
-          testHooks: {
-            watchRaft: (raft) => {
-              process.raft = raft;
-              return watcher.watchRaft(this, raft);
-            },
-            watchReplicas: (replicas) => {
-              process.replicas = replicas;
-            },
+      process.broker = await createBroker(wrapPorts?.(tracedPorts) ?? tracedPorts, this.config, {
+        ...watcher.interceptionOf(this),
+        testHooks: {
+          watchRaft: (raft) => {
+            process.raft = raft;
+            return watcher.watchRaft(this, raft);
           },
-          onMetadataLost: (error) => {
-            if (this.process !== process) return;
-            watcher.onLog(this, "fatal", { error }, "Exiting because the metadata log is lost");
-            this.kill();
+          watchReplicas: (replicas) => {
+            process.replicas = replicas;
           },
         },
-      );
+        onMetadataLost: (error) => {
+          if (this.process !== process) return;
+          watcher.onLog(this, "fatal", { error }, "Exiting because the metadata log is lost");
+          this.kill();
+        },
+      });
       await process.broker.start();
       process.isStarted = true;
       trace.add("started", name);
@@ -250,30 +246,13 @@ export class ClusterNode {
     if (this.process === process) this.#end("kill");
   }
 
-  /**
-   * Flips one bit, selected by `chance`, in the quorum-state file. The node must be powered off.
-   * Returns false if the file does not exist yet.
-   */
-  corruptVoteFile(chance: number): boolean {
-    const { durable: durableLog } = this.disk;
-    const path = `${this.options.logDirectory}/__cluster_metadata-0/quorum-state`;
-    const bytes = durableLog.files().get(path);
-    if (bytes === undefined || bytes.length === 0) return false;
-    const corrupted = Buffer.from(bytes);
-    const at = chance % corrupted.length;
-    corrupted[at] = (corrupted[at] ?? 0) ^ (1 << (chance % 7));
-    void durableLog.openNow(path).writev([corrupted], 0);
-    this.hasCorruptVoteFile = true;
-    return true;
-  }
-
   /** Kills the process and replaces the disk with an empty one. The node keeps only its id. */
   wipe(): void {
     this.kill();
     this.#dependencies.trace.add("wipe", this.machine);
     this.wipeCount += 1;
     this.directoryId = null;
-    this.hasCorruptVoteFile = false;
+    this.refusesToStart = false;
     this.disk = this.#newDisk();
     this.durableLog = new DurableLog(this.disk.durable, this.options.logDirectory);
   }

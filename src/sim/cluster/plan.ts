@@ -1,4 +1,5 @@
 import { BUILT_IN_CONFIG, resolveConfig } from "../../server/config/config.ts";
+import type { BrokerConfig } from "../../server/config/keys.ts";
 import {
   type ClientConfig,
   type ClientTopic,
@@ -28,6 +29,11 @@ export interface PlannedTopic extends ClientTopic {
 export interface ClusterPlan {
   /** The nodes to start. A cluster of one has no controller listener. */
   readonly nodes: readonly PlannedNode[];
+  /**
+   * Whether the first controller creates the quorum alone, and the other nodes find it through
+   * controller.quorum.bootstrap.servers (KIP-853). The workload must add the other voters.
+   */
+  readonly isQuorumDynamic: boolean;
   /** Broker config for every node, in addition to its id, roles and listeners. */
   readonly config: Readonly<Record<string, string>>;
   /** Whether each node has a second log directory on its own disk, which holds only partitions. */
@@ -62,6 +68,7 @@ export interface ClusterPlan {
 
 export const DEFAULT_PLAN: ClusterPlan = {
   nodes: [1, 2, 3].map((nodeId) => ({ nodeId, isBroker: true, isController: true })),
+  isQuorumDynamic: false,
   config: {},
   hasSecondDisk: false,
   topics: [],
@@ -129,14 +136,17 @@ export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNode
   };
 }
 
+/** The config of a dynamic quorum's first controller, once other controllers have joined it. */
+export function grownQuorumConfigOf(plan: ClusterPlan, node: PlannedNode): BrokerConfig {
+  const config = { ...plan.config, ...bootstrapConfig(controllerIdsOf(plan)) };
+  return nodeOptionsOf({ ...plan, config }, node).config;
+}
+
 function quorumConfig(
-  { nodes }: ClusterPlan,
+  plan: ClusterPlan,
   { nodeId, isBroker, isController }: PlannedNode,
   clientListener: string,
 ): Record<string, string> {
-  const voters = nodes
-    .filter((node) => node.isController)
-    .map(({ nodeId: id }) => `${id}@n${id}:${PEER_PORT}`);
   const roles = [...(isBroker ? ["broker"] : []), ...(isController ? ["controller"] : [])];
   return {
     "process.roles": roles.join(","),
@@ -147,7 +157,21 @@ function quorumConfig(
     ...(!isController && { "holdfast.peer.listener": `n${nodeId}:${PEER_PORT}` }),
     "controller.listener.names": "CONTROLLER",
     "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-    "controller.quorum.voters": voters.join(","),
+    ...discoveryConfig(plan, nodeId),
     "holdfast.cluster.id": CLUSTER_ID,
   };
+}
+
+function discoveryConfig(plan: ClusterPlan, nodeId: number): Record<string, string> {
+  const ids = controllerIdsOf(plan);
+  if (plan.isQuorumDynamic) return bootstrapConfig(nodeId === ids[0] ? [nodeId] : ids);
+  return { "controller.quorum.voters": ids.map((id) => `${id}@n${id}:${PEER_PORT}`).join() };
+}
+
+function bootstrapConfig(ids: readonly number[]): Record<string, string> {
+  return { "controller.quorum.bootstrap.servers": ids.map((id) => `n${id}:${PEER_PORT}`).join() };
+}
+
+function controllerIdsOf({ nodes }: ClusterPlan): number[] {
+  return nodes.filter(({ isController }) => isController).map(({ nodeId }) => nodeId);
 }

@@ -1,5 +1,5 @@
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
-import { type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
+import type { ReplicaKey } from "../../raft/core/voters.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { RaftClient, RaftListener, SnapshotPart } from "../../raft/raft-client.ts";
 import { ImageBuilder } from "../../server/metadata/image-builder.ts";
@@ -7,6 +7,7 @@ import { EMPTY_IMAGE, type MetadataImage } from "../../server/metadata/image.ts"
 import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode, NodeProcess } from "./node.ts";
 import type { ReferenceLog } from "./reference-log.ts";
+import type { VoterHistory } from "./voter-history.ts";
 import type { WireChecks } from "./wire-checks.ts";
 
 /**
@@ -27,7 +28,8 @@ interface State {
 /** The Raft state of one process at its last check. */
 interface Observation {
   readonly state: State;
-  /** When the process entered its current role and epoch, or last resumed from a pause. */
+  readonly voters: readonly ReplicaKey[];
+  /** When the process got its current role, epoch and voters, or last resumed from a pause. */
   readonly sinceMs: number;
   readonly atMs: number;
 }
@@ -37,8 +39,7 @@ interface Dependencies {
   readonly wire: WireChecks;
   readonly reference: ReferenceLog;
   readonly nowMs: () => number;
-  /** The number of configured voters. All of them must take part in bootstrapping the quorum. */
-  readonly voterCount: number;
+  readonly voters: VoterHistory;
 }
 
 /**
@@ -57,7 +58,8 @@ export class RaftChecks {
 
   /** Wraps a node's Raft client to check its snapshots, committed batches and leader changes. */
   watch(node: ClusterNode, raft: RaftClient): RaftClient {
-    const { result, reference } = this.#dependencies;
+    const { result, reference, voters } = this.#dependencies;
+    voters.onOpened(node.id, raft.quorum.voters);
     return {
       get leader() {
         return raft.leader;
@@ -73,7 +75,12 @@ export class RaftChecks {
       },
       start: (listener) => raft.start(this.#listener(node, raft, listener)),
       append: (leaderEpoch, values) => raft.append(leaderEpoch, values),
-      changeVoters: (change) => raft.changeVoters(change),
+      changeVoters: (change) => {
+        const before = raft.quorum;
+        const append = raft.changeVoters(change);
+        voters.onAppended(before, change);
+        return append;
+      },
       createSnapshot: (endOffset, timestampMs, records) => {
         const values = [...records];
         const expected = reference.imageAt(endOffset);
@@ -212,29 +219,29 @@ export class RaftChecks {
     const now = { highWatermark, nextOffset, epoch, isLeader };
     // With the state unchanged, only the time-based invariants can fail, and checking those
     // occasionally is enough.
-    if (before && isSame(before.state, now) && nowMs() - before.atMs < CHECK_INTERVAL_MS) return;
-    const sinceMs = this.#sinceMs(process, before, now);
-    this.#observations.set(process, { state: now, sinceMs, atMs: nowMs() });
+    const isUnchanged = before !== undefined && isSame(before.state, now);
+    if (isUnchanged && nowMs() - before.atMs < CHECK_INTERVAL_MS) return;
+    const { voters } = isUnchanged ? before : raft.quorum;
+    const sinceMs = before?.voters === voters ? this.#sinceMs(process, before, now) : nowMs();
+    const observation = { state: now, voters, sinceMs, atMs: nowMs() };
+    this.#observations.set(process, observation);
     result.check(
       "no-committed-metadata-truncation",
       nextOffset >= highWatermark,
       () =>
         `The log end offset ${nextOffset} of node ${node.id} is below its high watermark ${highWatermark}`,
     );
-    if (before === undefined) {
-      this.#checkVoters(node, raft);
-      return;
-    }
+    this.#checkVoters(node, observation);
+    if (before === undefined) return;
     this.#compare(node, process, before.state, now);
     if (!isLeader) return;
-    if (!before.state.isLeader || epoch !== before.state.epoch)
-      wire.onLeader(node.machine, node.id, epoch);
-    if (!process.gate.isClosed) this.#checkQuorumContact(node, process, sinceMs);
+    if (!before.state.isLeader || epoch !== before.state.epoch) wire.onElected(node, epoch, voters);
+    this.#checkQuorumContact(node, process, observation);
   }
 
-  #sinceMs({ gate }: NodeProcess, before: Observation | undefined, now: State): number {
+  #sinceMs({ gate }: NodeProcess, before: Observation, now: State): number {
     const isUnchanged =
-      before?.state.isLeader === now.isLeader && before.state.epoch === now.epoch && !gate.isClosed;
+      before.state.isLeader === now.isLeader && before.state.epoch === now.epoch && !gate.isClosed;
     return isUnchanged ? before.sinceMs : this.#dependencies.nowMs();
   }
 
@@ -265,39 +272,25 @@ export class RaftChecks {
     );
   }
 
-  /** Checks that all nodes have the same, complete voter set. No workload changes the voters. */
-  #checkVoters(node: ClusterNode, raft: RaftClient): void {
-    const { result, wire } = this.#dependencies;
-    const { voters } = raft.quorum;
-    if (voters.length === 0) return;
-    wire.voters ??= voters;
-    const textOf = (keys: readonly ReplicaKey[]): string =>
-      keys.map(replicaKeyString).sort().join();
-    const [known, actual] = [textOf(wire.voters), textOf(voters)];
-    result.check(
-      "single-voter-change",
-      known === actual,
-      () => `Node ${node.id} has the voters ${actual}, expected ${known}`,
-    );
-    result.check(
-      "quorum-bootstrap",
-      voters.length === this.#dependencies.voterCount,
-      () => `The quorum was bootstrapped with only the voters ${actual}`,
-    );
-    result.check(
-      "quorum-bootstrap",
-      known === actual,
-      () => `Node ${node.id} belongs to the quorum ${actual}, expected ${known}`,
-    );
+  #checkVoters(node: ClusterNode, { state, voters }: Observation): void {
+    const { highWatermark, nextOffset } = state;
+    const committedEnd = Math.min(highWatermark, this.#dependencies.reference.endOffset);
+    if (nextOffset === 0 || nextOffset > committedEnd) return;
+    this.#dependencies.voters.checkAt(node.id, nextOffset, voters);
   }
 
-  #checkQuorumContact(node: ClusterNode, process: NodeProcess, sinceMs: number): void {
+  #checkQuorumContact(
+    node: ClusterNode,
+    process: NodeProcess,
+    { voters, sinceMs }: Observation,
+  ): void {
+    if (process.gate.isClosed) return;
     const { result, wire, nowMs } = this.#dependencies;
-    const lastFetchMs = wire.lastFetchAtMs.get(process) ?? new Map<number, number>();
-    const others = (wire.voters ?? []).filter(({ nodeId }) => nodeId !== node.id);
-    const times = others.map(({ nodeId }) => lastFetchMs.get(nodeId) ?? 0).sort((a, b) => b - a);
-    const needed = Math.floor((others.length + 1) / 2);
-    const lastMs = Math.max(sinceMs, times[needed - 1] ?? nowMs());
+    const lastFetchMs = wire.lastFetchAtMs.get(process);
+    const times = voters
+      .map(({ nodeId }) => (nodeId === node.id ? nowMs() : (lastFetchMs?.get(nodeId) ?? 0)))
+      .sort((a, b) => b - a);
+    const lastMs = Math.max(sinceMs, times[Math.floor(voters.length / 2)] ?? 0);
     result.check(
       "pre-vote-and-check-quorum",
       nowMs() - lastMs < MAX_WITHOUT_MAJORITY_MS,

@@ -1,13 +1,16 @@
 import { ZERO_UUID } from "../../base/ids.ts";
 import type { Rpc, RpcService, RpcStream, RpcStreamListener } from "../../base/rpc.ts";
 import { type Hello, checkHello } from "../../rpc/hello.ts";
-import { isSameReplica, type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
+import { type ReplicaKey, replicaKeyString } from "../../raft/core/voters.ts";
 import { RAFT_SERVICE } from "../../raft/transport/peer-transport.ts";
 import { decodeRaftMessage } from "../../raft/transport/raft-codec.ts";
 import type { RaftMessage } from "../../raft/transport/transport.ts";
 import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode, NodeProcess } from "./node.ts";
+import { CLUSTER_ID } from "./plan.ts";
+import type { VoterHistory } from "./voter-history.ts";
 
+type Fetch = Extract<RaftMessage, { kind: "fetch" }>;
 type Vote = Extract<RaftMessage, { kind: "vote" }>;
 
 /**
@@ -16,9 +19,13 @@ type Vote = Extract<RaftMessage, { kind: "vote" }>;
  */
 export class WireChecks {
   readonly #result: CheckResult;
-  readonly #clusterId: string;
-  /** The voters that the quorum was bootstrapped with, or null until a node reports them. */
-  voters: readonly ReplicaKey[] | null = null;
+  readonly #voters: VoterHistory;
+  /** See `ClusterWorld.corruptedNodes`. */
+  readonly #corruptedNodes: ReadonlySet<number>;
+  /** The replicas that have lost their quorum-state file, and must never vote again. */
+  readonly #withoutVoteFile = new Set<string>();
+  /** For each replica, the end of the committed records that it has reported as fsynced. */
+  readonly #ackedOffsets = new Map<string, number>();
   /** The leader id of each epoch. */
   readonly #leaders = new Map<number, number>();
   /** The candidate that each replica voted for, keyed by "replica/epoch". */
@@ -30,9 +37,15 @@ export class WireChecks {
   readonly lastFetchAtMs = new WeakMap<NodeProcess, Map<number, number>>();
   readonly #nowMs: () => number;
 
-  constructor(result: CheckResult, clusterId: string, nowMs: () => number) {
+  constructor(
+    result: CheckResult,
+    voters: VoterHistory,
+    corruptedNodes: ReadonlySet<number>,
+    nowMs: () => number,
+  ) {
     this.#result = result;
-    this.#clusterId = clusterId;
+    this.#voters = voters;
+    this.#corruptedNodes = corruptedNodes;
     this.#nowMs = nowMs;
   }
 
@@ -112,9 +125,24 @@ export class WireChecks {
     return this.#leaders.size;
   }
 
-  isVoter({ id, directoryId }: ClusterNode): boolean {
-    if (directoryId === null) return false;
-    return this.voters?.some((voter) => isSameReplica(voter, { nodeId: id, directoryId })) ?? false;
+  /** Checks that a new leader has the votes of a majority of the voters in its log. */
+  onElected(node: ClusterNode, epoch: number, voters: readonly ReplicaKey[]): void {
+    this.onLeader(node.machine, node.id, epoch);
+    const granted = voters.filter(
+      (voter) =>
+        voter.nodeId === node.id ||
+        this.#votes.get(`${replicaKeyString(voter)}/${epoch}`) === node.id,
+    );
+    this.#result.check(
+      "election-safety",
+      granted.length > voters.length / 2,
+      () => `Node ${node.id} leads epoch ${epoch} with ${granted.length} of ${voters.length} votes`,
+    );
+  }
+
+  /** Records that the quorum-state file of a stopped node is missing or corrupt. */
+  onVoteFileLost(node: ClusterNode): void {
+    this.#withoutVoteFile.add(replicaKeyString(replicaOf(node)));
   }
 
   #tapListener(
@@ -136,7 +164,7 @@ export class WireChecks {
 
   #helloOf(bytes: Buffer): Hello | null {
     const anonymous = { nodeId: -1, directoryId: ZERO_UUID, brokerEpoch: null, address: null };
-    const result = checkHello(bytes, { ...anonymous, clusterId: this.#clusterId });
+    const result = checkHello(bytes, { ...anonymous, clusterId: CLUSTER_ID });
     return result.kind === "peer" ? result.hello : null;
   }
 
@@ -158,13 +186,13 @@ export class WireChecks {
 
   #onSent(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
     if (!("epoch" in message) || node.directoryId === null) return;
-    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId });
+    const key = replicaKeyString(replicaOf(node));
     const { epoch } = message;
     const state = node.durableLog.state();
     const durable = state?.leaderEpoch ?? 0;
     this.#result.check(
       "epoch-monotonic",
-      durable >= epoch,
+      durable >= epoch || (state === null && this.#corruptedNodes.has(node.id)),
       () =>
         `Replica ${key} sent ${message.kind} in epoch ${epoch}, but its durable epoch is ${durable}`,
     );
@@ -185,18 +213,18 @@ export class WireChecks {
   }
 
   #onRole(node: ClusterNode, process: NodeProcess, to: number, message: RaftMessage): void {
-    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
+    const key = replicaKeyString(replicaOf(node));
     switch (message.kind) {
       case "beginQuorumEpoch":
         this.onLeader(`node ${node.id}`, node.id, message.epoch);
         this.#result.check(
           "observers-never-vote",
-          this.isVoter(node),
+          this.#voters.wasEverVoter(replicaOf(node)),
           () => `Observer ${key} is the leader of epoch ${message.epoch}`,
         );
         break;
       case "fetch":
-        this.#onFetchSent(node, message.fetchOffset);
+        this.#onFetchSent(node, key, message);
         break;
       case "vote":
         if (!message.isPreVote) this.#onCandidacy(node, process, message);
@@ -211,22 +239,24 @@ export class WireChecks {
     }
   }
 
-  #onFetchSent(node: ClusterNode, fetchOffset: number): void {
+  #onFetchSent(node: ClusterNode, key: string, { fetchOffset, highWatermark }: Fetch): void {
+    const ackedOffset = Math.min(fetchOffset, highWatermark);
+    this.#ackedOffsets.set(key, Math.max(ackedOffset, this.#ackedOffsets.get(key) ?? 0));
     const synced = node.durableLog.endOffset();
     this.#result.check(
       "majority-fsynced",
-      synced >= fetchOffset,
+      synced >= fetchOffset || this.#corruptedNodes.has(node.id),
       () =>
         `Node ${node.id} fetched at offset ${fetchOffset}, but has fsynced only up to ${synced}`,
     );
   }
 
   #onCandidacy(node: ClusterNode, process: NodeProcess, { epoch }: Vote): void {
-    const key = replicaKeyString({ nodeId: node.id, directoryId: node.directoryId ?? ZERO_UUID });
+    const key = replicaKeyString(replicaOf(node));
     const vote = `${key}/${epoch}`;
     if (!this.#votes.has(vote)) {
       const granted = this.#preVotes.get(process)?.size ?? 0;
-      const needed = Math.floor((this.voters?.length ?? 0) / 2);
+      const needed = Math.floor((process.raft?.quorum.voters.length ?? 0) / 2);
       this.#result.check(
         "pre-vote-and-check-quorum",
         granted >= needed,
@@ -246,14 +276,10 @@ export class WireChecks {
     const { key, epoch, candidateId } = vote;
     this.#result.check(
       "observers-never-vote",
-      this.isVoter(node),
+      this.#voters.wasEverVoter(replicaOf(node)),
       () => `Observer ${key} voted in epoch ${epoch}`,
     );
-    this.#result.check(
-      "no-vote-without-state",
-      !node.hasCorruptVoteFile,
-      () => `Replica ${key} voted in epoch ${epoch} although its quorum-state file is corrupt`,
-    );
+    this.#checkHasState(node, key, epoch);
     const name = `${key}/${epoch}`;
     const first = this.#votes.get(name) ?? candidateId;
     this.#result.check(
@@ -266,8 +292,29 @@ export class WireChecks {
     const isDurable = (state?.leaderEpoch ?? 0) > epoch || state?.voted?.nodeId === candidateId;
     this.#result.check(
       "vote-persisted",
-      isDurable,
+      isDurable || (state === null && this.#corruptedNodes.has(node.id)),
       () => `Vote ${name} (replica/epoch) was sent before it was durable`,
     );
   }
+
+  /** Checks that a replica that votes has lost neither its votes nor committed records. */
+  #checkHasState(node: ClusterNode, key: string, epoch: number): void {
+    this.#result.check(
+      "no-vote-without-state",
+      !this.#withoutVoteFile.has(key),
+      () => `Replica ${key} voted in epoch ${epoch} although it has lost its quorum-state file`,
+    );
+    const ackedOffset = this.#ackedOffsets.get(key) ?? 0;
+    const endOffset = node.process?.raft?.nextOffset ?? 0;
+    this.#result.check(
+      "no-vote-without-state",
+      endOffset >= ackedOffset,
+      () =>
+        `Replica ${key} voted in epoch ${epoch} with a log that ends at offset ${endOffset}, but had acknowledged ${ackedOffset}`,
+    );
+  }
+}
+
+function replicaOf({ id, directoryId }: ClusterNode): ReplicaKey {
+  return { nodeId: id, directoryId: directoryId ?? ZERO_UUID };
 }

@@ -1,6 +1,8 @@
 import { InvariantError, must } from "../../base/assert.ts";
 import type { Random } from "../../base/random.ts";
 import type { Rpc } from "../../base/rpc.ts";
+import type { ReplicaKey } from "../../raft/core/voters.ts";
+import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
 import { FollowedPartition } from "../../replica/partition/followed-partition.ts";
 import { Partition } from "../../replica/partition/partition.ts";
@@ -19,9 +21,10 @@ import {
   type Interception,
   type NodeWatcher,
 } from "./node.ts";
-import { CLUSTER_ID, type ClusterPlan, nodeOptionsOf } from "./plan.ts";
+import { type ClusterPlan, nodeOptionsOf } from "./plan.ts";
 import { RaftChecks } from "./raft-checks.ts";
 import { type CommittedRecord, ReferenceLog } from "./reference-log.ts";
+import { VoterHistory } from "./voter-history.ts";
 import { WireChecks } from "./wire-checks.ts";
 
 /** Identifies a partition by topic name and index. */
@@ -70,12 +73,14 @@ export class ClusterWorld implements NodeWatcher {
   readonly rpc: SimRpcNet;
   readonly net: SimNet;
   readonly nodes: readonly ClusterNode[];
-  readonly wire = new WireChecks(this.result, CLUSTER_ID, () => this.clock.nowMs);
+  readonly voters: VoterHistory;
+  readonly wire: WireChecks;
   readonly images: ImageChecks;
   readonly reference: ReferenceLog;
   readonly raft: RaftChecks;
   /**
-   * Ids of the nodes whose files were corrupted on purpose, and which may therefore fail to start.
+   * Ids of the nodes whose metadata files were removed or corrupted on purpose. Such a node may refuse
+   * to start, and its disk does not show what it has fsynced.
    */
   readonly corruptedNodes = new Set<number>();
   /** Set by the workload, if it has one. */
@@ -100,22 +105,19 @@ export class ClusterWorld implements NodeWatcher {
     );
     this.images = new ImageChecks(this.result, this.nodes, plan);
     this.reference = new ReferenceLog({
-      onBatch: (_node, batch) => this.#checkMajority(batch.baseOffset, batch.leaderEpoch),
+      onBatch: (_node, batch) => this.#checkMajority(batch),
       onRecord: (record: CommittedRecord) => this.images.onRecord(record),
       onApplied: (before: MetadataImage, after: MetadataImage) => {
         this.images.onApplied(before, after);
         this.observer.onApplied?.(before, after);
       },
     });
-    const { result, wire, reference } = this;
+    const { result, reference } = this;
     const nowMs = (): number => clock.nowMs;
-    this.raft = new RaftChecks({
-      result,
-      wire,
-      reference,
-      nowMs,
-      voterCount: this.controllers.length,
-    });
+    const voters = new VoterHistory(result, plan.isQuorumDynamic ? 1 : this.controllers.length);
+    this.voters = voters;
+    this.wire = new WireChecks(result, voters, this.corruptedNodes, nowMs);
+    this.raft = new RaftChecks({ result, wire: this.wire, reference, voters, nowMs });
   }
 
   get brokers(): readonly ClusterNode[] {
@@ -256,7 +258,10 @@ export class ClusterWorld implements NodeWatcher {
   onStartFailure(node: ClusterNode, error: unknown): void {
     const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
     this.result.logEvent(`node ${node.id} fails to start: ${text}`);
-    if (this.corruptedNodes.has(node.id)) return;
+    // These are the errors that name a remedy.
+    node.refusesToStart =
+      this.corruptedNodes.has(node.id) && /^(Directory|QuorumState)Error/.test(text);
+    if (node.refusesToStart) return;
     const stack = error instanceof Error ? error.stack : "";
     // A node may legitimately fail to start on a failing disk.
     const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
@@ -281,19 +286,21 @@ export class ClusterWorld implements NodeWatcher {
 
   /**
    * Checks that a committed batch is durable on a majority of voters (invariant
-   * `majority-fsynced`). A wiped voter counts, because it may have had the batch before the wipe.
+   * `majority-fsynced`). A voter that has lost files counts, because it may have had the batch.
    */
-  #checkMajority(baseOffset: number, leaderEpoch: number): void {
-    const voters = this.wire.voters ?? [];
-    const durableCount = this.controllers.filter(({ wipeCount, durableLog }) => {
-      if (wipeCount > 0 || durableLog.snapshotEnd() > baseOffset) return true;
-      return durableLog.holds({ baseOffset, leaderEpoch });
-    }).length;
+  #checkMajority(batch: CommittedBatch): void {
+    const { baseOffset, leaderEpoch } = batch;
+    const isDurableOn = ({ nodeId }: ReplicaKey): boolean => {
+      if (this.corruptedNodes.has(nodeId)) return true;
+      const { durableLog } = this.node(nodeId);
+      return durableLog.snapshotEnd() > baseOffset || durableLog.holds(batch);
+    };
+    const voterSets = this.voters.onCommitted(batch);
     this.result.check(
       "majority-fsynced",
-      durableCount > voters.length / 2,
+      voterSets.some((voters) => voters.filter(isDurableOn).length > voters.length / 2),
       () =>
-        `The batch at offset ${baseOffset} of epoch ${leaderEpoch} is committed but durable on only ${durableCount} voters`,
+        `The batch at offset ${baseOffset} of epoch ${leaderEpoch} is committed but not durable on a majority of the voters`,
     );
   }
 }

@@ -17,14 +17,14 @@ export const RULES = {
     "the metadata log is never truncated below the high watermark",
   "snapshot-matches-log": "a snapshot equals the result of replaying the log up to its offset",
   "leader-loads-no-snapshot": "a leader never loads a snapshot",
-  "single-voter-change": "all nodes use the same, unchanged voter set",
+  "single-voter-change": "the voters change one at a time, and every node uses those of its log",
   "observers-never-vote": "only voters vote, become candidates or lead",
   "pre-vote-and-check-quorum":
     "a candidate has pre-votes from a majority, and a leader stays in contact with a majority",
   "fencing-follows-log":
     "a broker epoch is the offset of its registration, and all nodes fence the same brokers",
   "applied-is-prefix": "a node applies the log from its start, without gaps",
-  "no-vote-without-state": "a node with a corrupt quorum state file does not vote",
+  "no-vote-without-state": "a replica that has lost its votes or committed records does not vote",
   "leader-in-isr": "a leader is in the ISR and unfenced when it is elected",
   "one-leader-per-epoch": "the leader epoch never decreases, and increases with each new leader",
   "isr-join-caught-up": "a replica that joins the ISR is registered and unfenced",

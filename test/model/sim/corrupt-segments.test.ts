@@ -40,7 +40,7 @@ test("the simulator corrupts a segment again before its time index is rebuilt", 
     }
     // The fault corrupts only segments below the checkpointed recovery point.
     await world.sleep(1_000);
-    const schedule = new FirstChoices(world, { faults: {}, mayWipe: false }, random);
+    const schedule = new FirstChoices(world, { faults: {} }, random);
     const fault = corruptSegmentsFault(PARTITION, checks, new TopicAdmin(world, "operator"));
     await Promise.all([fault(schedule), fault(schedule)]);
   });

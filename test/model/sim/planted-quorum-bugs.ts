@@ -40,6 +40,18 @@ export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
       "return { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true }; }\n}",
   },
   {
+    name: "amnesiac-voter: a controller that has kept only meta.properties joins as if it were new",
+    file: "raft/bootstrap/form-quorum.ts",
+    from: 'quorumId !== null || state.kind === "formed"',
+    to: 'state.kind === "formed"',
+  },
+  {
+    name: "amnesiac-voter: a controller votes after losing its segments and their recovery point",
+    file: "raft/bootstrap/form-quorum.ts",
+    from: "(await readCheckpoint(disk, directory)) === null",
+    to: "false",
+  },
+  {
     name: "a voter votes after its disk was wiped",
     file: "raft/core/election.ts",
     from: "isSameReplica(request.voter, state.self);",

@@ -30,8 +30,7 @@ export function dataFaults(
 ): Readonly<Record<string, Fault>> {
   const { admin } = tools;
   return {
-    // The loss of a voter is left to the quorum workload.
-    ...Object.fromEntries(Object.entries(FAULTS).filter(([name]) => !/wiped|vote/.test(name))),
+    ...FAULTS,
     "power loss with a slow disk": (schedule) => schedule.powerOffWithSlowDisk(schedule.anyNode()),
     "power loss with a failing disk": (schedule) =>
       schedule.breakDisk(schedule.anyNode(), (node) => node.powerOff()),

@@ -120,7 +120,7 @@ class DataScenario {
     const opening = OPENING_FAULTS.at((seed - 1) % OPENING_FAULTS.length);
     this.faults = new FaultSchedule(
       world,
-      { ...this.#drawFaults(), opening, mayWipe: false },
+      { ...this.#drawFaults(), opening },
       random.fork("faults"),
     );
   }

@@ -83,7 +83,7 @@ class GroupScenario {
     const { admin, triggers } = this.#cluster;
     this.#tools = { admin, triggers, coverage, ownership: this.#ownership };
     const faults = groupFaults(this.#tools);
-    const options = { faults, faultyMs: FAULTY_MS, maxGapMs: 3_000, mayWipe: false };
+    const options = { faults, faultyMs: FAULTY_MS, maxGapMs: 3_000 };
     this.faults = new FaultSchedule(world, options, random.fork("faults"));
   }
 

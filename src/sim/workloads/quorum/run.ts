@@ -13,13 +13,21 @@ import {
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
-import { FAULTS, FaultSchedule } from "../../cluster/faults.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
-import { type ClusterPlan, DEFAULT_PLAN, type PlannedNode } from "../../cluster/plan.ts";
+import {
+  type ClusterPlan,
+  DEFAULT_PLAN,
+  grownQuorumConfigOf,
+  type PlannedNode,
+} from "../../cluster/plan.ts";
+import { Triggers } from "../../cluster/triggers.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import { AdminClient } from "./admin-client.ts";
 import { AdminHistory } from "./admin-history.ts";
+import { OPENING_FAULTS, quorumFaults } from "./faults.ts";
+import { Operator } from "./operator.ts";
 
 /** Faults continue until this many commands have been committed. */
 const MIN_COMMANDS = 200;
@@ -33,6 +41,7 @@ export interface QuorumRunResult extends WorldRunResult {
   readonly commandCount: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly epochCount: number;
+  readonly voterChangeCount: number;
   readonly ackedCount: number;
   readonly unknownCount: number;
   readonly uncleanStartCount: number;
@@ -46,7 +55,8 @@ export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResu
   const random = new SeededRandom(`quorum-${options.seed}`);
   const plan = planOf(random.fork("plan"));
   const world = createWorld(plan, random, options);
-  const scenario = new QuorumScenario(world, plan, random.fork("scenario"));
+  const opening = OPENING_FAULTS[options.seed % OPENING_FAULTS.length];
+  const scenario = new QuorumScenario(world, plan, opening, random.fork("scenario"));
   const result = await driveWorld(world, random.fork("stalls"), () => scenario.run());
   return {
     ...result,
@@ -55,6 +65,7 @@ export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResu
     commandCount: world.reference.commandCount,
     faults: Object.fromEntries(scenario.faults),
     epochCount: world.wire.epochCount,
+    voterChangeCount: world.voters.changeCount,
     ackedCount: scenario.history.ackedCount,
     unknownCount: scenario.history.unknownCount,
     uncleanStartCount: world.images.uncleanStartCount,
@@ -64,8 +75,6 @@ export async function runQuorumSeed(options: SeedOptions): Promise<QuorumRunResu
 /** The cluster and clients of one run of the quorum workload. Faults are chosen separately. */
 export interface QuorumPlan extends ClusterPlan {
   readonly clientCount: number;
-  /** Whether one controller may lose its disk permanently. */
-  readonly mayWipe: boolean;
 }
 
 /**
@@ -91,15 +100,17 @@ function planOf(random: Random): QuorumPlan {
     ...DEFAULT_PLAN,
     nodes,
     clientCount: 3 + randomBelow(random, 3),
-    config:
-      randomBelow(random, 2) === 0
-        ? {}
-        : {
-            "metadata.log.max.record.bytes.between.snapshots": String(
-              2_000 + randomBelow(random, 20_000),
-            ),
-          },
-    mayWipe: randomBelow(random, 4) === 0,
+    isQuorumDynamic: randomBelow(random, 3) === 0,
+    config: {
+      "controller.quorum.auto.join.enable": String(randomBelow(random, 2) === 0),
+      ...(randomBelow(random, 3) > 0 && {
+        "metadata.log.max.record.bytes.between.snapshots": String(
+          2_000 + randomBelow(random, 20_000),
+        ),
+      }),
+      // A snapshot then takes several chunks, and a new replica passes through old voter sets.
+      ...(randomBelow(random, 2) === 0 && { "controller.quorum.fetch.max.bytes": "2000" }),
+    },
   };
 }
 
@@ -112,17 +123,21 @@ class QuorumScenario {
   readonly #plan: QuorumPlan;
   readonly #random: Random;
   readonly #schedule: FaultSchedule;
+  readonly #operator: Operator;
   readonly history: AdminHistory;
   faultyMs = 0;
   #isOver = false;
 
-  constructor(world: ClusterWorld, plan: QuorumPlan, random: Random) {
+  constructor(world: ClusterWorld, plan: QuorumPlan, opening: string | undefined, random: Random) {
     this.#world = world;
     this.#plan = plan;
     this.#random = random;
+    this.#operator = new Operator(world);
+    const triggers = new Triggers(world.clock);
+    world.observer = { afterEvent: () => triggers.afterEvent() };
     this.#schedule = new FaultSchedule(
       world,
-      { faults: FAULTS, mayWipe: plan.mayWipe },
+      { ...quorumFaults(this.#operator, triggers), opening },
       random.fork("faults"),
     );
     this.history = new AdminHistory(world.result, world.reference);
@@ -135,6 +150,11 @@ class QuorumScenario {
   async run(): Promise<void> {
     const { clock, reference, result } = this.#world;
     await formCluster(this.#world, this.#random);
+    const isComplete = (): boolean => this.#operator.isQuorumComplete;
+    const operator = this.#operator.run(() => this.#isOver && isComplete());
+    await until(this.#world, isComplete, "all controllers to become voters");
+    const first = this.#world.node(1);
+    if (this.#plan.isQuorumDynamic) first.config = grownQuorumConfigOf(this.#plan, first.options);
     await checkMajorityServes(this.#world, this.#schedule.firewallRule());
     const clients = Array.from({ length: this.#plan.clientCount }, (_, index) =>
       this.#client(`c${index}`).run(),
@@ -144,7 +164,8 @@ class QuorumScenario {
     this.faultyMs = clock.nowMs - beganMs;
     await this.#schedule.repairAll();
     this.#isOver = true;
-    await Promise.all(clients);
+    await until(this.#world, isComplete, "all controllers to be voters again");
+    await Promise.all([operator, ...clients]);
     await this.#converge();
     if (!isEnough) {
       result.report(

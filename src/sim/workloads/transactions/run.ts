@@ -107,7 +107,6 @@ class TransactionScenario {
         mix,
         faultyMs: FAULTY_MS,
         maxGapMs: 1_200,
-        mayWipe: false,
       },
       random.fork("faults"),
     );

@@ -1,0 +1,119 @@
+import { type Fault, FAULTS, type FaultOptions, type FaultSchedule } from "../../cluster/faults.ts";
+import type { ClusterNode } from "../../cluster/node.ts";
+import type { Triggers } from "../../cluster/triggers.ts";
+import {
+  corruptFile,
+  corruptVoteFile,
+  type FileFault,
+  removeFiles,
+  removeLog,
+} from "./lost-files.ts";
+import type { Operator } from "./operator.ts";
+
+/** Makes a controller lose files, and leaves it stopped. */
+type Loss = (schedule: FaultSchedule, node: ClusterNode) => Promise<void> | void;
+
+const LOSSES: Readonly<Record<string, Loss>> = {
+  "lost metadata log": stoppedOrRunning(removeLog),
+  "lost metadata files": stoppedOrRunning(removeFiles),
+  "corrupt metadata file": stoppedOrRunning(corruptFile),
+  "corrupt vote file": stoppedOrRunning(corruptVoteFile),
+  "wiped controller": (_schedule, node) => node.wipe(),
+};
+
+/** Each seed opens with the next of these faults, because a pending voter change can rule them out. */
+export const OPENING_FAULTS: readonly string[] = Object.keys(LOSSES);
+
+/** The faults with the most variants, which are drawn three times as often as the others. */
+const FREQUENT = ["voter change interrupted", "lost metadata files", "corrupt metadata file"];
+
+/** The faults of the quorum workload: those of any cluster, voter changes, and lost files. */
+export function quorumFaults(operator: Operator, triggers: Triggers): FaultOptions {
+  const losses = Object.entries(LOSSES).map(([name, loss]): [string, Fault] => [
+    name,
+    (schedule) => loseMetadata(schedule, operator, loss),
+  ]);
+  const faults: Record<string, Fault> = {
+    ...FAULTS,
+    ...Object.fromEntries(losses),
+    "wiped broker": wipeBroker,
+    "voters removed": (schedule) => removeVoters(schedule, operator),
+    "voter change interrupted": (schedule) => interruptVoterChange(schedule, operator, triggers),
+  };
+  return { faults, mix: [...Object.keys(faults), ...FREQUENT, ...FREQUENT] };
+}
+
+/** Removes one or two voters, and adds them again later. */
+async function removeVoters(schedule: FaultSchedule, operator: Operator): Promise<void> {
+  const nodes = schedule.shuffled(schedule.world.controllers).slice(0, 1 + schedule.below(2));
+  await Promise.all(nodes.map((node) => operator.retire(node, 1_000 + schedule.below(8_000))));
+}
+
+/** Removes and adds a voter, and strikes the leader as soon as it has appended either change. */
+async function interruptVoterChange(
+  schedule: FaultSchedule,
+  operator: Operator,
+  triggers: Triggers,
+): Promise<void> {
+  const { controllers, voters } = schedule.world;
+  const forMs = 1_000 + schedule.below(3_000);
+  const retired = operator.retire(schedule.pick(controllers), forMs);
+  if (schedule.below(2) === 0) await retired;
+  const leader = await triggers.when(() => {
+    const { leader: node } = schedule.world;
+    return node?.process?.raft?.quorum.voters.length === voters.committed.length ? null : node;
+  }, forMs);
+  if (leader !== null) {
+    if (schedule.below(2) === 0) await schedule.isolate(leader);
+    else await schedule.reboot(leader, (node) => node.powerOff());
+  }
+  await retired;
+}
+
+/**
+ * Makes one controller lose files, if a majority keeps its data. A loss does harm only if another
+ * node needs the lost records, so a second controller often lags behind, and the leader crashes.
+ */
+async function loseMetadata(
+  schedule: FaultSchedule,
+  operator: Operator,
+  loss: Loss,
+): Promise<void> {
+  const { world } = schedule;
+  const node = schedule.shuffled(world.controllers).find((each) => operator.mayLoseFiles(each));
+  if (node === undefined) return;
+  world.corruptedNodes.add(node.id);
+  if (schedule.below(2) === 0) {
+    const others = world.controllers.filter((each) => each !== node && each !== world.leader);
+    await schedule.isolate(schedule.pick(others), 500 + schedule.below(4_000));
+  }
+  world.result.logEvent(`node ${node.id} loses metadata files`);
+  await loss(schedule, node);
+  operator.restore(node);
+  const { leader } = world;
+  if (leader !== null && schedule.below(2) === 0)
+    await schedule.reboot(leader, () => leader.kill());
+}
+
+function stoppedOrRunning(fault: FileFault): Loss {
+  return async (schedule, node) => {
+    const { world } = schedule;
+    if (node.process?.isStarted === true && schedule.below(3) === 0) {
+      world.result.logEvent("  while it runs");
+      const disk = node.disk.process();
+      // Not awaited, because a power loss would leave its disk calls unsettled.
+      void fault(schedule, node, disk);
+      await world.sleep(1_000 + schedule.below(10_000));
+      node.kill();
+      return;
+    }
+    node.powerOff();
+    await fault(schedule, node, node.disk.durable);
+    if (node.durableLog.state() === null) world.wire.onVoteFileLost(node);
+  };
+}
+
+async function wipeBroker(schedule: FaultSchedule): Promise<void> {
+  const brokers = schedule.world.nodes.filter(({ options }) => !options.isController);
+  if (brokers.length > 0) await schedule.reboot(schedule.pick(brokers), (node) => node.wipe());
+}
