@@ -21,6 +21,7 @@ import { Delivery, logFailedError } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import {
   checkMetadataLog,
+  corruptLogError,
   type MetadataLog,
   type MetadataLogPorts,
   minRecoveryPoint,
@@ -234,7 +235,9 @@ export class RaftDriver implements RaftClient {
       // Stop all writes, so that none from this attempt lands after a retry has begun.
       await metadataLog.durablePoint.stop();
       await metadataLog.log.close();
-      throw error;
+      // Recovery validates only the last segments, so corruption in an older one fails a read.
+      const isCorrupt = error instanceof KafkaError && error.errorName === "CORRUPT_MESSAGE";
+      throw isCorrupt ? corruptLogError(metadataLog.log, error.message, isSingleNode) : error;
     }
   }
 

@@ -134,15 +134,18 @@ export async function checkMetadataLog(
   );
   if (hole !== undefined) await log.removeSegmentsBelow(hole.endOffset, "a snapshot covers them");
   const corruption = findCorruption(log, newest);
-  if (corruption !== null) {
-    throw new DirectoryError(
-      "CORRUPT_METADATA",
-      `The metadata log in ${log.directory} is corrupt below its recovery point (${corruption}). ` +
-        (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
-    );
-  }
+  if (corruption !== null) throw corruptLogError(log, corruption, isSingleNode);
   // Complete a snapshot installation that a crash or a full disk interrupted.
   if (!containsSnapshotEnd(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
+}
+
+/** The error for a metadata log that has lost fsynced records, with the remedy. */
+export function corruptLogError(log: Log, reason: string, isSingleNode: boolean): DirectoryError {
+  return new DirectoryError(
+    "CORRUPT_METADATA",
+    `The metadata log in ${log.directory} is corrupt below its recovery point (${reason}). ` +
+      (isSingleNode ? SINGLE_NODE_REMEDY : MULTI_NODE_REMEDY),
+  );
 }
 
 /**

@@ -57,6 +57,27 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
     });
   });
 
+  test("names the remedy if a segment before the last one is corrupt", async () => {
+    const random = new SeededRandom("older segment");
+    const config = { "metadata.log.max.snapshot.interval.ms": "10000" };
+    const world = await threeNodes(random, { config });
+    await runScript(world, random, async () => {
+      const node = world.node(1);
+      await until(world, () => node.durableLog.snapshotEnd() > 0, "a snapshot to roll the log");
+      await world.sleep(1_000);
+      const topic = { name: "new", partitionCount: 1, replicationFactor: 1, config: {} };
+      await new TopicAdmin(world, "creator").create(topic, 0);
+      await world.sleep(2_000);
+      node.powerOff();
+      const segments = [...node.disk.durable.files()].filter(([path]) => SEGMENTS.test(path));
+      expect(segments).toHaveLength(2);
+      segments[0]![1][100]! ^= 1;
+      world.corruptedNodes.add(node.id);
+      await node.start();
+      expect(world.result.events.join()).toMatch(/fails to start.*with an empty log directory/);
+    });
+  });
+
   test.each([
     ["a broker", 2, /quorum-formation|__cluster_metadata-0\/(?!quorum-state)/],
     ["the only voter, and has its log", 1, /quorum-formation|__cluster_metadata-0\/recovery-point/],
