@@ -46,7 +46,6 @@ export async function addOrVerifyPartitions(
       verifyOnly: false,
       topics: request.v3AndBelowTopics,
     };
-    checkRequestSize([transaction], ({ partitions }) => partitions);
     const resultsByTopicV3AndBelow = await runTransaction(transaction, apiVersion, operations);
     return { throttleTimeMs: 0, errorCode: 0, resultsByTransaction: [], resultsByTopicV3AndBelow };
   }
@@ -58,7 +57,7 @@ export async function addOrVerifyPartitions(
       resultsByTopicV3AndBelow: [],
     };
   }
-  checkRequestSize(request.transactions, ({ partitions }) => partitions);
+  checkRequestSize(request.transactions);
   const resultsByTransaction = [];
   // One at a time is fast enough, because brokers send only one.
   for (const transaction of request.transactions) {

@@ -18,7 +18,7 @@ export function writeTxnMarkersHandler({
 > {
   const rights = { inHandler: "Alter or ClusterAction on the cluster" };
   return handlerFor(APIS.writeTxnMarkers, rights, (request, { apiVersion, access }) => {
-    checkRequestSize(request.markers, ({ partitionIndexes }) => partitionIndexes);
+    checkRequestSize(request.markers);
     return access.allows("Alter", "Cluster") || access.authorize("ClusterAction", "Cluster")
       ? writeTxnMarkers(request)
       : deniedResponse(APIS.writeTxnMarkers, apiVersion, request, "CLUSTER_AUTHORIZATION_FAILED");

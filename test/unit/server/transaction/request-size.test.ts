@@ -1,9 +1,7 @@
 import { expect, test } from "vitest";
+import { MAX_ENTRIES } from "../../../../src/protocol/codec/limits.ts";
 import { writeTxnMarkersHandler } from "../../../../src/server/api/handlers/27-write-txn-markers.ts";
-import {
-  MAX_PARTITIONS_PER_REQUEST,
-  MAX_TRANSACTIONS_PER_REQUEST,
-} from "../../../../src/server/transaction/request-size.ts";
+import { MAX_TRANSACTIONS_PER_REQUEST } from "../../../../src/server/transaction/request-size.ts";
 import { callBytes } from "../coordinator/support/handler-calls.ts";
 import { PRODUCER, TransactionWorld } from "./support/transaction-world.ts";
 
@@ -12,8 +10,9 @@ const zeros = (length: number): number[] => Array.from({ length }, () => 0);
 test.each([3, 5])("AddPartitionsToTxn v%i limits its partitions", async (version) => {
   const world = await new TransactionWorld().load();
   const add = (count: number) => world.addAll(PRODUCER, { missing: zeros(count) }, { version });
-  expect(await add(MAX_PARTITIONS_PER_REQUEST)).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
-  await expect(add(MAX_PARTITIONS_PER_REQUEST + 1)).rejects.toMatchObject({ kind: "too-large" });
+  // The topic and the transaction are entries too.
+  expect(await add(MAX_ENTRIES - 2)).toEqual(["UNKNOWN_TOPIC_OR_PARTITION"]);
+  await expect(add(MAX_ENTRIES)).rejects.toMatchObject({ kind: "too-large" });
 });
 
 test("WriteTxnMarkers limits its transactions", async () => {
