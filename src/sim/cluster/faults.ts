@@ -362,6 +362,8 @@ export class FaultSchedule {
    * read again or exit.
    */
   async flipBit(node: ClusterNode): Promise<void> {
+    // A node that is opening its metadata log would rightly refuse to start.
+    if (node.process?.raft === null) return;
     const fault = { kind: "flipBit", position: null, bit: this.below(8) } as const;
     const rule = { operations: ["read"], path: "*.log", times: 1, fault } as const;
     await this.injectDiskFaults(node, [rule], 5_000);

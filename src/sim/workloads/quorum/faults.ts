@@ -1,3 +1,4 @@
+import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import { type Fault, FAULTS, type FaultOptions, type FaultSchedule } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { Triggers } from "../../cluster/triggers.ts";
@@ -25,7 +26,24 @@ const LOSSES: Readonly<Record<string, Loss>> = {
 export const OPENING_FAULTS: readonly string[] = Object.keys(LOSSES);
 
 /** The faults with the most variants, which are drawn three times as often as the others. */
-const FREQUENT = ["voter change interrupted", "lost metadata files", "corrupt metadata file"];
+const FREQUENT = [
+  "voter change interrupted",
+  "snapshot transfer interrupted",
+  "lost metadata files",
+  "corrupt metadata file",
+];
+
+/** Disk faults that affect only a snapshot that is being written or fetched. */
+const SNAPSHOT_RULES: readonly NewFaultRule[] = [
+  { operations: ["writev"], path: "*.part", times: 2, fault: { kind: "error", code: "ENOSPC" } },
+  { operations: ["datasync"], path: "*.part", times: 1, fault: { kind: "delay", ms: 8_000 } },
+  {
+    operations: ["read"],
+    path: "*.part",
+    times: 1,
+    fault: { kind: "flipBit", position: null, bit: 0 },
+  },
+];
 
 /** The faults of the quorum workload: those of any cluster, voter changes, and lost files. */
 export function quorumFaults(operator: Operator, triggers: Triggers): FaultOptions {
@@ -37,6 +55,7 @@ export function quorumFaults(operator: Operator, triggers: Triggers): FaultOptio
     ...FAULTS,
     ...Object.fromEntries(losses),
     "wiped broker": wipeBroker,
+    "snapshot transfer interrupted": (schedule) => interruptSnapshot(schedule, triggers),
     "voters removed": (schedule) => removeVoters(schedule, operator),
     "voter change interrupted": (schedule) => interruptVoterChange(schedule, operator, triggers),
   };
@@ -71,6 +90,22 @@ async function interruptVoterChange(
 }
 
 /**
+ * Isolates a node, which may need the leader's snapshot afterwards. Either its disk fails on that
+ * file, or it loses power between storing the snapshot and emptying its log.
+ */
+async function interruptSnapshot(schedule: FaultSchedule, triggers: Triggers): Promise<void> {
+  const node = schedule.anyNode();
+  await schedule.isolate(node, 4_000 + schedule.below(6_000));
+  if (schedule.below(3) > 0) {
+    await schedule.injectDiskFaults(node, [schedule.pick(SNAPSHOT_RULES)], 4_000);
+    return;
+  }
+  const before = node.durableLog.snapshotEnd();
+  if (await triggers.whenTrue(() => node.durableLog.snapshotEnd() > before, 4_000))
+    await schedule.fastReboot(node);
+}
+
+/**
  * Makes one controller lose files, if a majority keeps its data. A loss does harm only if another
  * node needs the lost records, so a second controller often lags behind, and the leader crashes.
  */
@@ -83,22 +118,23 @@ async function loseMetadata(
   const node = schedule.shuffled(world.controllers).find((each) => operator.mayLoseFiles(each));
   if (node === undefined) return;
   world.corruptedNodes.add(node.id);
-  if (schedule.below(2) === 0) {
-    const others = world.controllers.filter((each) => each !== node && each !== world.leader);
-    await schedule.isolate(schedule.pick(others), 500 + schedule.below(4_000));
-  }
+  const others = world.controllers.filter((each) => each !== node && each !== world.leader);
+  const lagMs = schedule.below(2) * schedule.below(6_000);
+  const healed = schedule.isolate(schedule.pick(others), lagMs + 100);
+  await world.sleep(lagMs);
   world.result.logEvent(`node ${node.id} loses metadata files`);
   await loss(schedule, node);
   operator.restore(node);
   const { leader } = world;
   if (leader !== null && schedule.below(2) === 0)
     await schedule.reboot(leader, () => leader.kill());
+  await healed;
 }
 
 function stoppedOrRunning(fault: FileFault): Loss {
   return async (schedule, node) => {
     const { world } = schedule;
-    if (node.process?.isStarted === true && schedule.below(3) === 0) {
+    if (node.process?.isStarted === true && schedule.below(2) === 0) {
       world.result.logEvent("  while it runs");
       const disk = node.disk.process();
       // Not awaited, because a power loss would leave its disk calls unsettled.

@@ -32,22 +32,29 @@ export const removeLog: FileFault = (schedule, node, disk) => {
 
 /** Removes a random subset of the metadata files. */
 export const removeFiles: FileFault = (schedule, node, disk) => {
-  const all = schedule.shuffled(targetsOf(node)).map(({ path }) => path);
+  const all = drawTargets(schedule, node).map(({ path }) => path);
   // Mostly small subsets, because a node with a large one just refuses to start.
   return remove(schedule, disk, all.slice(0, 1 + schedule.below(1 + schedule.below(all.length))));
 };
 
-/** Corrupts one metadata file, more often a segment or a snapshot than any other. */
+/** Corrupts one metadata file. */
 export const corruptFile: FileFault = (schedule, node, disk) => {
-  const pattern = schedule.pick([/\.log$/, /\.checkpoint$/, /./]);
-  const all = schedule.shuffled(targetsOf(node)).filter(({ sizeBytes }) => sizeBytes > 0);
-  return corrupt(schedule, disk, all.find(({ path }) => pattern.test(path)) ?? all[0]);
+  const target = drawTargets(schedule, node).find(({ sizeBytes }) => sizeBytes > 0);
+  return corrupt(schedule, disk, target);
 };
 
 export const corruptVoteFile: FileFault = (schedule, node, disk) => {
   const target = targetsOf(node).find(({ path }) => path.endsWith(QUORUM_STATE_FILE));
   return corrupt(schedule, disk, target);
 };
+
+/** Returns the segments, the snapshots or all metadata files, in random order. */
+function drawTargets(schedule: FaultSchedule, node: ClusterNode): Target[] {
+  const suffix = schedule.pick([".log", ".checkpoint", ""]);
+  const all = schedule.shuffled(targetsOf(node));
+  const some = all.filter(({ path }) => path.endsWith(suffix));
+  return some.length > 0 ? some : all;
+}
 
 /**
  * Lists the metadata files. A segment counts only up to the recovery point, because corruption above

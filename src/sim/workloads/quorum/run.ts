@@ -105,7 +105,7 @@ function planOf(random: Random): QuorumPlan {
       "controller.quorum.auto.join.enable": String(randomBelow(random, 2) === 0),
       ...(randomBelow(random, 3) > 0 && {
         "metadata.log.max.record.bytes.between.snapshots": String(
-          2_000 + randomBelow(random, 20_000),
+          2_000 + randomBelow(random, 10_000),
         ),
       }),
       // A snapshot then takes several chunks, and a new replica passes through old voter sets.
