@@ -394,6 +394,7 @@ export class RaftDriver implements RaftClient {
       votersIn,
       quorumState,
       isFounder: this.#peers?.isFounder === true,
+      votersAtJoin: this.#peers?.voters,
     });
   }
 

@@ -49,7 +49,8 @@ const WARNING_INTERVAL_MS = 10_000;
  * the candidate may need its vote (KIP-853). So once the known voters have had time to elect a
  * leader and have not, an unknown replica may request a vote and announce its epoch, and a voter
  * with a new disk may name the leader in its vote response. Each such message restarts the election
- * timeout, so they are admitted only part of the time.
+ * timeout, so they are admitted only part of the time. So is the rejection that names the leader to
+ * an observer, because every voter in an old part of the log may have been replaced.
  */
 export class MessageFilter {
   readonly #dependencies: MessageFilterDependencies;
@@ -169,6 +170,7 @@ function isHarmless(message: Message, epoch: number): boolean {
 /** Whether the message is one that a voter missing from the local voter set would send. */
 function couldBeFromNewVoter(node: FilteredNode, from: ReplicaKey, { kind }: Message): boolean {
   if (kind === "voteResponse") return node.voters.all.some(({ nodeId }) => nodeId === from.nodeId);
+  if (kind === "rejection") return node.role === "unattached";
   return kind === "vote" || kind === "beginQuorumEpoch";
 }
 

@@ -315,7 +315,9 @@ export class RaftNode {
       becomeProspective(state, null);
       return;
     }
-    const { all } = state.voters;
+    // An old part of the log may name no voter but a former disk of this node.
+    const hasOthers = state.voters.all.some(({ nodeId }) => nodeId !== state.self.nodeId);
+    const all = hasOthers ? state.voters.all : state.votersAtJoin;
     const voter = all[state.randomBelow(all.length)];
     // A fetch offset must be fsynced, even on an observer.
     if (voter !== undefined && state.log.isFlushed) sendFetch(state, voter.nodeId);

@@ -47,6 +47,8 @@ export interface RaftNodeOptions {
   readonly quorumState: QuorumState | null;
   /** Whether this node bootstrapped the cluster (rule `quorum-bootstrap`). Defaults to false. */
   readonly isFounder?: boolean;
+  /** The voters at the time when this node joined the cluster. Defaults to none. */
+  readonly votersAtJoin?: readonly ReplicaKey[] | undefined;
 }
 
 const INITIAL_QUORUM_STATE: QuorumState = { leaderEpoch: 0, leaderId: null, voted: null };
@@ -57,6 +59,7 @@ export class RaftState {
   readonly timing: RaftTiming;
   readonly log: LogView;
   readonly votersIn: RaftNodeOptions["votersIn"];
+  readonly votersAtJoin: readonly ReplicaKey[];
   role: Role = { kind: "unattached", electionAtMs: Infinity };
   nowMs = 0;
   /**
@@ -86,6 +89,7 @@ export class RaftState {
     const { self, timing, random, log, votersIn, quorumState } = options;
     this.self = self;
     this.#isFounder = options.isFounder === true;
+    this.votersAtJoin = options.votersAtJoin ?? [];
     this.timing = timing;
     this.#random = random;
     this.log = log;
