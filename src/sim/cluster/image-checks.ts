@@ -10,13 +10,14 @@ import {
 } from "../../server/metadata/image.ts";
 import type { CheckResult } from "../runtime/check-result.ts";
 import type { ClusterNode } from "./node.ts";
+import type { ClusterPlan } from "./plan.ts";
 import type { CommittedRecord } from "./reference-log.ts";
 
 /** Checks the controller's invariants on every committed metadata record and batch. */
 export class ImageChecks {
   readonly #result: CheckResult;
   readonly #nodes: readonly ClusterNode[];
-  readonly #mayLose: boolean;
+  readonly #plan: ClusterPlan;
   readonly #topicIds = new Set<Uuid>();
   readonly #brokerEpochs = new Set<number>();
   /**
@@ -27,13 +28,9 @@ export class ImageChecks {
   electionCount = 0;
   uncleanStartCount = 0;
 
-  constructor(
-    result: CheckResult,
-    nodes: readonly ClusterNode[],
-    { mayLose }: { readonly mayLose: boolean },
-  ) {
+  constructor(result: CheckResult, nodes: readonly ClusterNode[], plan: ClusterPlan) {
     this.#result = result;
-    this.#mayLose = mayLose;
+    this.#plan = plan;
     this.#nodes = nodes;
   }
 
@@ -171,7 +168,7 @@ export class ImageChecks {
     const isHandedOver = old.removingReplicas.includes(old.leader) && isReassigned(partition);
     this.#result.check(
       "unclean-election-opt-in",
-      isKnown || isHandedOver || this.#mayBeUnclean(name, after),
+      isKnown || isHandedOver || this.mayBeUnclean(name, after),
       text,
     );
     if (old.isr.length + old.eligibleLeaderReplicas.length > 0) return;
@@ -181,14 +178,16 @@ export class ImageChecks {
     );
     this.#result.check(
       "best-log-election",
-      absent.length === 0 || this.#mayBeUnclean(name, after),
+      absent.length === 0 || this.mayBeUnclean(name, after),
       () => `The election did not wait for broker ${absent.join()}: ${text()}`,
     );
   }
 
-  #mayBeUnclean(topic: string, image: MetadataImage): boolean {
+  /** Whether the topic allows unclean elections, and the plan does not rule out a loss in it. */
+  mayBeUnclean(topic: string, image: MetadataImage): boolean {
     const isEnabled = topicOverrides(image, topic).get("unclean.leader.election.enable") === "true";
-    return this.#mayLose && isEnabled;
+    const { mayLose, topics } = this.#plan;
+    return isEnabled && (mayLose || topics.every(({ name }) => name !== topic));
   }
 }
 

@@ -143,8 +143,11 @@ export class TopicAdmin {
     const log = leader && this.#cluster.replica(leader, partition)?.log;
     if (!log) return;
     const { topic, partitionIndex } = partition;
-    const within =
-      log.logEndOffset - randomBelow(random, log.logEndOffset - log.logStartOffset + 1);
+    const maxKeptCount = Math.min(
+      log.logEndOffset - log.logStartOffset,
+      pick(random, [5, Infinity]),
+    );
+    const within = log.logEndOffset - randomBelow(random, maxKeptCount + 1);
     const offset = randomBelow(random, 4) === 0 ? -1 : within;
     this.#cluster.result.logEvent(`  delete ${topic}-${partitionIndex} below offset ${offset}`);
     const topics = [{ name: topic, partitions: [{ partitionIndex, offset }] }];

@@ -12,6 +12,9 @@ export function adminFaults(plan: ClusterPlan, admin: TopicAdmin): Readonly<Reco
   return {
     "min.insync.replicas changed": (schedule) => raiseMinIsr(schedule, admin),
     "reassignment cancelled": (schedule) => cancelReassignment(schedule, admin),
+    ...(plan.hasSecondDisk && {
+      "all replicas moved between disks": (schedule) => moveReplicas(schedule, admin),
+    }),
     ...(topic !== undefined && {
       "cleanup.policy changed": (schedule) =>
         admin.setConfig(topic, "cleanup.policy", schedule.pick(CLEANUP_POLICIES)),
@@ -60,16 +63,31 @@ async function cancelReassignment(schedule: FaultSchedule, admin: TopicAdmin): P
   if (kept !== replicas) await admin.reassign(partition, replicas);
 }
 
+async function moveReplicas(schedule: FaultSchedule, admin: TopicAdmin): Promise<void> {
+  const partition = schedule.pick(schedule.world.partitions);
+  await Promise.all(schedule.world.brokers.map((node) => admin.moveBetweenDisks(partition, node)));
+  await schedule.world.sleep(schedule.below(50));
+  if (schedule.below(2) === 0)
+    await strikeLeader(schedule, admin, partition, "AlterReplicaLogDirs");
+}
+
+/** Deletes records, often beyond the log end of a replica that is down. */
 async function deleteRecords(
   schedule: FaultSchedule,
   admin: TopicAdmin,
   topic: string,
 ): Promise<void> {
   const partition = schedule.pick(schedule.world.partitions.filter((each) => each.topic === topic));
+  const absent = schedule.anyNode();
+  if (schedule.below(2) === 0) {
+    absent.kill();
+    await schedule.world.sleep(schedule.below(6_000));
+  }
   const deleted = admin.deleteAnyRecords(partition);
   await schedule.world.sleep(schedule.below(20));
   if (schedule.below(2) === 0) await strikeLeader(schedule, admin, partition, "DeleteRecords");
   await deleted;
+  schedule.world.start(absent);
 }
 
 /** Stalls the log of one replica, usually for long enough that it leaves the ISR. */

@@ -103,13 +103,12 @@ export async function whileDown(
   world.start(node);
 }
 
-/** Stalls the followers of a random partition until its leader is the only ISR member. */
-async function makeLastInSync(schedule: FaultSchedule): Promise<ClusterNode> {
+/** Stalls the followers of a partition until its leader is the only ISR member. */
+export async function makeLastInSync(
+  schedule: FaultSchedule,
+  partition: PartitionRef = schedule.pick(schedule.world.partitions),
+): Promise<ClusterNode> {
   const { world } = schedule;
-  const partition = must(
-    world.partitions[schedule.below(world.partitions.length)],
-    "the index selects a partition",
-  );
   const leader = world.partitionLeader(partition) ?? schedule.anyNode();
   const path = `${partitionDirectoryName(partition.topic, partition.partitionIndex)}/*.log`;
   const fault = { kind: "delay", ms: ISR_SHRINK_MS + 3_000 } as const;

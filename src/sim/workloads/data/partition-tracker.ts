@@ -129,6 +129,11 @@ export class PartitionTracker {
     if (shadow.hasBadFiles && logEndOffset < shadow.endOffset) this.#rollBack(nodeId, logEndOffset);
   }
 
+  /** Notes a permitted election of a replica that was in neither the ISR nor the ELR. */
+  onUncleanElection(): void {
+    this.#mayLose = true;
+  }
+
   /** Notes that a replica has lost files while another one has a sound copy. */
   onFilesLost(nodeId: number): void {
     this.shadow(nodeId).onFilesLost();

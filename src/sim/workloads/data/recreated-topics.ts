@@ -6,12 +6,13 @@ import { SimConsumer } from "../../clients/consumer.ts";
 import { type ProducerWorld, SimProducer } from "../../clients/producer.ts";
 import { HistoryRecorder } from "../../clients/recorder.ts";
 import { waitFor } from "../../cluster/convergence.ts";
-import type { FaultSchedule } from "../../cluster/faults.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import type { PlannedTopic } from "../../cluster/plan.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import { withReadChecks } from "./cleanup-clients.ts";
 import type { DataCluster } from "./data-cluster.ts";
+import { makeLastInSync } from "./lost-files.ts";
 import { SMALL_SEGMENTS } from "./storage-plan.ts";
 
 /** By topic name: the config that changes, and its values. */
@@ -21,6 +22,8 @@ const TOPICS = {
 };
 const NAMES = Object.keys(TOPICS);
 const MAX_RESET_MS = 10_000;
+/** The time that it takes to provoke a loss and to recover from it. */
+const LOSS_MS = 20_000;
 
 /** One life of a topic, from its creation to its deletion. */
 interface Incarnation {
@@ -57,8 +60,8 @@ export class RecreatedTopics {
     const isDue = (): boolean => clock.nowMs >= this.#nextResetMs || isOver();
     let current = await Promise.all(NAMES.map((name) => this.#create(name)));
     for (;;) {
-      this.#nextResetMs = clock.nowMs + 2_000 + randomBelow(random, 25_000);
-      while (!(await waitFor(this.#world, isDue, randomBelow(random, 4_000))))
+      this.#nextResetMs = clock.nowMs + 4_000 + randomBelow(random, 25_000);
+      while (!(await waitFor(this.#world, isDue, 1_000 + randomBelow(random, 4_000))))
         await this.#change(current);
       if (isOver()) break;
       await Promise.all(current.map(({ topic }) => this.#deleteRecords(topic)));
@@ -69,25 +72,56 @@ export class RecreatedTopics {
     await Promise.all(this.#runs);
   }
 
+  /** The faults that are aimed at these topics, by name. */
+  get faults(): Readonly<Record<string, Fault>> {
+    return {
+      "crash after topics were recreated": (schedule) => this.#crashAfterReset(schedule),
+      "loss that a config allows": (schedule) =>
+        schedule.below(2) === 0 ? this.#loseUnflushed(schedule) : this.#loseOnlyCopy(schedule),
+    };
+  }
+
+  /** Powers nodes off while committed records, and often deleted ones, are not fsynced. */
+  async #loseUnflushed(schedule: FaultSchedule): Promise<void> {
+    const topic = "unflushed";
+    this.#nextResetMs = this.#world.clock.nowMs + LOSS_MS;
+    await this.#admin.setConfig(topic, "flush.messages", "1000000");
+    await this.#world.sleep(1_000 + schedule.below(2_000));
+    await this.#admin.deleteAnyRecords({ topic, partitionIndex: 0 });
+    await schedule.rebootSeveral(schedule.shuffled(this.#world.nodes).slice(schedule.below(3)));
+  }
+
+  /** Kills a leader that has committed records alone. The topic may allow an unclean election. */
+  async #loseOnlyCopy(schedule: FaultSchedule): Promise<void> {
+    const topic = "fleeting";
+    this.#nextResetMs = this.#world.clock.nowMs + LOSS_MS;
+    await this.#admin.setConfig(topic, "min.insync.replicas", "1");
+    const leader = await makeLastInSync(schedule, { topic, partitionIndex: 0 });
+    await schedule.reboot(leader, (node) => node.kill());
+  }
+
   /**
-   * A fault that resets the topics while renames are slow, so that the steps of deletions and
+   * Resets the topics while renames are slow, so that the steps of deletions and
    * creations overtake each other. Brokers then crash, and must recover from what those have left.
    */
-  async crashAfterReset(schedule: FaultSchedule): Promise<void> {
+  async #crashAfterReset(schedule: FaultSchedule): Promise<void> {
     const world = this.#world;
-    const slow = (path: string, maxMs: number): NewFaultRule => {
-      const fault = { kind: "delay", ms: schedule.below(maxMs) } as const;
+    const slow = (path: string, ms: number): NewFaultRule => {
+      const fault = { kind: "delay", ms } as const;
       return { operations: ["rename"], path, times: Infinity, fault };
     };
     const nodes = schedule.shuffled(world.brokers).slice(schedule.below(3));
     for (const { process } of nodes) {
-      const directories = slow(`${schedule.pick(NAMES)}-?*`, 1_000);
-      process?.faults.setRules([directories, slow("*-offset-checkpoint*", 400)]);
+      // One topic's logs disappear while the other one's creation rewrites the checkpoints.
+      const writeMs = 100 + schedule.below(300);
+      const directories = slow(`${schedule.pick(NAMES)}-?*`, writeMs + schedule.below(2 * writeMs));
+      process?.faults.setRules([directories, slow("*-offset-checkpoint*", writeMs)]);
     }
     const before = this.#resetCount;
     this.#nextResetMs = 0;
-    await waitFor(world, () => this.#resetCount > before, MAX_RESET_MS);
-    await world.sleep(schedule.below(3_000));
+    const hasRecords = (topic: string): boolean =>
+      (this.#cluster.checks.trackerOf({ topic, partitionIndex: 0 })?.committedEndOffset ?? 0) > 0;
+    await waitFor(world, () => this.#resetCount > before && NAMES.every(hasRecords), MAX_RESET_MS);
     for (const node of nodes) {
       if (schedule.below(2) === 0) node.kill();
       else node.powerOff();
@@ -114,7 +148,9 @@ export class RecreatedTopics {
 
   async #create(name: string): Promise<Incarnation> {
     const partitionCount = 1 + randomBelow(this.#clients.random, 3);
-    const topic = { name, partitionCount, replicationFactor: 3, config: SMALL_SEGMENTS };
+    const isUnclean = randomBelow(this.#clients.random, 2) === 0;
+    const config = { ...SMALL_SEGMENTS, "unclean.leader.election.enable": String(isUnclean) };
+    const topic = { name, partitionCount, replicationFactor: 3, config };
     const topicId = await this.#createFresh(topic);
     let isDeleted = false;
     const world = {

@@ -12,9 +12,11 @@ import { FollowedPartition } from "../../../replica/partition/followed-partition
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import { Partition } from "../../../replica/partition/partition.ts";
 import type { RecordDeletions } from "../../../replica/record-deletions.ts";
+import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
 import {
   type MetadataImage,
+  NO_LEADER,
   type PartitionImage,
   type TopicImage,
   topicOverrides,
@@ -409,6 +411,9 @@ export class ReplicaChecks {
     if (tracker === undefined) return;
     const text = (): string =>
       `${tracker.name} changed from ${JSON.stringify(old)} to ${JSON.stringify(partition)}`;
+    const { images, reference } = this.#world;
+    const isClean = partition.leader === NO_LEADER || isInIsrOrElr(old, partition.leader);
+    if (!isClean && images.mayBeUnclean(topic.name, reference.image)) tracker.onUncleanElection();
     tracker.onReplicas(partition.replicas);
     this.losses.onChange(tracker, old, partition);
     for (const id of partition.isr) {
@@ -416,6 +421,15 @@ export class ReplicaChecks {
     }
     for (const id of partition.eligibleLeaderReplicas)
       tracker.checkReceivedCommitted("elr-has-committed", id, text);
+    this.#checkRemovedReplicas(tracker, topic, { old, partition }, text);
+  }
+
+  #checkRemovedReplicas(
+    tracker: PartitionTracker,
+    topic: TopicImage,
+    { old, partition }: Readonly<Record<"old" | "partition", PartitionImage>>,
+    text: () => string,
+  ): void {
     const removed = old.replicas.filter((id) => !partition.replicas.includes(id));
     if (removed.length > 0 && this.losses.tracksTwoCopies({ topic: topic.name })) {
       const neededCount = Math.min(2, partition.replicas.length, tracker.copyCount(old.replicas));

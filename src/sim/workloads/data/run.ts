@@ -11,7 +11,7 @@ import {
   driveWorld,
   type SeedOptions,
 } from "../../cluster/drive.ts";
-import { type Fault, FaultSchedule } from "../../cluster/faults.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { checkNonMemberIsIgnored } from "../../cluster/non-member.ts";
@@ -163,10 +163,7 @@ class DataScenario {
     const random = this.#random.fork("added faults");
     let mix = this.#cluster.drawFaults();
     if (randomBelow(random, 3) > 0) mix = addFaults(mix, adminFaults(this.#plan, admin), 1 / 3);
-    if (hasRecreatedTopics) {
-      const crash: Fault = (schedule) => this.#recreated.crashAfterReset(schedule);
-      mix = addFaults(mix, { "crash after topics were recreated": crash }, 1 / 6);
-    }
+    if (hasRecreatedTopics) mix = addFaults(mix, this.#recreated.faults, 1 / 3);
     if (losesFiles && isElrEnabled && randomBelow(random, 4) > 0)
       mix = addFaults(mix, liveFileFaults({ admin, triggers, losses: checks.losses }), 1);
     return mix;

@@ -6,13 +6,13 @@ import type { DataPlan } from "./plan.ts";
 const MAX_LONG = "9223372036854775807";
 /** segment.bytes cannot be less than a megabyte, so segments are rolled by time. */
 export const SMALL_SEGMENTS = { "segment.ms": "3000", "file.delete.delay.ms": "1000" };
-const EAGER_CLEANER = { "min.cleanable.dirty.ratio": "0.1", "delete.retention.ms": "86400000" };
+const EAGER_CLEANER = { "min.cleanable.dirty.ratio": "0.1", "delete.retention.ms": "4000" };
 export const COMPACTED = { "cleanup.policy": "compact", ...EAGER_CLEANER };
 
 const CLEANUP_CONFIGS: readonly Readonly<Record<string, string>>[] = [
   { "retention.ms": "12000" },
   { "retention.ms": "25000", "retention.bytes": "12000" },
-  { ...COMPACTED, "delete.retention.ms": "4000" },
+  COMPACTED,
   { ...COMPACTED, "delete.retention.ms": "1000000000000000" },
   { ...COMPACTED, "cleanup.policy": "compact,delete", "retention.ms": "25000" },
 ];
@@ -26,7 +26,8 @@ const MIXED_AGES = {
 /**
  * Varies how a plan's records are stored. Independently, and each in about half of the runs, the
  * last topic gets retention or compaction, and brokers lose files. If no files are lost, one broker's
- * segments of that topic get corrupted instead, and mostly hold records of mixed age.
+ * segments of that topic get corrupted instead, and mostly hold records of mixed age. In some
+ * runs, the controller also balances the leaders.
  */
 export function withStorageVariations(plan: DataPlan, random: Random): DataPlan {
   const hasCleanup = randomBelow(random, 2) === 0;
@@ -54,7 +55,11 @@ export function withStorageVariations(plan: DataPlan, random: Random): DataPlan 
     losesFiles,
     corruptedTopic: isCorrupted ? plan.topics.at(-1)?.name : undefined,
     topics: plan.topics.map(vary),
-    config: { ...plan.config, ...storageConfig({ hasCleanup }) },
+    config: {
+      ...plan.config,
+      ...storageConfig({ hasCleanup }),
+      ...(randomBelow(random, 4) === 0 && { "leader.imbalance.check.interval.seconds": "15" }),
+    },
   };
 }
 

@@ -86,7 +86,7 @@ function topicsOf({ rolls, compacts }: { rolls: boolean; compacts: boolean }): P
   const compacted = {
     replicationFactor: 3,
     hasCleanup: true,
-    config: { ...config, ...COMPACTED, "delete.retention.ms": "4000" },
+    config: { ...config, ...COMPACTED },
   };
   return [
     { name: INPUT.topic, partitionCount: 1, ...plain },
