@@ -7,6 +7,7 @@ import type { CorruptRange } from "../segment/corruption.ts";
 import {
   type FetchMissing,
   type Gap,
+  isGapless,
   type MissingRange,
   type RepairRule,
   repairSegment,
@@ -76,6 +77,8 @@ class SegmentRepair {
   readonly #fetch: FetchMissing;
   /** The highest `purgedEndOffset` that the source replica has reported. */
   #sourcePurgedEndOffset = 0;
+  /** Whether the source replica lacks offsets, because the topic was compacted at some time. */
+  #hasSourceGaps = false;
 
   constructor(dependencies: LogRepairDependencies, log: Log, fetch: FetchMissing) {
     this.#dependencies = dependencies;
@@ -84,15 +87,22 @@ class SegmentRepair {
       const found = await fetch(range, offset);
       const { purgedEndOffset = 0 } = found ?? {};
       this.#sourcePurgedEndOffset = Math.max(this.#sourcePurgedEndOffset, purgedEndOffset);
+      this.#hasSourceGaps ||=
+        found !== null && (found.nextOffset === offset || !isGapless(found.records, offset));
       return found;
     };
   }
 
   async repair(segment: Segment): Promise<readonly MissingRange[]> {
     const corruptRanges = corruptRangesIn(this.#log, segment);
-    if (!this.#log.isCompacted) return await this.#replace(segment, corruptRanges, "gapless");
-    const repaired = await this.#replace(segment, corruptRanges, "same batch");
-    return repaired.length > 0 ? repaired : await this.#replaceFrom(segment);
+    const { isCompacted } = this.#log;
+    const repaired = await this.#replace(
+      segment,
+      corruptRanges,
+      isCompacted ? "same batch" : "gapless",
+    );
+    const needsWholeSegments = repaired.length === 0 && (isCompacted || this.#hasSourceGaps);
+    return needsWholeSegments ? await this.#replaceFrom(segment) : repaired;
   }
 
   /**

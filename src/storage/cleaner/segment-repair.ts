@@ -260,7 +260,7 @@ class RepairedFile {
 }
 
 /** Whether the batches cover consecutive offsets from `offset` on, with no gaps. */
-function isGapless(records: Buffer, offset: number): boolean {
+export function isGapless(records: Buffer, offset: number): boolean {
   let nextOffset = offset;
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
     if (batchBaseOffset(records, at) > nextOffset) return false;

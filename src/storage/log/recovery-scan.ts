@@ -5,6 +5,7 @@ import { CHUNK_BYTES } from "../segment/batch-source.ts";
 import type { RecoveryTruncation, ScannedSegment } from "./corruption.ts";
 import { parentDirectory } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
+import { includesGap, loadCompactionGaps } from "./compaction-gaps.ts";
 import type { LogOptions } from "./types.ts";
 import type { StoredProducers } from "../format/log-files.ts";
 import type { SegmentDependencies } from "../segment/segment.ts";
@@ -67,7 +68,12 @@ export async function scanSegments(
     const baseOffset = must(segmentBases[index], "the segment index must be in range");
     const before = segments.at(-1);
     if (before !== undefined && before.nextOffset !== baseOffset) {
-      const truncation = handleSegmentGap(before, baseOffset, index, options);
+      const truncation = await handleSegmentGap(
+        dependencies,
+        before,
+        { baseOffset, index },
+        options,
+      );
       if (truncation !== null) return { segments, truncation };
     }
     const { segment, corruption } = await scanSegment(dependencies, options, start, index);
@@ -156,15 +162,17 @@ class TailRewriter {
  * offsets below the recovery point are recorded as corrupt. Returns a truncation if the gap extends
  * above the recovery point.
  */
-function handleSegmentGap(
+async function handleSegmentGap(
+  { disk }: SegmentDependencies,
   before: ScannedSegment,
-  baseOffset: number,
-  index: number,
-  { config, recoveryPoint = 0, cleanedOffset = 0 }: LogOptions,
-): RecoveryTruncation | null {
-  const isCompacted =
-    baseOffset <= cleanedOffset || (config.cleanupPolicy.compacts && baseOffset <= recoveryPoint);
-  if (isCompacted) return null;
+  { baseOffset, index }: { readonly baseOffset: number; readonly index: number },
+  { directory, config, recoveryPoint = 0, cleanedOffset = 0 }: LogOptions,
+): Promise<RecoveryTruncation | null> {
+  // The list of gaps outlasts a change of cleanup.policy.
+  const gap = { offset: before.nextOffset, endOffset: baseOffset };
+  const mayBeCompacted =
+    config.cleanupPolicy.compacts || includesGap(await loadCompactionGaps(disk, directory), gap);
+  if (baseOffset <= cleanedOffset || (mayBeCompacted && baseOffset <= recoveryPoint)) return null;
   const missingEnd = Math.min(baseOffset, recoveryPoint);
   if (before.nextOffset < missingEnd) addMissing(before, missingEnd, "a segment");
   if (baseOffset <= recoveryPoint) return null;

@@ -212,6 +212,18 @@ describe("an offset gap in a compacted log", () => {
     expect(holesOf(await open(COMPACTED, CLEAN))).toEqual([]);
   });
 
+  test("is copied by a repair after compaction was turned off", async () => {
+    const { open, dependencies } = await logWithout(4, 8);
+    const log = await open({}, CLEAN);
+    await repairLog(dependencies, log, await replicaWithout(4));
+    expect(holesOf(log)).toEqual([]);
+  });
+
+  test("is not a hole after compaction was turned off", async () => {
+    const { open } = await compacted();
+    expect(holesOf(await open({}, { ...CLEAN, isClean: false, scanOffset: 0 }))).toEqual([]);
+  });
+
   test("does not end the log after a crash without a recovery point", async () => {
     const log = await (await compacted()).open(COMPACTED, { replicaRole: "follower" });
     expect([log.logEndOffset, holesOf(log)]).toEqual([16, []]);
