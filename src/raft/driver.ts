@@ -578,8 +578,10 @@ export class RaftDriver implements RaftClient {
       this.#step({ kind: "flushed", endOffset });
       return;
     }
-    void durablePoint.write().then(() => {
-      if (!this.#isHalted && durablePoint.covers(neededOffset)) this.#onLogAdvance();
+    void durablePoint.write().then((error) => {
+      // A full directory recovers only its failed logs, and nothing else would repeat this write.
+      if (error !== null) this.#log.fail(error);
+      else if (!this.#isHalted && durablePoint.covers(neededOffset)) this.#onLogAdvance();
     });
   }
 

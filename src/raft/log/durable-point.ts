@@ -62,7 +62,7 @@ export class DurablePoint {
   #current: Checkpoint;
   #timer: Timer | null = null;
   /** Resolves once all requested writes have finished. */
-  #writing = Promise.resolve();
+  #writing = Promise.resolve<DiskError | null>(null);
   /**
    * Set after a disk failure, because a failed fsync is never retried (rule
    * `fsync-failure-is-final`).
@@ -124,8 +124,8 @@ export class DurablePoint {
     });
   }
 
-  /** Writes the current offset to the file now. */
-  write(): Promise<void> {
+  /** Writes the current offset to the file now. Resolves with the error of this write, or null. */
+  write(): Promise<DiskError | null> {
     // Serialize the writes, however slow the disk is: concurrent ones would share one temporary
     // file.
     this.#writing = this.#writing.then(() => this.#writeIfChanged());
@@ -159,14 +159,16 @@ export class DurablePoint {
     await this.#writing;
   }
 
-  async #writeIfChanged(): Promise<void> {
-    if (this.#current === this.#written || this.#hasFailed) return;
+  async #writeIfChanged(): Promise<DiskError | null> {
+    if (this.#current === this.#written || this.#hasFailed) return null;
     try {
       await this.#replace();
+      return null;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#hasFailed = !isResourceExhausted(error);
       this.#dependencies.onDiskFailure(error);
+      return error;
     }
   }
 

@@ -11,7 +11,7 @@ import { snapshotIdOf } from "../../../src/raft/log/snapshot-file.ts";
 import { SnapshotStore } from "../../../src/raft/log/snapshot-store.ts";
 import { awaitConvergence, clearFaults, runFaults } from "./faults.ts";
 import { type Machine, METADATA_DIRECTORY, QuorumWorld } from "./world.ts";
-import { LOG_DIRECTORY } from "../../support/sim-world.ts";
+import { DISK_FULL, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
 const FIRST_SEGMENT = `${METADATA_DIRECTORY}/00000000000000000000.log`;
 
@@ -67,6 +67,11 @@ async function startupErrorOf(world: QuorumWorld, machine: Machine): Promise<Err
 
 async function edit(world: QuorumWorld, machine: Machine, work: (disk: Disk) => Promise<void>) {
   await world.run(work(machine.host.disk.process()));
+}
+
+async function takeSnapshot(world: QuorumWorld, ...machines: Machine[]): Promise<void> {
+  for (const { process } of machines) process?.application.onSnapshotDue();
+  await world.runFor(300);
 }
 
 async function corruptFirstBatch(disk: Disk): Promise<void> {
@@ -449,6 +454,19 @@ describe("snapshots", () => {
       await awaitConvergence(world);
     },
   );
+
+  test("do not stall a follower that has no space to checkpoint the new segment", async () => {
+    const { world } = await formed(14);
+    await awaitConvergence(world);
+    const machine = follower(world);
+    await takeSnapshot(world, machine);
+    machine.process?.faults.setRules([{ ...DISK_FULL, path: `${CHECKPOINT_FILE}*` }]);
+    world.offer();
+    await world.runFor(2_000);
+    expect(machine.process?.diskFailure?.code).toBe("ENOSPC");
+    await world.freeDiskSpace(machine);
+    await awaitConvergence(world);
+  });
 
   test("fall back to the previous one if the newest is corrupt", async () => {
     const { world } = await formed(14, { snapshotBytes: 2_000 });

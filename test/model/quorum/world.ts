@@ -1,5 +1,5 @@
 import { must } from "../../../src/base/assert.ts";
-import type { Disk, DiskError } from "../../../src/base/disk.ts";
+import { type Disk, type DiskError, isResourceExhausted } from "../../../src/base/disk.ts";
 import { type Random, randomBelow, randomUuid, SeededRandom } from "../../../src/base/random.ts";
 import { TimerQueue } from "../../../src/base/timer-queue.ts";
 import { DEFAULT_TIMING } from "../../../src/raft/core/state.ts";
@@ -223,8 +223,8 @@ export class QuorumWorld extends SimLoop {
         ...key,
         onDiskFailure: (error) => {
           process.diskFailure ??= error;
-          // In production, the log directory's monitor fails all its logs in the same way.
-          process.driver?.log.fail(error);
+          // As in production, a directory fails all its logs if it is offline, but not if it is full.
+          if (!isResourceExhausted(error)) process.driver?.log.fail(error);
         },
         peers: {
           transport,
