@@ -100,7 +100,8 @@ export function validateFetchResponse(
   committedOffset: number,
 ): string | null {
   const { log } = state;
-  const highWatermark = Math.max(state.highWatermark, committedOffset);
+  // Followers can commit records before their leader's own fsync, so a former leader may lack them.
+  const highWatermark = Math.max(state.highWatermark, Math.min(committedOffset, log.endOffset));
   const { epoch, fetchOffset, lastFetchedEpoch, outcome } = response;
   if (epoch < state.epoch || fetchOffset !== log.endOffset || lastFetchedEpoch !== log.lastEpoch) {
     return null;

@@ -468,6 +468,31 @@ describe("snapshots", () => {
     await awaitConvergence(world);
   });
 
+  test("are fetched by a former leader that saw their records committed before its own fsync", async () => {
+    const { world, leader } = await formed(14);
+    await awaitConvergence(world);
+    await world.runFor(1_000);
+    const segment = await world.run(leader.host.disk.process().open(FIRST_SEGMENT));
+    const syncedBytes = await world.run(segment.size());
+    leader.process?.faults.setRules([
+      { operations: ["datasync"], path: "*.log", fault: { kind: "delay", ms: 60_000 } },
+    ]);
+    for (let round = 0; round < 2; round += 1) {
+      await offer(world, 5);
+      await takeSnapshot(world, ...world.machines.filter((machine) => machine !== leader));
+    }
+    await world.runFor(1_500);
+    expect(world.lastAcked).not.toBeNull();
+    world.losePower(leader);
+    // The simulated disk keeps a random part of the unsynced bytes.
+    await edit(world, leader, async (disk) =>
+      (await disk.open(FIRST_SEGMENT)).truncate(syncedBytes),
+    );
+    world.start(leader);
+    await awaitConvergence(world);
+    expect(world.checks.fetchedSnapshotCount).toBeGreaterThan(0);
+  });
+
   test("fall back to the previous one if the newest is corrupt", async () => {
     const { world } = await formed(14, { snapshotBytes: 2_000 });
     await offer(world, 150);
