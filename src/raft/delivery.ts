@@ -103,10 +103,10 @@ export class Delivery {
 
   /**
    * Notes that the log now starts at the snapshot's end. The snapshot is delivered first if the
-   * listener is behind it.
+   * listener is behind it. It replaces any undelivered one, whose installation may have failed.
    */
   beginAt(id: SnapshotId): void {
-    if (id.endOffset > this.#deliveredOffset) this.#snapshotId = id;
+    this.#snapshotId = id.endOffset > this.#deliveredOffset ? id : null;
   }
 
   /**

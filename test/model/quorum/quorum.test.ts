@@ -493,6 +493,28 @@ describe("snapshots", () => {
     expect(world.checks.fetchedSnapshotCount).toBeGreaterThan(0);
   });
 
+  test("are forgotten if a full disk interrupts their installation, and the next leader sends records", async () => {
+    const { world, leader } = await formed(14);
+    await awaitConvergence(world);
+    const machine = world.machine(4);
+    world.isolate(machine);
+    for (let round = 0; round < 2; round += 1) {
+      await offer(world, 5);
+      await takeSnapshot(world, leader);
+    }
+    machine.process?.faults.setRules([
+      { ...DISK_FULL, operations: ["rename"], path: "*.checkpoint*" },
+    ]);
+    world.healNetwork();
+    await world.until(() => driverOf(machine).log.failure !== null, "the installation to fail");
+    world.kill(leader);
+    await nextLeader(world, leader);
+    world.start(leader);
+    await world.freeDiskSpace(machine);
+    await awaitConvergence(world);
+    expect(driverOf(machine).log.failure).toBeNull();
+  });
+
   test("fall back to the previous one if the newest is corrupt", async () => {
     const { world } = await formed(14, { snapshotBytes: 2_000 });
     await offer(world, 150);
