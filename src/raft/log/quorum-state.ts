@@ -105,7 +105,7 @@ export function checkQuorumState(state: StoredQuorumState | null, owner: QuorumS
     if (isEmpty) return;
     if (!isSingleNode) {
       throw new QuorumStateError(
-        `${path} is missing, and this node cannot vote safely without it. Restore the file, or ${REJOIN_REMEDY}`,
+        `${path} is missing, and this node cannot vote safely without it. To recover, ${REJOIN_REMEDY}`,
       );
     }
     logger.warn(
@@ -176,8 +176,8 @@ export function parseQuorumState(text: string, path: string): StoredQuorumState 
     !isInt32(votedId, NO_NODE_ID)
   ) {
     throw new QuorumStateError(
-      `${path} is corrupt, and this node cannot vote safely without it. Restore the file. If this node ` +
-        "is the only controller, you can instead remove the file to use the last epoch in the metadata log. " +
+      `${path} is corrupt, and this node cannot vote safely without it. If this node ` +
+        "is a single-node cluster, remove the file to use the last epoch in the metadata log. " +
         `Otherwise, ${REJOIN_REMEDY}`,
     );
   }
