@@ -1,4 +1,4 @@
-import { type Uuid, uuidFromBytes, ZERO_UUID } from "../../../src/base/ids.ts";
+import { type Uuid, uuidFromBytes, uuidToBytes, ZERO_UUID } from "../../../src/base/ids.ts";
 import { type Random, randomBelow } from "../../../src/base/random.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { codecFor } from "../../../src/protocol/codec/codec.ts";
@@ -24,12 +24,15 @@ import {
   encodeFollowerMessage,
   REPLICATION_SERVICE,
 } from "../../../src/replica/stream/replication-codec.ts";
+import { encodeHello } from "../../../src/rpc/hello.ts";
 import { CONTROLLER_COMMANDS } from "../../../src/server/controller/apis.ts";
 import type { MetadataImage } from "../../../src/server/metadata/image.ts";
 import { CONTROL_SERVICE, encodeControlRequest } from "../../../src/server/peers/control-codec.ts";
+import { ProbeRequest } from "../../../src/server/peers/control.generated.ts";
+import { INDIRECT_PROBE_SERVICE } from "../../../src/server/peers/reachability.ts";
 import { TRANSACTIONS_SERVICE } from "../../../src/server/peers/transaction-calls.ts";
 import { TransactionCalls } from "../../../src/server/peers/transactions.generated.ts";
-import { CLUSTER_ID } from "../../../src/sim/cluster/plan.ts";
+import { CLUSTER_ID, PEER_PORT } from "../../../src/sim/cluster/plan.ts";
 import { pick } from "./mutate.ts";
 
 const EXTREME_INT32 = [2 ** 31 - 2, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1];
@@ -65,6 +68,8 @@ export class PeerMessages {
         return encodeRaftMessage(this.#raftMessage());
       case CONTROL_SERVICE:
         return this.#controlRequest();
+      case INDIRECT_PROBE_SERVICE:
+        return this.#probeRequest();
       case TRANSACTIONS_SERVICE:
         return this.#transactionCalls();
       case REPLICATION_SERVICE:
@@ -177,14 +182,27 @@ export class PeerMessages {
     });
   }
 
+  #probeRequest(): Buffer {
+    const address = { host: pick(this.#random, STRINGS), port: this.#near(PEER_PORT) };
+    const hello = encodeHello({
+      nodeId: this.#near(4),
+      directoryId: ZERO_UUID,
+      clusterId: CLUSTER_ID,
+      brokerEpoch: this.#brokerEpoch(),
+      address,
+    });
+    return ProbeRequest.encode({ hello });
+  }
+
   #transactionCalls(): Buffer {
     const api = pick<Api>(this.#random, [APIS.addPartitionsToTxn, APIS.writeTxnMarkers]);
     const request = this.#value(planMessage(api.request, api.maxVersion, "shipped"));
     // The value follows the request's schema, which TypeScript cannot see.
     const body = codecFor(api.request, api.maxVersion).encode(request as never);
     const apiVersion = this.#near(api.maxVersion);
+    const topicIds = Array.from({ length: this.#below(3) }, () => uuidToBytes(this.#topicId()));
     return TransactionCalls.encode({
-      calls: [{ correlationId: 1, apiKey: api.key, apiVersion, body }],
+      calls: [{ correlationId: 1, apiKey: api.key, apiVersion, body, topicIds }],
     });
   }
 
