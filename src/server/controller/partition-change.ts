@@ -290,8 +290,11 @@ function candidateSetsAfter(
   const isr = wantedIsr.length === 0 && !rules.isElrEnabled ? last : wantedIsr;
   const hasMinIsr = meetsMinIsr(isr, replicas, rules);
   const safe = union(partition.eligibleLeaderReplicas, partition.isr);
-  const eligibleLeaderReplicas =
-    hasMinIsr || !rules.isElrEnabled ? [] : without(safe, isr).filter((id) => !isUnsafe(id));
+  // Disabling the ELR only stops it from growing: an offline partition may have no other candidate.
+  const tracked = rules.isElrEnabled ? safe : partition.eligibleLeaderReplicas;
+  const eligibleLeaderReplicas = hasMinIsr
+    ? []
+    : without(tracked, isr).filter((id) => !isUnsafe(id));
   const doubtful = [...safe, partition.leader].filter(
     (id) => id === uncleanReplica || id === deadReplica,
   );

@@ -161,6 +161,14 @@ describe("fencing a broker", () => {
     });
   });
 
+  test("still elects an ELR member if ELR is disabled while the partition is offline", () => {
+    const off = { name: "eligible.leader.replicas.version", featureLevel: 0 };
+    const offline = apply(fenced(IMAGE, 1, 2, 3), [metadataRecord("featureLevel", off)]);
+    const waiting = heartbeat(offline, 1).image;
+    expect(partitionOf(waiting).leader).toBe(NO_LEADER);
+    expect(partitionOf(heartbeat(waiting, 3).image)).toMatchObject({ leader: 3, isr: [3] });
+  });
+
   test("elects an out-of-sync replica only if unclean elections are enabled, and marks it as recovering", () => {
     const lagging = (configs: typeof UNCLEAN) => {
       const image = withTopics(IMAGE, topic("y", { ...on(1, 2), configs }));
