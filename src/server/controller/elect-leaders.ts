@@ -59,10 +59,11 @@ export function electLeaders(
 ): ControllerResult<ElectionResults> {
   const { topicPartitions } = command;
   const rulesOf = partitionRules(image, topicConfigs);
-  const records: Buffer[] = [];
+  // Keyed by partition, because a request may repeat one, and each record begins a leader epoch.
+  const records = new Map<string, Buffer>();
   const elect = (topic: string, partitionId: number): PartitionResult => {
     const { record, error } = electLeader(image, topic, partitionId, command, rulesOf);
-    if (record !== null) records.push(record);
+    if (record !== null) records.set(`${topic}-${partitionId}`, record);
     return { partitionId, ...errorFields(error) };
   };
   const response =
@@ -76,7 +77,7 @@ export function electLeaders(
         .map(({ partitionIndex }) => elect(topic.name, partitionIndex))
         .filter((result) => result.errorCode !== errorCode("ELECTION_NOT_NEEDED")),
     }));
-  return { records, response };
+  return { records: [...records.values()], response };
 }
 
 /** Builds ElectLeaders results in which every requested partition fails with `error`. */

@@ -65,6 +65,12 @@ describe("preferred election", () => {
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 2, isr: [1, 2, 3] });
   });
 
+  test("begins only one leader epoch if the request repeats the partition", () => {
+    const repeated = [{ topic: "x", partitions: [0, 0, 0] }];
+    const { partition } = elect(changed({ leader: 2 }), "preferred", repeated);
+    expect(partition).toMatchObject({ leader: 1, leaderEpoch: 2 });
+  });
+
   test("is not needed if the preferred replica is the leader", () => {
     const { results, recordCount } = elect(IMAGE, "preferred");
     expect(results).toEqual([["x-0", "ELECTION_NOT_NEEDED"]]);
