@@ -46,6 +46,11 @@ export interface ConfigValidationContext {
   readonly brokerListDefault: (key: string) => string | null;
 }
 
+/** A resource and all its configs after a valid change. */
+interface ConfigUpdate extends Omit<AlteredResource, "change"> {
+  readonly next: ConfigImage;
+}
+
 /** Kafka's limit on the size of a config value. */
 const MAX_VALUE_BYTES = 32_767;
 const MIN_INSYNC_REPLICAS = "min.insync.replicas";
@@ -62,7 +67,7 @@ export function alterConfigs(
   rules: ConfigValidationContext,
   access: Access,
 ): ControllerResult<readonly (ApiError | null)[]> {
-  const records: Buffer[] = [];
+  const updates: ConfigUpdate[] = [];
   const response = resources.map((resource) => {
     const denial = configDenial(access, "AlterConfigs", resource);
     if (denial !== null) return apiError(denial);
@@ -72,10 +77,10 @@ export function alterConfigs(
     );
     if (next.kind === "rejected") return next.error;
     const error = validateResource(image, resource, next.configs, rules);
-    if (error === null)
-      records.push(...recordsFor(image, resource, next.configs, rules.topicConfigs));
+    if (error === null) updates.push({ next: next.configs, ...resource });
     return error;
   });
+  const records = recordsFor(image, updates, rules.topicConfigs);
   if (!fitsOneBatch(records)) {
     const error = apiError(
       "POLICY_VIOLATION",
@@ -105,7 +110,7 @@ export function publishMinInsyncReplicas(
   const cluster = { resourceType: BROKER_RESOURCE, resourceName: "" };
   const current = configOf(image, cluster.resourceType, cluster.resourceName);
   const next = new Map([...current, [MIN_INSYNC_REPLICAS, own.value]]);
-  return { records: recordsFor(image, cluster, next, topicConfigs), response: null };
+  return { records: recordsFor(image, [{ next, ...cluster }], topicConfigs), response: null };
 }
 
 function listDefault(
@@ -189,33 +194,59 @@ function minInsyncError(level: string, what: string): ApiError {
 
 function recordsFor(
   image: MetadataImage,
-  { resourceType, resourceName }: Omit<AlteredResource, "change">,
-  next: ConfigImage,
+  updates: readonly ConfigUpdate[],
   { profile }: TopicConfigs,
-): readonly Buffer[] {
+): Buffer[] {
+  // The new configs in which min ISR changes, by topic name. The empty name is the cluster's.
+  const changed = new Map<string, ConfigImage>();
+  for (const { resourceType, resourceName, next } of updates) {
+    const current = configOf(image, resourceType, resourceName);
+    if (current.get(MIN_INSYNC_REPLICAS) !== next.get(MIN_INSYNC_REPLICAS))
+      changed.set(resourceName, next);
+  }
+  const cluster = changed.get("") ?? clusterOverrides(image);
+  const minIsrOf = (name: string): number => {
+    const own = changed.get(name) ?? topicOverrides(image, name);
+    return Number(own.get(MIN_INSYNC_REPLICAS) ?? cluster.get(MIN_INSYNC_REPLICAS) ?? 1);
+  };
+  return [
+    ...updates.flatMap((update) => configRecords(image, update)),
+    ...[...changed.keys()].flatMap((name) => clearElrRecords(image, name, minIsrOf, profile)),
+  ];
+}
+
+function configRecords(
+  image: MetadataImage,
+  { resourceType, resourceName, next }: ConfigUpdate,
+): Buffer[] {
   const current = configOf(image, resourceType, resourceName);
   const record = (name: string, value: string | null): Buffer =>
     metadataRecord("config", { resourceType, resourceName, name, value });
   const set = [...next].filter(([name, value]) => current.get(name) !== value);
   const removed = [...current.keys()].filter((name) => !next.has(name));
-  const records = [
+  return [
     ...set.map(([name, value]) => record(name, value)),
     ...removed.map((name) => record(name, null)),
   ];
-  const isMinInsyncChanged = current.get(MIN_INSYNC_REPLICAS) !== next.get(MIN_INSYNC_REPLICAS);
-  if (!isMinInsyncChanged) return records;
-  // Clear the ELR in the same batch: its members may lack records that are committed under the new
-  // value (rule `strict-min-isr`).
-  const topicName = resourceType === TOPIC_RESOURCE ? resourceName : "";
+}
+
+/**
+ * Clears the ELR of a topic, or of all topics if the name is empty. Its members may lack records that
+ * are committed under a new min ISR (rule `strict-min-isr`).
+ */
+function clearElrRecords(
+  image: MetadataImage,
+  topicName: string,
+  minIsrOf: (topicName: string) => number,
+  profile: Profile,
+): Buffer[] {
   const clearElr = metadataRecord("clearElr", { topicName });
   const topics =
     topicName === ""
       ? [...image.topicsById.values()]
       : [image.topicsByName.get(topicName) ?? []].flat();
   const restored = topics.flatMap(({ name, topicId, partitions }) => {
-    const [own, cluster] =
-      topicName === "" ? [topicOverrides(image, name), next] : [next, clusterOverrides(image)];
-    const minIsr = Number(own.get(MIN_INSYNC_REPLICAS) ?? cluster.get(MIN_INSYNC_REPLICAS) ?? 1);
+    const minIsr = minIsrOf(name);
     return partitions.flatMap((partition) => {
       const kept = candidatesToKeep(partition, minIsr, profile);
       const partitionId = partition.partitionIndex;
@@ -224,7 +255,7 @@ function recordsFor(
         : metadataRecord("partitionChange", { topicId, partitionId, ...kept });
     });
   });
-  return [...records, clearElr, ...restored];
+  return [clearElr, ...restored];
 }
 
 /**

@@ -169,6 +169,19 @@ describe("fencing a broker", () => {
     expect(partitionOf(heartbeat(waiting, 3).image)).toMatchObject({ leader: 3, isr: [3] });
   });
 
+  test("keeps it a candidate if one request moves min ISR from the topic to the cluster", () => {
+    const image = fenced(IMAGE, 3, 2);
+    const replace = (...values: [string, string][]) =>
+      ({ kind: "replace", values: new Map(values) }) as const;
+    const resources = [
+      { resourceType: 4, resourceName: "", change: replace(["min.insync.replicas", "2"]) },
+      { resourceType: 2, resourceName: "x", change: replace() },
+    ];
+    const command = { resources, validateOnly: false };
+    const { records } = alterConfigs(image, command, CONFIG_RULES, UNRESTRICTED);
+    expect(partitionOf(apply(image, records))).toMatchObject({ isr: [1], lastKnownElr: [2] });
+  });
+
   test("elects an out-of-sync replica only if unclean elections are enabled, and marks it as recovering", () => {
     const lagging = (configs: typeof UNCLEAN) => {
       const image = withTopics(IMAGE, topic("y", { ...on(1, 2), configs }));
