@@ -296,7 +296,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "local-loss-stays-local: a truncation also drops the corrupt records below its offset",
     file: "storage/log/truncation.ts",
-    from: "nextOffset = lastOffset + 1;",
-    to: "point.endOffset = nextOffset = lastOffset + 1;",
+    from: "position: point.position, endOffset: point.endOffset }",
+    to: "position: point.position, endOffset: nextOffset }",
   },
 ];
