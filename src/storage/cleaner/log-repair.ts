@@ -1,5 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, isResourceExhausted } from "../../base/disk.ts";
+import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from "../../protocol/records/batch.ts";
+import { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { Log } from "../log/log.ts";
 import { isCleaningInterrupted } from "./log-cleaner.ts";
 import type { Segment } from "../segment/segment.ts";
@@ -69,6 +71,24 @@ async function inactiveSegment(log: Log, baseOffset: number): Promise<Segment | 
 /** Returns the segment's corrupt ranges, except those entirely below the log start offset. */
 function corruptRangesIn(log: Log, { corruptRanges }: Segment): readonly CorruptRange[] {
   return corruptRanges.all.filter(({ endOffset }) => endOffset > log.logStartOffset);
+}
+
+/**
+ * Collects the epoch starts among fetched batches that the log does not know. If it has lost its leader
+ * epoch checkpoint too, recovery has rebuilt the epochs without the batches of the corrupt ranges.
+ */
+function addLostEpochs(
+  lost: LeaderEpochs,
+  log: Log,
+  { anchor }: MissingRange,
+  records: Buffer,
+): void {
+  for (let at = 0; at < records.length; at += batchSizeBytes(records, at)) {
+    const epoch = batchLeaderEpoch(records, at);
+    const startOffset = batchBaseOffset(records, at);
+    const isLost = log.leaderEpochAt(startOffset) < epoch && epoch <= anchor.leaderEpoch;
+    if (isLost) lost.insert({ epoch, startOffset });
+  }
 }
 
 class SegmentRepair {
@@ -166,22 +186,33 @@ class SegmentRepair {
     if (!log.segments.list.includes(segment)) return [];
     const { disk } = this.#dependencies;
     const { directory } = log;
-    const found = await repairSegment(this.#dependencies, segment, this.#fetch, {
+    const lostEpochs = new LeaderEpochs();
+    const fetch: FetchMissing = async (range, offset) => {
+      const fetched = await this.#fetch(range, offset);
+      if (fetched !== null) addLostEpochs(lostEpochs, log, range, fetched.records);
+      return fetched;
+    };
+    const found = await repairSegment(this.#dependencies, segment, fetch, {
       directory,
       rule,
       gaps: corruptRanges.map((corruptRange) => this.#gap(corruptRange)),
       endOffset: log.segments.endOffsetOf(segment, log.logEndOffset),
-      epochAt: (offset) => log.leaderEpochAt(offset),
+      epochAt: (offset) => Math.max(log.leaderEpochAt(offset), lostEpochs.epochAt(offset)),
     });
     if (found === null) return [];
     if (rule === "whole segment" && this.#sourcePurgedEndOffset > 0) {
       await log.recordPurge(Math.min(this.#sourcePurgedEndOffset, log.logEndOffset));
     }
-    const isReplaced = await log.rewriter.replaceRepairedSegment(segment, {
+    const replacement = {
       nextOffset: found.nextOffset,
       corruptRanges: found.remaining,
       swapFiles: () => swapSegments(disk, directory, [segment.baseOffset]),
-    });
+    };
+    const isReplaced = await log.rewriter.replaceRepairedSegment(
+      segment,
+      replacement,
+      lostEpochs.entries,
+    );
     return isReplaced ? found.repaired.map(({ range }) => range) : [];
   }
 

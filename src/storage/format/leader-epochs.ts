@@ -53,6 +53,15 @@ export class LeaderEpochs {
     this.#isDirty = true;
   }
 
+  /** Like `assign`, for a batch anywhere in the log. It may add an epoch or move its start down. */
+  insert({ epoch, startOffset }: EpochStart): void {
+    if (epoch <= this.epochAt(startOffset)) return;
+    const later = this.#entries.filter((entry) => entry.epoch > epoch);
+    this.truncateFromEnd(startOffset);
+    this.assign(epoch, startOffset);
+    for (const entry of later) this.assign(entry.epoch, entry.startOffset);
+  }
+
   /** Removes the entries that start at or after `endOffset`. */
   truncateFromEnd(endOffset: number): void {
     while ((this.#entries.at(-1)?.startOffset ?? -1) >= endOffset) {

@@ -10,7 +10,7 @@ import type { Journal } from "../journal/journal.ts";
 import type { LogConfig } from "../segment/log-config.ts";
 import type { LogOptions, TruncationLimits } from "./types.ts";
 import { truncateSegments, findTruncationPoint, replaceWithEmptySegment } from "./truncation.ts";
-import { encodePurgeCheckpoint } from "../format/checkpoint.ts";
+import { encodePurgeCheckpoint, type EpochStart } from "../format/checkpoint.ts";
 import { PURGE_CHECKPOINT } from "../format/file-names.ts";
 import { listLogFiles, removeSnapshots, replaceLogFile } from "../format/log-files.ts";
 import { addCompactionGaps, truncateCompactionGaps } from "./compaction-gaps.ts";
@@ -150,18 +150,26 @@ export class LogChanges {
 
   /**
    * Replaces a segment with its repaired version, like `replaceSegments`. If recovery had to skip
-   * corrupt batches, the producer state is rebuilt, and appends are rejected meanwhile.
+   * corrupt batches, the producer state is rebuilt, and appends are rejected meanwhile. `lostEpochs`
+   * are the epoch starts in the replacement that the log does not know.
    */
-  async replaceRepairedSegment(old: Segment, replacement: Replacement): Promise<boolean> {
+  async replaceRepairedSegment(
+    old: Segment,
+    replacement: Replacement,
+    lostEpochs: readonly EpochStart[],
+  ): Promise<boolean> {
     const isReplaced = await this.#run(async (state) => {
       if (!state.segments.list.includes(old)) return false;
-      const needsRebuild = old.corruptRanges.all.length > 0 && (await this.#dependsOn(state, old));
+      const needsRebuild =
+        lostEpochs.length > 0 ||
+        (old.corruptRanges.all.length > 0 && (await this.#dependsOn(state, old)));
       if (!needsRebuild) return await this.#replace(state, [old], replacement);
       await this.#recordGapAfter(state, old, replacement);
       const { segments, logEndOffset, logStartOffset } = state;
       const limits = { endOffset: logEndOffset, logStartOffset };
       await this.#truncate(state, limits, async () => {
         await Promise.all(segments.list.map((segment) => segment.freeze()));
+        await state.restoreEpochs(lostEpochs);
         await this.#removeSnapshotsAbove(old.baseOffset);
         await replacement.swapFiles();
         return { ...limits, scanOffset: old.baseOffset };

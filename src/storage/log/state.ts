@@ -9,7 +9,7 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
 } from "../../protocol/records/batch.ts";
-import { encodeEpochCheckpoint } from "../format/checkpoint.ts";
+import { encodeEpochCheckpoint, type EpochStart } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
@@ -239,6 +239,15 @@ export class LogState {
       if (segment?.sizeBytes !== sizeBytes || hasCorruption([segment])) continue;
       for (const range of ranges) segment.corruptRanges.add(range);
     }
+  }
+
+  /**
+   * Adds epoch starts that a repair has found, while the writer is stopped. The next fsync of the
+   * directory makes them durable. Throws DiskError.
+   */
+  async restoreEpochs(starts: readonly EpochStart[]): Promise<void> {
+    for (const start of starts) this.epochs.insert(start);
+    await this.#syncFiles();
   }
 
   /** Stops the writer, waits for its I/O in flight, and closes all segments. */

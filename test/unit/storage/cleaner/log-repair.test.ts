@@ -207,6 +207,19 @@ describe("repairLog", () => {
     expect(textOf(await readAll(log))).toEqual(original);
   });
 
+  test.each([0, 8])("restores the leader epochs that were lost with segment %i", async (base) => {
+    const { original, healthy, start, dependencies, disk } = await replicas();
+    await disk.remove(pathOf(base));
+    await disk.remove(`${DIRECTORY}/leader-epoch-checkpoint`);
+    const options = { ...AFTER_CRASH, replicaRole: "follower" } as const;
+    const log = await start(options);
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect(textOf(await readAll(log))).toEqual(original);
+    await log.abandon();
+    const restarted = await start(options);
+    expect([0, 9, 10].map((offset) => restarted.leaderEpochAt(offset))).toEqual([1, 1, 2]);
+  });
+
   test("does not use a replica whose log diverges before the end of the corrupt range", async () => {
     const { healthy, corrupt, start, dependencies } = await replicas();
     corrupt(0, 1);
