@@ -75,6 +75,11 @@ export class Log {
    * with a retriable error.
    */
   awaitsRepair = false;
+  /**
+   * Whether the log was opened with corrupt batches and without its leader epoch checkpoint. As the
+   * leader, it would make followers truncate the epochs that start in those batches.
+   */
+  readonly mayLackEpochs: boolean;
   readonly #dependencies: LogDependencies;
   readonly #segmentDependencies: SegmentDependencies;
   readonly #parentSync: DirectorySync;
@@ -102,6 +107,7 @@ export class Log {
       new DirectorySync(dependencies.disk, parentDirectory(options.directory));
     this.#options = options;
     this.directory = options.directory;
+    this.mayLackEpochs = recovered.mayLackEpochs === true;
     this.#config = options.config;
     const tailCache = dependencies.tailCache ?? new TailCache({ capacityBytes: 0 });
     this.#tail = tailCache.open(() => this.writtenEndOffset);

@@ -54,6 +54,8 @@ export interface RecoveredLog {
   readonly purgedEndOffset: number;
   /** Whether the data above `flushedEndOffset` should stay unflushed when the log is opened. */
   readonly staysUnflushed?: boolean;
+  /** See `Log.mayLackEpochs`. */
+  readonly mayLackEpochs?: boolean;
 }
 
 /**
@@ -342,7 +344,10 @@ class Recovery {
     const staysUnflushed =
       this.#recoveryPoint < logEndOffset && mayStayUnflushed(this.#options, last.file);
     await this.#syncRecovered(last, staysUnflushed);
-    if (epochs.entries.length > 0) epochs.markDirty();
+    const mayLackEpochs = stored === null && segments.some((each) => each.corruptRanges.length > 0);
+    // The lost checkpoint is the only evidence, so it is not replaced before the log is used.
+    if (mayLackEpochs) epochs.markWritten();
+    else if (epochs.entries.length > 0) epochs.markDirty();
     return {
       segments: await this.#reopen(firstIndex, segments, logEndOffset),
       epochs,
@@ -351,6 +356,7 @@ class Recovery {
       flushedEndOffset: Math.min(this.#recoveryPoint, logEndOffset),
       purgedEndOffset: this.#purgedEndOffset,
       staysUnflushed,
+      mayLackEpochs,
     };
   }
 

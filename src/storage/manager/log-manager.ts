@@ -732,14 +732,13 @@ async function handleLoss(
   checkpoints: DirectoryCheckpoints,
   onLoss: (id: PartitionId) => Promise<void>,
 ): Promise<void> {
-  const { logEndOffset, corruptRanges } = log;
+  const { logEndOffset } = log;
   const isShort = logEndOffset < (checkpoints.offsetOf("replication-offset-checkpoint", id) ?? 0);
   const hasVanished =
     (role === "leader" || role === "follower") &&
     log.logStartOffset > checkpoints.forOpening(id).logStartOffset &&
     !log.segments.list.some((segment) => segment.isCreated);
-  const hasHoles = hasVanished || corruptRanges.some(isMissingRange);
-  if (!isShort && !hasHoles && !checkpoints.areRecoveryPointsLost) return;
+  if (!isShort && !hasVanished && !hasLostFiles(log, checkpoints)) return;
   try {
     await onLoss(id);
     if (hasVanished) {
@@ -753,6 +752,11 @@ async function handleLoss(
     await log.close();
     throw error;
   }
+}
+
+/** Whether the log lacks segments, or a checkpoint without which it cannot be trusted to lead. */
+function hasLostFiles(log: Log, { areRecoveryPointsLost }: DirectoryCheckpoints): boolean {
+  return log.corruptRanges.some(isMissingRange) || log.mayLackEpochs || areRecoveryPointsLost;
 }
 
 /**

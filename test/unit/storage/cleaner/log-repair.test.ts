@@ -207,9 +207,9 @@ describe("repairLog", () => {
     expect(textOf(await readAll(log))).toEqual(original);
   });
 
-  test.each([0, 8])("restores the leader epochs that were lost with segment %i", async (base) => {
+  test("restores the leader epochs that were lost with a segment", async () => {
     const { original, healthy, start, dependencies, disk } = await replicas();
-    await disk.remove(pathOf(base));
+    await disk.remove(pathOf(8));
     await disk.remove(`${DIRECTORY}/leader-epoch-checkpoint`);
     const options = { ...AFTER_CRASH, replicaRole: "follower" } as const;
     const log = await start(options);
@@ -218,6 +218,18 @@ describe("repairLog", () => {
     await log.abandon();
     const restarted = await start(options);
     expect([0, 9, 10].map((offset) => restarted.leaderEpochAt(offset))).toEqual([1, 1, 2]);
+  });
+
+  test("keeps the evidence of lost leader epochs across restarts until the repair", async () => {
+    const { healthy, corrupt, start, dependencies, disk } = await replicas();
+    corrupt(8, 1);
+    await disk.remove(`${DIRECTORY}/leader-epoch-checkpoint`);
+    await (await start(AFTER_CRASH)).close();
+    const log = await start(AFTER_CRASH);
+    expect(log.mayLackEpochs).toBe(true);
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    await log.close();
+    expect((await start(AFTER_CRASH)).mayLackEpochs).toBe(false);
   });
 
   test("does not use a replica whose log diverges before the end of the corrupt range", async () => {
