@@ -242,6 +242,15 @@ export class ProducerState {
     this.#unreplicated = keptIndex === -1 ? [] : this.#unreplicated.slice(keptIndex);
   }
 
+  /** Drops the open transactions that have no batch at or above `offset`. */
+  removeOpenBelow(offset: number): void {
+    for (const producer of this.#producers.values()) {
+      if ((producer.batches.at(-1) ?? NO_BATCH).lastOffset >= offset) continue;
+      this.#open.delete(producer.currentTxnFirstOffset);
+      producer.currentTxnFirstOffset = -1;
+    }
+  }
+
   /** Expires the producers that have no open transaction and have not written since `limitMs`. */
   removeSeenBefore(limitMs: number): void {
     const expiredIds = [...this.#expiredIds];

@@ -116,7 +116,7 @@ export class LogChanges {
       const removedSegments = segments.list.slice(0, kept);
       const first = must(segments.list[kept], "the active segment must not be deleted");
       if (removedSegments.length === 0) return 0;
-      state.logStartOffset = Math.max(state.logStartOffset, first.baseOffset);
+      state.advanceStartOffset(first.baseOffset);
       const { directory } = this.#log.options;
       const bases = removedSegments.map(({ baseOffset }) => baseOffset);
       this.#dependencies.logger.info({ directory, segments: bases, reason }, "Deleting segments");

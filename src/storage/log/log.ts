@@ -565,7 +565,7 @@ export class Log {
     this.ensureUsable();
     if (offset <= this.logStartOffset) return;
     assert(offset <= this.logEndOffset, "the log start offset must not exceed the log end offset");
-    this.#state.logStartOffset = offset;
+    this.#state.advanceStartOffset(offset);
     this.#listener?.onLogStartAdvance?.();
     await this.removeSegmentsBelow(offset, "the log start offset was advanced");
   }

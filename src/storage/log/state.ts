@@ -23,6 +23,7 @@ import { LogWriter } from "./writer.ts";
 import type { ProducerState } from "../format/producer-state.ts";
 import type { RecoveredLog } from "./recovery.ts";
 import {
+  type CorruptRange,
   isMissingRange,
   MISSING_SEGMENT_PLACEHOLDER,
   placeholderRange,
@@ -70,7 +71,7 @@ export class LogState {
    * Invariant: logStartOffset <= flushedEndOffset <= writtenEndOffset <= logEndOffset
    * (`log-offsets-ordered`).
    */
-  logStartOffset: number;
+  logStartOffset = 0;
   logEndOffset: number;
   purgedEndOffset: number;
   /** The offset from which a truncation has begun to remove records. A full disk can interrupt it. */
@@ -79,6 +80,8 @@ export class LogState {
   readonly #dependencies: LogStateDependencies;
   readonly #directory: string;
   readonly #topicId: Uuid | undefined;
+  /** The corrupt ranges whose batches the producer state may lack. */
+  #skippedRanges: readonly CorruptRange[];
   #config: LogConfig;
   #snapshotOffset = -1;
   #isDirectoryDurable: boolean;
@@ -95,11 +98,12 @@ export class LogState {
     this.#isDirectoryDurable = options.isDirectoryDurable;
     this.epochs = recovered.epochs;
     this.producers = recovered.producers;
-    this.hasSkippedCorruption = hasCorruption(recovered.segments);
+    this.#skippedRanges = recovered.segments.flatMap(({ corruptRanges }) => corruptRanges.all);
+    this.hasSkippedCorruption = this.#skippedRanges.length > 0;
     this.logEndOffset = recovered.logEndOffset;
     this.purgedEndOffset = recovered.purgedEndOffset;
     const firstBase = recovered.segments[0]?.baseOffset ?? recovered.logEndOffset;
-    this.logStartOffset = Math.max(options.logStartOffset, firstBase);
+    this.advanceStartOffset(Math.max(options.logStartOffset, firstBase));
     this.segments = new LogSegments(
       recovered.segments.length > 0 ? recovered.segments : [this.#newSegment()],
     );
@@ -141,6 +145,19 @@ export class LogState {
     this.#config = config;
     this.segments.active.indexIntervalBytes = config.indexIntervalBytes;
     this.writer.updateConfig(config);
+  }
+
+  /**
+   * Raises the log start offset to at least `offset`. Corruption below it is never repaired, so a
+   * transaction whose marker may be there would block read_committed consumers forever. It is
+   * dropped: all its records are deleted, so its outcome no longer matters.
+   */
+  advanceStartOffset(offset: number): void {
+    this.logStartOffset = Math.max(this.logStartOffset, offset);
+    for (const range of this.#skippedRanges) {
+      if (range.offset >= this.logStartOffset) continue;
+      this.producers.removeOpenBelow(Math.min(range.endOffset, this.logStartOffset));
+    }
   }
 
   /**
@@ -230,8 +247,10 @@ export class LogState {
    * that advanced during the recovery, and the corruption that reads had found below `scanOffset`.
    */
   inherit(old: LogState, scanOffset: number): void {
-    const keptStartOffset = Math.min(old.logStartOffset, this.logEndOffset);
-    this.logStartOffset = Math.max(this.logStartOffset, keptStartOffset);
+    // A repair leaves no trace of the part of a range that is below the log start offset.
+    const deleted = old.#skippedRanges.filter(({ offset }) => offset < old.logStartOffset);
+    this.#skippedRanges = [...deleted, ...this.#skippedRanges];
+    this.advanceStartOffset(Math.min(old.logStartOffset, this.logEndOffset));
     for (const { baseOffset, sizeBytes, corruptRanges } of old.segments.list) {
       const ranges = corruptRanges.all.filter((range) => !isMissingRange(range));
       if (ranges.length === 0 || baseOffset >= scanOffset) continue;

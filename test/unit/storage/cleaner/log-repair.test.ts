@@ -6,6 +6,7 @@ import { repairLog } from "../../../../src/storage/cleaner/log-repair.ts";
 import type { FetchMissing } from "../../../../src/storage/cleaner/segment-repair.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
+import { commitMarker } from "../support/markers.ts";
 
 const COUNT = 12;
 const SIZE_BYTES = batchOf(2, 60).length;
@@ -259,6 +260,50 @@ describe("repairLog", () => {
     expect(batches.slice(0, COUNT)).toEqual(original);
     expect(batches.length).toBeGreaterThan(COUNT);
     expect(log.corruptRanges).toEqual([]);
+  });
+});
+
+describe("a transaction whose marker recovery found corrupt", () => {
+  /** Producer 7 commits offset 0. Offsets 1 and 2 are corrupt. Producer 8 has offset 3 open. */
+  async function recovered(logStartOffset = 0) {
+    const world = logWorld();
+    const first = await world.open();
+    const producer = { producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    first.append(batchOf(1, 60, { producerId: 7, ...producer }), LEADER);
+    const position = first.sizeBytes;
+    const marker = commitMarker({ producerId: 7, producerEpoch: 0 });
+    first.append(marker, { ...LEADER, origin: "coordinator" });
+    first.append(batchOf(1), LEADER);
+    const endPosition = first.sizeBytes;
+    first.append(batchOf(1, 60, { producerId: 8, ...producer }), LEADER);
+    await first.flush();
+    const { disk, open, dependencies } = logWorld(world.disk.clone());
+    disk.put(pathOf(0), Buffer.from(disk.content(pathOf(0))).fill(1, position, endPosition));
+    const log = await open({}, { isClean: false, recoveryPoint: 4, logStartOffset });
+    return { log, repair: () => repairLog(dependencies, log, fetchFrom(first)) };
+  }
+
+  test.each([0, 1, 2, 3, 4])(
+    "ends if the log start moves to %i before the repair",
+    async (offset) => {
+      const { log, repair } = await recovered();
+      expect(log.firstUnstableOffset(4)).toBe(0);
+      await log.advanceLogStartOffset(offset);
+      await repair();
+      expect(log.corruptRanges).toEqual([]);
+      expect(log.firstUnstableOffset(4)).toBe(3);
+    },
+  );
+
+  test("ends if the marker was already below the log start", async () => {
+    expect((await recovered(3)).log.firstUnstableOffset(4)).toBe(3);
+  });
+
+  test("ends if retention deletes the segment", async () => {
+    const { log } = await recovered();
+    await log.retireSegment(log.segments.active);
+    await log.removeSegmentsBelow(4, "retention");
+    expect(log.firstUnstableOffset(4)).toBe(3);
   });
 });
 
