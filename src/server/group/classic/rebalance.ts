@@ -14,6 +14,9 @@ import {
 } from "../shard/classic-group.ts";
 import { type GroupCommandContext, syncError, timerKey } from "../shard/command-context.ts";
 
+/** Min time by which a join phase is extended. A client may set a rebalance timeout of 0. */
+const MIN_JOIN_EXTENSION_MS = 1_000;
+
 /**
  * Starts a rebalance or, if the group is already in the join phase, completes that phase if all
  * members have joined.
@@ -90,7 +93,7 @@ export function completeJoin(context: GroupCommandContext, group: GroupDraft): v
   if (group.members.size > 0 && !electJoinedLeader(group)) {
     // Only static members remain and none has rejoined. Wait until they do or their sessions
     // expire.
-    scheduleJoin(context, group);
+    scheduleJoin(context, group, MIN_JOIN_EXTENSION_MS);
     return;
   }
   group.generationId += 1;
@@ -178,8 +181,9 @@ function electJoinedLeader(group: GroupDraft): boolean {
   return true;
 }
 
-function scheduleJoin(context: GroupCommandContext, group: ClassicGroup): void {
-  context.schedule(timerKey("join", group.groupId), groupRebalanceTimeoutMs(group), {
+function scheduleJoin(context: GroupCommandContext, group: ClassicGroup, minDelayMs = 0): void {
+  const delayMs = Math.max(groupRebalanceTimeoutMs(group), minDelayMs);
+  context.schedule(timerKey("join", group.groupId), delayMs, {
     kind: "completeJoin",
     groupId: group.groupId,
   });

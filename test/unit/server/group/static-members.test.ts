@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import {
   GroupWorld,
   type JoinOptions,
@@ -61,6 +61,20 @@ describe("a static member (KIP-345)", () => {
     await world.clock.runUntilIdle();
     expect(sync.value!.assignment.toString()).toBe("for 1");
     expect(await world.heartbeat(members[0]!)).toBe("NONE");
+  });
+
+  test("is not awaited in a busy loop if its rebalance timeout is tiny", async () => {
+    const world = await GroupWorld.open();
+    const joins = ["one", "two"].map((groupInstanceId) =>
+      world.join({ groupInstanceId, rebalanceTimeoutMs: 1 }),
+    );
+    await world.clock.advance(3_000);
+    const [one, two] = await world.assign(joins.map(({ value }) => member(value!)));
+    await world.leave(two!);
+    const after = vi.spyOn(world.clock, "after");
+    await world.clock.advance(2_000);
+    expect(await world.heartbeat(one!)).toBe("REBALANCE_IN_PROGRESS");
+    expect(after.mock.calls.length).toBeLessThan(10);
   });
 
   test("fences its previous member id in every API", async () => {
