@@ -16,6 +16,16 @@ const MAX_DECOMPRESSED_BYTES = 64 * 1024 * 1024;
  * Max number of batches decompressed at once. Matches the available threads and bounds memory use.
  */
 const MAX_CONCURRENT_DECOMPRESSIONS = 4;
+/**
+ * Decompressed bytes after which a request's remaining batches are rejected. A batch of 2 kB can
+ * expand to 64 MiB, so one request could otherwise keep all other producers waiting for an hour.
+ */
+const MAX_REQUEST_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
+
+/** The work that the batches of one Produce request have caused so far. */
+export interface RequestWork {
+  decompressedBytes: number;
+}
 
 /**
  * Validates produced batches against their topic's config and recompresses them if needed, like
@@ -43,26 +53,32 @@ export class ClientBatches {
    *
    * Throws (or rejects with) KafkaError INVALID_RECORD or INVALID_TIMESTAMP, either of which may be
    * a RecordValidationError, or MESSAGE_TOO_LARGE if recompression made the batch too large.
+   * Rejects with REQUEST_TIMED_OUT, which clients retry, once `work` has reached its limit.
    */
-  prepare(batch: Buffer, config: LogConfig): Buffer | Promise<Buffer> {
+  prepare(
+    batch: Buffer,
+    config: LogConfig,
+    work: RequestWork = { decompressedBytes: 0 },
+  ): Buffer | Promise<Buffer> {
     const from = batchCompression(batch);
     const to = targetCompression(config, from);
     if (from === "none" && to === "none") {
       const { body } = batchBody(batch, 0);
       return this.#validate(batch, body, config);
     }
-    return this.#decompressions.run(() => this.#validateAndRecompress(batch, config, to));
+    return this.#decompressions.run(() => this.#validateAndRecompress(batch, config, to, work));
   }
 
   async #validateAndRecompress(
     batch: Buffer,
     config: LogConfig,
     to: CompressionType,
+    work: RequestWork,
   ): Promise<Buffer> {
     // Yield to the event loop: queued batches run back to back, and each may take milliseconds.
     while (this.#budget.isOver) await this.#budget.next();
     const { type: from, body: compressed } = batchBody(batch, 0);
-    const body = from === "none" ? compressed : await this.#decompress(from, compressed);
+    const body = from === "none" ? compressed : await this.#decompress(from, compressed, work);
     const validated = this.#validate(batch, body, config);
     if (from === to) return validated;
     const recompressed = await this.#offload.compress(to, body, config.compressionLevel);
@@ -81,11 +97,21 @@ export class ClientBatches {
    * a retry would fail too. The error is therefore the non-retriable INVALID_RECORD (invariant
    * `rejected-never-stored`).
    */
-  async #decompress(type: CompressionType, compressed: Buffer): Promise<Buffer> {
+  async #decompress(type: CompressionType, compressed: Buffer, work: RequestWork): Promise<Buffer> {
+    if (work.decompressedBytes >= MAX_REQUEST_DECOMPRESSED_BYTES) {
+      throw new KafkaError(
+        "REQUEST_TIMED_OUT",
+        `The request decompresses to more than ${MAX_REQUEST_DECOMPRESSED_BYTES} bytes; send this batch in another one`,
+      );
+    }
     try {
-      return await this.#offload.decompress(type, compressed, MAX_DECOMPRESSED_BYTES);
+      const body = await this.#offload.decompress(type, compressed, MAX_DECOMPRESSED_BYTES);
+      work.decompressedBytes += body.length;
+      return body;
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;
+      // The codec may have failed only at the limit.
+      work.decompressedBytes += MAX_DECOMPRESSED_BYTES;
       throw new KafkaError("INVALID_RECORD", error.message, { cause: error });
     }
   }

@@ -184,7 +184,8 @@ class ProduceAppend {
     context: RequestContext,
   ) {
     this.#replicas = dependencies.replicas;
-    this.#prepare = (batch, config) => dependencies.clientBatches.prepare(batch, config);
+    const work = { decompressedBytes: 0 };
+    this.#prepare = (batch, config) => dependencies.clientBatches.prepare(batch, config, work);
     this.#verifier = dependencies.verifier;
     this.#request = request;
     this.#context = context;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/intercept/call.ts";
 import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
-import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
+import { errorName, KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
 import {
   type ProduceRequest,
   produceRequest,
@@ -269,6 +269,22 @@ describe("Produce", () => {
     await settle();
     node.log().makeSafe();
     expect(await partitionsOf(sent)).toMatchObject([{ error: "NONE" }]);
+  });
+
+  test.each([
+    ["malformed", () => Promise.resolve(Buffer.alloc(64 * 1024 * 1024))],
+    ["too large", () => Promise.reject(new KafkaError("CORRUPT_MESSAGE"))],
+  ])("stops decompressing a request at 256 MiB of output that is %s", async (_what, decompress) => {
+    const node = await lead();
+    const offload = { decompress, compress: decompress };
+    Object.assign(node, { clientBatches: new ClientBatches({ clock: node.clock, offload }) });
+    const entry = ["t", 0, batch(1, { compression: "gzip" })] as const;
+    const results = await partitionsOf(send(node, Array<typeof entry>(6).fill(entry)));
+    expect(results.map(({ error }) => error)).toEqual([
+      ...Array<string>(4).fill("INVALID_RECORD"),
+      ...Array<string>(2).fill("REQUEST_TIMED_OUT"),
+    ]);
+    expect(await errorOf(send(node, [entry]))).toBe("INVALID_RECORD");
   });
 
   test("rejects writes to internal topics, except from the admin client", async () => {
