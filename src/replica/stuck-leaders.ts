@@ -76,7 +76,7 @@ const MAX_CHANGES = 1_000;
  * rejoins once it can write and has caught up.
  *
  * A leader resigns when:
- * - Its disk is full or stalled, or its log cannot be opened.
+ * - Its disk is full or stalled, or its log cannot be opened or read.
  * - The metadata log has no disk space. The lease cannot be renewed then (rule `leader-lease`), so
  *   all partitions resign.
  * - It has lost records that followers may have. It keeps asking until a new leader epoch begins
@@ -150,8 +150,8 @@ export class StuckLeaders {
     if (log === null) return this.#isOfflineStuck(partition);
     const { failure, safeEndOffset } = log;
     if (failure === null && hasLostRecords) return true;
-    const cannotAck = log.isDiskFull || this.#dependencies.hasMetadataLogFailed();
-    if (failure === null && !this.#mayBeStalled(log) && !cannotAck) {
+    const cannotServe = this.#cannotServe(log);
+    if (failure === null && !this.#mayBeStalled(log) && !cannotServe) {
       this.#stalls.delete(log);
       return false;
     }
@@ -161,8 +161,12 @@ export class StuckLeaders {
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
     // unsynced data as lost (rule `fsync-failure-is-final`).
     return failure === null
-      ? cannotAck || stall.checkCount > MAX_STALLED_CHECKS
+      ? cannotServe || stall.checkCount > MAX_STALLED_CHECKS
       : isResourceExhausted(failure);
+  }
+
+  #cannotServe(log: PartitionLog): boolean {
+    return log.isDiskFull || log.hasRecentReadError || this.#dependencies.hasMetadataLogFailed();
   }
 
   #mayBeStalled(log: PartitionLog): boolean {
@@ -253,5 +257,5 @@ function resignationReason(
   if (log === null) return "the log cannot be opened";
   if (hasLostRecords) return "the log has lost records that followers may have";
   if (hasMetadataLogFailed() || log.failure !== null || log.isDiskFull) return "the disk is full";
-  return "the disk has stalled";
+  return log.hasRecentReadError ? "the log cannot be read" : "the disk has stalled";
 }

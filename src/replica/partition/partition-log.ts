@@ -23,6 +23,7 @@ export type PartitionLog = Pick<
   | "isDiskFull"
   | "isFlushQueued"
   | "generation"
+  | "hasRecentReadError"
   | "hasSeenProducer"
   | "hasUnreportedLoss"
   | "isTruncating"

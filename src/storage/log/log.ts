@@ -237,6 +237,11 @@ export class Log {
     return this.#options.isDiskFull?.() === true;
   }
 
+  /** Whether the disk has just failed a read, other than for a resource shortage. The log stays usable. */
+  get hasRecentReadError(): boolean {
+    return this.#reads.hasRecentReadError;
+  }
+
   /** The known corrupt ranges that end above the log start offset, oldest first. */
   get corruptRanges(): readonly CorruptRange[] {
     const all = this.segments.list.flatMap(({ corruptRanges }) => corruptRanges.all);

@@ -1,6 +1,6 @@
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
-import { DiskError, isNotFound } from "../../base/disk.ts";
+import { DiskError, isNotFound, isResourceExhausted } from "../../base/disk.ts";
 import { maxInt64, toWideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { isCorruptMessage, KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -22,6 +22,8 @@ import type { AbortedTransaction } from "../format/txn-index.ts";
 const NO_BYTES = Buffer.alloc(0);
 /** Bytes that one verification step reads. A truncation or shutdown has to wait for that step. */
 const VERIFICATION_STEP_BYTES = 64 * 1024 * 1024;
+/** How long a read error counts as recent. */
+const READ_ERROR_MEMORY_MS = 2_000;
 
 /** The view of a Log that reads need. Its values change, so each read fetches them again. */
 export interface ReadableLog {
@@ -47,11 +49,16 @@ export class LogReads {
   readonly #clock: Clock;
   readonly #log: ReadableLog;
   readonly #tail: LogTail;
+  #lastReadErrorMs = -Infinity;
 
   constructor(clock: Clock, log: ReadableLog, tail: LogTail) {
     this.#clock = clock;
     this.#log = log;
     this.#tail = tail;
+  }
+
+  get hasRecentReadError(): boolean {
+    return this.#clock.nowMs() - this.#lastReadErrorMs < READ_ERROR_MEMORY_MS;
   }
 
   readCached(options: LogReadOptions): LogReadResult | null {
@@ -232,6 +239,7 @@ export class LogReads {
         // segments.
         if (list !== this.#log.segments.list) continue;
         this.#log.ensureUsable();
+        if (!isResourceExhausted(error)) this.#lastReadErrorMs = this.#clock.nowMs();
         throw new KafkaError("KAFKA_STORAGE_ERROR", `failed to read the log: ${error.message}`, {
           cause: error,
         });

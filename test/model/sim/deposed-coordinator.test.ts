@@ -42,12 +42,7 @@ describe.each(Object.entries(HANDOVERS))("after a %s, the old coordinator", (_na
   test("does not serve the offsets or the description of a group", () =>
     play(async (scene) => {
       const { world, old, next } = scene;
-      const partitions = [{ partitionIndex: 0, committedOffset: 10, committedMetadata: "" }];
-      const commit = { groupId, topics: [{ name: PARTITION.topic, partitions }] };
-      await succeed(world, async () => {
-        const { topics } = await old.request(APIS.offsetCommit, 8, commit);
-        return topics[0]!.partitions[0]!;
-      });
+      await commitOffset(scene);
       const fetch = (client: SimClient, requireStable: boolean) =>
         client.request(APIS.offsetFetch, 7, { groupId, topics: null, groups: [], requireStable });
       expect((await fetch(old, true)).topics[0]!.partitions[0]!.committedOffset).toBe(10);
@@ -146,8 +141,26 @@ test("a commit reaches a recreated topic although the coordinator's metadata lag
     expect(world.replica(world.node(2), PARTITION)).toHaveProperty("lastStableOffset", 2);
   }));
 
+test("a coordinator that cannot read its log hands it over", () =>
+  play(
+    async (scene) => {
+      const { world, old } = scene;
+      await commitOffset(scene);
+      const { options, process } = world.node(2);
+      const path = `${options.logDirectory}/__consumer_offsets-0/*.log`;
+      const fault = { kind: "error", code: "EIO" } as const;
+      process!.faults.setRules([{ path, operations: ["read"], times: Infinity, fault }]);
+      await HANDOVERS["preferred election"](scene, OFFSETS);
+      await whenMoved(world, OFFSETS);
+
+      await world.sleep(5_000);
+      expect(await fetchOffset(old)).toBe(10);
+    },
+    { "holdfast.tail.cache.bytes": "0" },
+  ));
+
 /** Runs a script against four brokers and a separate controller. */
-async function play(script: (scene: Scene) => Promise<void>): Promise<void> {
+async function play(script: (scene: Scene) => Promise<void>, config = {}): Promise<void> {
   const random = new SeededRandom("deposed coordinator");
   const placed = { partitionCount: 1, replicationFactor: 3, config: {}, replicas: [1, 2, 3] };
   const world = await threeNodes(random, {
@@ -157,7 +170,7 @@ async function play(script: (scene: Scene) => Promise<void>): Promise<void> {
       isController: nodeId === 4,
     })),
     topics: [PARTITION, STATE, OFFSETS].map(({ topic }) => ({ name: topic, ...placed })),
-    config: {},
+    config,
   });
   const connect = (id: number) =>
     SimClient.connect(world.net, world.node(id).options.clientPort, "test");
@@ -204,6 +217,22 @@ async function recreateTopic({ world, next }: Scene, brokerIds: number[]): Promi
     timeoutMs: 1_000,
   });
   await whenMoved(world, PARTITION);
+}
+
+async function commitOffset({ world, old }: Scene): Promise<void> {
+  const partitions = [{ partitionIndex: 0, committedOffset: 10, committedMetadata: "" }];
+  const commit = { groupId, topics: [{ name: PARTITION.topic, partitions }] };
+  await succeed(world, async () => {
+    const { topics } = await old.request(APIS.offsetCommit, 8, commit);
+    return topics[0]!.partitions[0]!;
+  });
+}
+
+/** Returns the group's committed offset, or the name of the error. */
+async function fetchOffset(client: SimClient) {
+  const request = { groupId, topics: null, groups: [], requireStable: true };
+  const { topics, errorCode } = await client.request(APIS.offsetFetch, 7, request);
+  return topics[0]?.partitions[0]?.committedOffset ?? errorName(errorCode);
 }
 
 async function initProducer({ world, old }: Scene): Promise<Producer> {

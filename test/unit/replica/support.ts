@@ -58,6 +58,7 @@ export class FakeLog implements PartitionLog {
   unsyncedBytes = 0;
   failure: DiskError | null = null;
   readonly corruptRanges = [];
+  readonly hasRecentReadError = false;
   readonly generation = {};
   readonly purgedEndOffset = 0;
   readonly recordPurge = (): Promise<void> => Promise.resolve();
