@@ -159,6 +159,24 @@ test("a coordinator that cannot read its log hands it over", () =>
     { "holdfast.tail.cache.bytes": "0" },
   ));
 
+test("a client cannot write a record that the next coordinator would fail to load", () =>
+  play(async (scene) => {
+    const { world, next } = scene;
+    await commitOffset(scene);
+    const { clientPort } = world.node(1).options;
+    const admin = await SimClient.connect(world.net, clientPort, "__admin_client");
+    const truncated = { key: Buffer.of(0, 1), value: null };
+    const records = buildBatch({ records: [truncated], timestampMs: world.clock.wallMs });
+    await admin.request(APIS.produce, 11, {
+      ...{ acks: -1, timeoutMs: 10_000 },
+      topicData: [{ name: OFFSETS.topic, partitionData: [{ index: 0, records }] }],
+    });
+    await HANDOVERS["preferred election"](scene, OFFSETS);
+
+    await world.sleep(5_000);
+    expect(await fetchOffset(next)).toBe(10);
+  }));
+
 /** Runs a script against four brokers and a separate controller. */
 async function play(script: (scene: Scene) => Promise<void>, config = {}): Promise<void> {
   const random = new SeededRandom("deposed coordinator");

@@ -75,7 +75,7 @@ interface AwaitedAck {
   readonly ack: PendingAck;
 }
 
-/** The only client id that may write to internal topics, as in Kafka. */
+/** The only client id that Kafka lets write to internal topics. */
 const ADMIN_CLIENT_ID = "__admin_client";
 
 const FIRST_VERSION_WITH_ZSTD = 7;
@@ -111,6 +111,11 @@ export interface ProduceDependencies {
   readonly clientBatches: ClientBatches;
   readonly verifier: Pick<TransactionVerifier, "appendVerified">;
   readonly leaderOf: LeaderLookup;
+  /**
+   * Whether ADMIN_CLIENT_ID may write to internal topics, where one malformed record keeps every later
+   * coordinator from loading the partition. Default: false.
+   */
+  readonly trustsAdminClientId?: boolean;
   /** Receives the response that an acks=0 request does not get. It is final when the handler completes. */
   readonly onResponseWithheld?: ((context: RequestContext, response: object) => void) | undefined;
 }
@@ -168,6 +173,7 @@ class ProduceAppend {
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
   readonly #isTransactionDenied: boolean;
+  readonly #mayWriteInternalTopics: boolean;
   /**
    * Appends that wait for their own batch, or an earlier one, to be verified or validated.
    * These promises never reject: a failure goes into the partition's response.
@@ -190,6 +196,8 @@ class ProduceAppend {
     this.#request = request;
     this.#context = context;
     this.#isTransactionDenied = isTransactionDenied(request, context.access);
+    this.#mayWriteInternalTopics =
+      dependencies.trustsAdminClientId === true && context.clientId === ADMIN_CLIENT_ID;
   }
 
   /** Whether any partition has failed so far. */
@@ -372,7 +380,7 @@ class ProduceAppend {
   }
 
   #checkTopic(name: string): void {
-    if (isInternalTopic(name) && this.#context.clientId !== ADMIN_CLIENT_ID) {
+    if (isInternalTopic(name) && !this.#mayWriteInternalTopics) {
       throw new KafkaError("INVALID_TOPIC_EXCEPTION", `Cannot append to internal topic ${name}`);
     }
   }

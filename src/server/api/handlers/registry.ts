@@ -186,6 +186,7 @@ function dataHandlers(
       clientBatches: new ClientBatches({ clock, offload }),
       verifier,
       leaderOf,
+      trustsAdminClientId: config["holdfast.profile"] === "kafka",
     }),
     fetchHandler(
       { replicas, sessions: fetchSessions, leaderOf, followerChoice },

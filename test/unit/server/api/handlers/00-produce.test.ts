@@ -287,8 +287,8 @@ describe("Produce", () => {
     expect(await errorOf(send(node, [entry]))).toBe("INVALID_RECORD");
   });
 
-  test("rejects writes to internal topics, except from the admin client", async () => {
-    const node = new Node();
+  test("rejects writes to internal topics, except from a trusted admin client", async () => {
+    const node = Object.assign(new Node(), { trustsAdminClientId: true });
     await node.lead({ topic: "__consumer_offsets" });
     const rejection = await errorOf(send(node, [["__consumer_offsets", 0, batch()]]));
     expect(rejection).toBe("INVALID_TOPIC_EXCEPTION");
