@@ -12,7 +12,10 @@ import type { Access } from "../security/acl/access.ts";
 /** The client on whose behalf a command runs, or this node itself. */
 export interface Requester {
   readonly access: Access;
-  /** Runs `callback` when the client's connection closes, or immediately if it already has. */
+  /**
+   * Runs `callback` when the client's connection closes, or immediately if it already has. The
+   * callback is dropped when the request completes.
+   */
   onClose?(callback: () => void): void;
 }
 
