@@ -240,6 +240,8 @@ export class WireChecks {
   }
 
   #onFetchSent(node: ClusterNode, key: string, { fetchOffset, highWatermark }: Fetch): void {
+    // A controller that fetches would also vote, even if no election occurs before it catches up.
+    if (node.options.isController) this.#checkHasState(key, "fetched", fetchOffset);
     const ackedOffset = Math.min(fetchOffset, highWatermark);
     this.#ackedOffsets.set(key, Math.max(ackedOffset, this.#ackedOffsets.get(key) ?? 0));
     const synced = node.durableLog.endOffset();
@@ -279,7 +281,7 @@ export class WireChecks {
       this.#voters.wasEverVoter(replicaOf(node)),
       () => `Observer ${key} voted in epoch ${epoch}`,
     );
-    this.#checkHasState(node, key, epoch);
+    this.#checkHasState(key, "voted", node.process?.raft?.nextOffset ?? 0);
     const name = `${key}/${epoch}`;
     const first = this.#votes.get(name) ?? candidateId;
     this.#result.check(
@@ -297,20 +299,19 @@ export class WireChecks {
     );
   }
 
-  /** Checks that a replica that votes has lost neither its votes nor committed records. */
-  #checkHasState(node: ClusterNode, key: string, epoch: number): void {
+  /** Checks that a replica has lost neither its votes nor committed records. */
+  #checkHasState(key: string, action: string, endOffset: number): void {
     this.#result.check(
       "no-vote-without-state",
       !this.#withoutVoteFile.has(key),
-      () => `Replica ${key} voted in epoch ${epoch} although it has lost its quorum-state file`,
+      () => `Replica ${key} ${action} although it has lost its quorum-state file`,
     );
     const ackedOffset = this.#ackedOffsets.get(key) ?? 0;
-    const endOffset = node.process?.raft?.nextOffset ?? 0;
     this.#result.check(
       "no-vote-without-state",
       endOffset >= ackedOffset,
       () =>
-        `Replica ${key} voted in epoch ${epoch} with a log that ends at offset ${endOffset}, but had acknowledged ${ackedOffset}`,
+        `Replica ${key} ${action} with a log that ends at offset ${endOffset}, but had acknowledged ${ackedOffset}`,
     );
   }
 }
