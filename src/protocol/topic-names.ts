@@ -2,7 +2,7 @@
  * Kafka's Topic.MAX_NAME_LENGTH. It leaves space for "-" and the partition index in a directory
  * name.
  */
-const MAX_NAME_LENGTH = 249;
+export const MAX_NAME_LENGTH = 249;
 const LEGAL_NAME = /^[a-zA-Z0-9._-]*$/;
 
 export const GROUP_METADATA_TOPIC = "__consumer_offsets";

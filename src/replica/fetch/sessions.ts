@@ -1,6 +1,7 @@
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchRequest, FetchResponse } from "../../protocol/messages/01-fetch.ts";
+import { MAX_NAME_LENGTH } from "../../protocol/topic-names.ts";
 import {
   type FetchPartitions,
   type FetchTarget,
@@ -110,7 +111,7 @@ export class FetchSessions {
     }
     // A full fetch request closes the session that it names.
     this.#remove(this.#find(sessionId, owner));
-    return sessionEpoch === FINAL_EPOCH
+    return sessionEpoch === FINAL_EPOCH || hasOverlongName(request)
       ? sessionlessContext(request)
       : this.#newSessionContext(request, isById, owner);
   }
@@ -167,7 +168,8 @@ export class FetchSessions {
       return sessionlessContext(request);
     }
     this.#touch(session);
-    if (session.partitionCount > oldCount && !this.#evictIdleToFit(0)) {
+    const hasGrown = session.partitionCount > oldCount;
+    if (hasOverlongName(request) || (hasGrown && !this.#evictIdleToFit(0))) {
       // The client falls back to a full request, which is served without a session.
       this.#remove(session);
       return "FETCH_SESSION_ID_NOT_FOUND";
@@ -251,6 +253,11 @@ export class FetchSessions {
       if (!this.#sessions.has(id)) return id;
     }
   }
+}
+
+/** Whether a name is too long for a topic. MAX_PARTITIONS bounds memory only if no session has one. */
+function hasOverlongName({ topics }: FetchRequest): boolean {
+  return topics.some(({ topic }) => topic.length > MAX_NAME_LENGTH);
 }
 
 function sessionlessContext(request: FetchRequest): FetchContext {

@@ -352,6 +352,20 @@ describe("a full fetch session cache", () => {
     expect(world.sessions).toMatchObject({ sessionCount: 0, partitionCount: 0 });
   });
 
+  test("keeps no name that is too long for a topic", async () => {
+    const world = await World.leading(1);
+    const named = (length: number) => ({
+      version: 12,
+      wanted: [{ index: 0, topic: "x".repeat(length) }],
+    });
+    expect((await world.fetch(named(250))).sessionId).toBe(0);
+    const { sessionId: id } = await world.fetch(named(249));
+    expect(id).toBeGreaterThan(0);
+    const grown = await world.fetch({ id, epoch: 1, ...named(250) });
+    expect(errorOf(grown)).toBe("FETCH_SESSION_ID_NOT_FOUND");
+    expect(world.sessions).toMatchObject({ sessionCount: 0, partitionCount: 0 });
+  });
+
   test("evicts as many idle sessions as the new partitions require", async () => {
     const world = await World.leading(4, { maxPartitions: 6 });
     for (let count = 0; count < 3; count += 1) await world.open(2);
