@@ -38,7 +38,7 @@ export class AckQueue {
 
   /** Removes a waiter without settling it. */
   remove(waiter: AckWaiter): void {
-    const index = this.#waiters.lastIndexOf(waiter);
+    const index = this.#waiters.indexOf(waiter);
     if (index >= 0) this.#waiters.splice(index, 1);
   }
 

@@ -179,6 +179,7 @@ class ProduceAppend {
    * These promises never reject: a failure goes into the partition's response.
    */
   readonly #appending: Promise<void>[] = [];
+  readonly #partitions = new Set<Partition>();
   readonly #acks = new AckGroup();
   readonly #awaited: AwaitedAck[] = [];
   #hasError = false;
@@ -309,6 +310,14 @@ class ProduceAppend {
     const partition = this.#replicas.find(topic, request.index, isById);
     if (typeof partition === "string") throw new KafkaError(partition);
     this.#checkTopic(partition.topic);
+    // A partition's ack queue takes quadratic time if one request can add thousands of waiters.
+    if (this.#partitions.has(partition)) {
+      throw new KafkaError(
+        "INVALID_REQUEST",
+        "The partition is listed more than once in the request",
+      );
+    }
+    this.#partitions.add(partition);
     return partition;
   }
 

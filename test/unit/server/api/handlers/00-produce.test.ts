@@ -13,6 +13,7 @@ import type { Offload } from "../../../../../src/base/offload.ts";
 import { batchCompression } from "../../../../../src/protocol/records/batch.ts";
 import { compressSync } from "../../../../../src/protocol/records/compression.ts";
 import { ClientBatches } from "../../../../../src/replica/client-batches.ts";
+import type { LeaderAssignment } from "../../../../../src/replica/partition/assignments.ts";
 import { produceHandler } from "../../../../../src/server/api/handlers/00-produce.ts";
 import { InlineOffload } from "../../../../../src/server/process/offload.ts";
 import { settle } from "../../../../support/manual-clock.ts";
@@ -90,9 +91,11 @@ async function errorOf(sent: Sent): Promise<string> {
   return partition!.error;
 }
 
-async function lead(): Promise<Node> {
+async function lead(partitionCount = 1, assignment: Partial<LeaderAssignment> = {}): Promise<Node> {
   const node = new Node();
-  await node.lead();
+  for (let partitionIndex = 0; partitionIndex < partitionCount; partitionIndex += 1) {
+    await node.lead({ partitionIndex, ...assignment });
+  }
   return node;
 }
 
@@ -146,12 +149,12 @@ describe("Produce", () => {
   });
 
   test("fails each partition independently, with an error message from v8", async () => {
-    const node = await lead();
+    const node = await lead(2);
     const sent = send(node, [
       ["t", 7, batch()],
       ["t", 0, batch()],
       ["unknown", 0, batch()],
-      ["t", 0, null],
+      ["t", 1, null],
     ]);
     node.log().makeSafe();
     const partitions = await partitionsOf(sent);
@@ -204,6 +207,20 @@ describe("Produce", () => {
       { error: "REQUEST_TIMED_OUT", baseOffset: -1 },
       { error: "NONE", baseOffset: 0 },
     ]);
+  });
+
+  test("appends only the first batch for a partition that the request repeats", async () => {
+    const node = await lead();
+    const sent = send(node, [
+      ["t", 0, batch(2)],
+      ["t", 0, batch(3)],
+    ]);
+    node.log().makeSafe();
+    expect(await partitionsOf(sent)).toMatchObject([
+      { error: "NONE", baseOffset: 0 },
+      { error: "INVALID_REQUEST", baseOffset: -1 },
+    ]);
+    expect(node.log().logEndOffset).toBe(2);
   });
 
   test("returns the original offset for a duplicate batch, after the same wait for the high watermark", async () => {
@@ -275,16 +292,16 @@ describe("Produce", () => {
     ["malformed", () => Promise.resolve(Buffer.alloc(64 * 1024 * 1024))],
     ["too large", () => Promise.reject(new KafkaError("CORRUPT_MESSAGE"))],
   ])("stops decompressing a request at 256 MiB of output that is %s", async (_what, decompress) => {
-    const node = await lead();
+    const node = await lead(6);
     const offload = { decompress, compress: decompress };
     Object.assign(node, { clientBatches: new ClientBatches({ clock: node.clock, offload }) });
-    const entry = ["t", 0, batch(1, { compression: "gzip" })] as const;
-    const results = await partitionsOf(send(node, Array<typeof entry>(6).fill(entry)));
+    const entry = (index: number) => ["t", index, batch(1, { compression: "gzip" })] as const;
+    const results = await partitionsOf(send(node, [0, 1, 2, 3, 4, 5].map(entry)));
     expect(results.map(({ error }) => error)).toEqual([
       ...Array<string>(4).fill("INVALID_RECORD"),
       ...Array<string>(2).fill("REQUEST_TIMED_OUT"),
     ]);
-    expect(await errorOf(send(node, [entry]))).toBe("INVALID_RECORD");
+    expect(await errorOf(send(node, [entry(0)]))).toBe("INVALID_RECORD");
   });
 
   test("rejects writes to internal topics, except from a trusted admin client", async () => {
@@ -434,13 +451,8 @@ describe("Produce with invalid records", () => {
   } as const;
 
   test("lists a limited number of records for the whole request", async () => {
-    const node = new Node();
-    await node.lead(COMPACTED);
-    const batches = Array.from({ length: 150 }, (): [string, number, Buffer] => [
-      "t",
-      0,
-      batch(100),
-    ]);
+    const node = await lead(150, COMPACTED);
+    const batches = Array.from({ length: 150 }, (_, index) => ["t", index, batch(100)] as const);
     const response = await send(node, batches, { version: 9 });
     if (typeof response === "symbol") throw new Error("expected a response");
     const partitions = response.responses.flatMap((topic) => topic.partitionResponses);
