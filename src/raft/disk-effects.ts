@@ -118,10 +118,11 @@ export class DiskEffects {
   }
 
   /**
-   * Waits for any quorum-state write in flight. Never rejects: errors surface through `persisted`.
+   * Waits for the pending quorum-state writes, truncations and snapshot renames. Never rejects: each
+   * of them reports its own error.
    */
   async settle(): Promise<void> {
-    await this.persisted.catch(ignore);
+    await this.#directoryWrites.run(ignore);
   }
 
   #persist(state: QuorumState): void {

@@ -205,7 +205,6 @@ export class RaftDriver implements RaftClient {
     log.setListener({
       onAdvance: () => this.#onLogAdvance(),
       onFailure: (error) => this.#fail(error),
-      onRecovered: () => void this.#restartCore(),
     });
     this.#peers?.transport.setListener({
       onMessage: (from, message) => this.#onMessage(from, message),
@@ -600,12 +599,15 @@ export class RaftDriver implements RaftClient {
     this.#tick = { deadlineMs, timer };
   }
 
+  /** Recovers a failed log and restarts the core. Calls must not overlap. Throws DiskError. */
   async #recover(): Promise<void> {
-    // Log recovery deletes temporary files, so wait for the writes that use them.
+    if (this.#failure === null) return;
+    // Recovery deletes temporary files, and the new core must not receive the old one's results.
     await this.#effects.settle();
     // If recovery finds records missing, the node exits, and the next startup must miss them too.
     await this.#metadataLog.durablePoint.flush();
     await this.#log.recover();
+    if (!this.#isClosed) await this.#restartCore();
   }
 
   /**

@@ -395,6 +395,61 @@ describe("a voter that has lost records (no-vote-without-state)", () => {
   });
 });
 
+describe("a voter that is short of disk space or file descriptors", () => {
+  const NO_DESCRIPTOR = { kind: "error", code: "EMFILE" } as const;
+  const SLOW = { kind: "delay", ms: 3_000 } as const;
+
+  function faultsOf({ process }: Machine) {
+    return must(process, "Node has not started").faults;
+  }
+
+  async function failAppend(world: QuorumWorld, machine: Machine): Promise<void> {
+    world.fillDisk(machine);
+    world.offer();
+    await world.until(() => driverOf(machine).log.failure !== null, "the log to fail");
+  }
+
+  test("recovers while a snapshot is being renamed", async () => {
+    const { world } = await formed(14);
+    await awaitConvergence(world);
+    const machine = follower(world);
+    faultsOf(machine).setRules([{ operations: ["rename"], path: "*.part", fault: SLOW }]);
+    await takeSnapshot(world, machine);
+    await failAppend(world, machine);
+    world.isolate(machine);
+    await world.freeDiskSpace(machine);
+    await world.runFor(SLOW.ms);
+    world.healNetwork();
+    await awaitConvergence(world);
+  });
+
+  test("recovers if its log fails again while the core is restarting", async () => {
+    const { world } = await formed(14);
+    await awaitConvergence(world);
+    const machine = follower(world);
+    const { log } = driverOf(machine);
+    await failAppend(world, machine);
+    const shortage = must(log.failure, "The log has not failed");
+    faultsOf(machine).setRules([{ operations: ["close"], path: "quorum-state", fault: SLOW }]);
+    const recovered = log.recover();
+    await world.until(() => faultsOf(machine).isDelaying, "the core to read its vote");
+    log.fail(shortage);
+    await world.run(recovered);
+    await world.freeDiskSpace(machine);
+    await world.runFor(300);
+    // A late end of the first restart would replace a core that is persisting the next epoch.
+    faultsOf(machine).setRules([
+      { operations: ["datasync"], path: "quorum-state*", times: 1, fault: SLOW },
+    ]);
+    const leader = leaderOf(world);
+    await world.close(leader);
+    await world.runFor(2 * SLOW.ms);
+    await nextLeader(world, leader);
+    world.start(leader);
+    await awaitConvergence(world);
+  });
+});
+
 describe("snapshots", () => {
   test("are fetched by a follower behind the leader's log start, followed by the log (KIP-630)", async () => {
     const { world } = await formed(13, { snapshotBytes: 2_000 });
