@@ -439,6 +439,8 @@ export class LogChanges {
       try {
         await state.writer.waitUntilIdle();
         await this.#reopen(state, await truncateFiles());
+        // After a failure in the meantime, the log's listener is waiting for `recover`.
+        if (state.failure !== null) this.#log.state().writer.fail(state.failure);
       } finally {
         // Reads that are waiting on an old segment now retry on the new ones, or fail.
         await state.release();

@@ -448,6 +448,28 @@ describe("a voter that is short of disk space or file descriptors", () => {
     world.start(leader);
     await awaitConvergence(world);
   });
+
+  test.each([
+    ["before", 0],
+    ["after", SLOW.ms],
+  ])("recovers from a failure during a truncation, %s that has finished", async (_when, waitMs) => {
+    const { world, leader: machine } = await formed(14);
+    await awaitConvergence(world);
+    world.isolate(machine);
+    world.offer();
+    await nextLeader(world, machine);
+    faultsOf(machine).setRules([
+      { operations: ["datasync"], path: `${CHECKPOINT_FILE}*`, times: 1, fault: SLOW },
+      { operations: ["create"], path: "*.part", fault: NO_DESCRIPTOR },
+    ]);
+    world.healNetwork();
+    await world.until(() => faultsOf(machine).isDelaying, "the truncation");
+    await takeSnapshot(world, machine);
+    expect(driverOf(machine).log.failure?.code).toBe("EMFILE");
+    await world.runFor(waitMs);
+    await world.freeDiskSpace(machine);
+    await awaitConvergence(world);
+  });
 });
 
 describe("snapshots", () => {
