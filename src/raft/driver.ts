@@ -554,8 +554,9 @@ export class RaftDriver implements RaftClient {
    * replica may have an intact copy (rule `repair-from-replica`).
    */
   #onUnreadable(cause: Error): void {
-    const error = new DiskError("EIO", this.#log.directory, "read", { cause });
-    this.#log.fail(cause instanceof DiskError ? cause : error);
+    // Keep the disk's own error, because the log recovers from a shortage of file descriptors.
+    const error = [cause, cause.cause].find((each) => each instanceof DiskError);
+    this.#log.fail(error ?? new DiskError("EIO", this.#log.directory, "read", { cause }));
   }
 
   /** Handles progress of the log's writes or fsyncs. */

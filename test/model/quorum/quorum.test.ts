@@ -470,6 +470,25 @@ describe("a voter that is short of disk space or file descriptors", () => {
     await world.freeDiskSpace(machine);
     await awaitConvergence(world);
   });
+
+  test("recovers if it cannot open an older segment while the core is restarting", async () => {
+    const { world } = await formed(14);
+    await awaitConvergence(world);
+    const machine = follower(world);
+    const { log } = driverOf(machine);
+    await takeSnapshot(world, machine);
+    await awaitConvergence(world);
+    await failAppend(world, machine);
+    faultsOf(machine).setRules([{ operations: ["close"], path: "quorum-state", fault: SLOW }]);
+    const recovered = log.recover();
+    await world.until(() => faultsOf(machine).isDelaying, "the core to read its vote");
+    faultsOf(machine).setRules([{ operations: ["open"], times: Infinity, fault: NO_DESCRIPTOR }]);
+    await world.run(recovered);
+    await world.until(() => log.failure !== null, "the log to fail again");
+    expect(log.failure?.code).toBe("EMFILE");
+    await world.freeDiskSpace(machine);
+    await awaitConvergence(world);
+  });
 });
 
 describe("snapshots", () => {
