@@ -1,4 +1,4 @@
-import { DiskError } from "../base/disk.ts";
+import { DiskError, isResourceExhausted } from "../base/disk.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { Effect, RecordsPosition, SnapshotPosition } from "./core/events.ts";
 import type { ReplicaLog } from "./log/replica-log.ts";
@@ -107,7 +107,7 @@ export class FetchResponder {
       else if (!(error instanceof KafkaError)) throw error;
       // Other errors need no action: the next fetch handles an advanced log start, and a failed log
       // notifies its listener.
-      else if (error.errorName === "CORRUPT_MESSAGE") this.#dependencies.onUnreadable(error);
+      else if (isUnreadable(error)) this.#dependencies.onUnreadable(error);
       return null;
     } finally {
       const remaining = (this.#readCounts.get(nodeId) ?? 0) - 1;
@@ -115,4 +115,10 @@ export class FetchResponder {
       else this.#readCounts.delete(nodeId);
     }
   }
+}
+
+/** Whether a read of the log has failed because of corruption or a faulty disk. */
+function isUnreadable({ errorName, cause }: KafkaError): boolean {
+  if (errorName === "CORRUPT_MESSAGE") return true;
+  return cause instanceof DiskError && !isResourceExhausted(cause);
 }

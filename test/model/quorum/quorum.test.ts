@@ -160,6 +160,25 @@ describe("a quorum of three voters and an observer", () => {
     await awaitConvergence(world);
   });
 
+  test("replaces a leader that cannot read the records that a replica needs (repair-from-replica)", async () => {
+    const { world } = await formed(14);
+    await awaitConvergence(world);
+    world.isolate(world.machine(4));
+    await offer(world, 5);
+    // The restart empties the cache of recent appends.
+    for (const machine of world.machines) world.kill(machine);
+    for (const machine of world.machines) world.start(machine);
+    await world.until(() => world.leader !== null, "a leader");
+    await world.runFor(300);
+    const leader = leaderOf(world);
+    leader.process?.faults.setRules([
+      { operations: ["read"], times: Infinity, fault: { kind: "error", code: "EIO" } },
+    ]);
+    world.healNetwork();
+    await nextLeader(world, leader);
+    expect(leader.process?.diskFailure?.code).toBe("EIO");
+  });
+
   test("replaces a leader whose disk is full, which follows again once space is freed", async () => {
     const { world, leader } = await formed(6);
     world.fillDisk(leader);
