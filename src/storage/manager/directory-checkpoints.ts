@@ -79,9 +79,11 @@ export class DirectoryCheckpoints {
   readonly #missing = new Map<string, Partition>();
   /**
    * Whether the recovery point checkpoint was missing or corrupt at startup. Its absence is the only
-   * evidence that logs may have lost records, so it is not written until `forgetMissing`.
+   * evidence that logs may have lost records, so it is not written during the startup.
    */
   #areRecoveryPointsLost = false;
+  /** The partitions that were not open at `resumeRecoveryPoints`, and have no recovery point since. */
+  readonly #withoutRecoveryPoint = new Set<string>();
   /** Whether `lowerHighWatermark` has changed an entry that is not written yet. */
   #hasLoweredHighWatermarks = false;
   readonly #mailbox = new Mailbox();
@@ -133,9 +135,17 @@ export class DirectoryCheckpoints {
     return [...this.#missing.values()];
   }
 
-  /** Whether the recovery points are lost, so that no log here is known to be complete. */
-  get areRecoveryPointsLost(): boolean {
-    return this.#areRecoveryPointsLost;
+  /** Whether a log has lost its recovery point, and the files no longer show that. */
+  get hasUnrecordedLoss(): boolean {
+    return this.#withoutRecoveryPoint.size > 0;
+  }
+
+  /** Lets a lost recovery point checkpoint be written again. Unopened logs still count as affected. */
+  resumeRecoveryPoints(): void {
+    if (!this.#areRecoveryPointsLost) return;
+    this.#areRecoveryPointsLost = false;
+    const { partitions, logs } = this.#directory;
+    for (const key of partitions.keys()) if (!logs.has(key)) this.#withoutRecoveryPoint.add(key);
   }
 
   /** Discards the evidence of lost files, once the controller knows of the loss. */
@@ -165,7 +175,8 @@ export class DirectoryCheckpoints {
   } {
     return {
       recoveryPoint: this.offsetOf("recovery-point-offset-checkpoint", partition) ?? 0,
-      isRecoveryPointLost: this.#areRecoveryPointsLost,
+      isRecoveryPointLost:
+        this.#areRecoveryPointsLost || this.#withoutRecoveryPoint.has(keyOf(partition)),
       logStartOffset: this.offsetOf("log-start-offset-checkpoint", partition) ?? 0,
       cleanedOffset: this.offsetOf("cleaner-offset-checkpoint", partition) ?? 0,
     };
@@ -246,6 +257,7 @@ export class DirectoryCheckpoints {
 
   /** Removes a partition's entries from memory. They are stale until each file is next written. */
   remove(key: string): void {
+    this.#withoutRecoveryPoint.delete(key);
     this.#missing.delete(key);
     for (const values of this.#entries.values()) values.delete(key);
   }
@@ -342,6 +354,7 @@ export class DirectoryCheckpoints {
       // return the old value.
       if (partition === undefined || log.failure !== null || log.isTruncating) continue;
       const { topic, partitionIndex } = partition;
+      if (name === "recovery-point-offset-checkpoint") this.#withoutRecoveryPoint.delete(key);
       const offset = offsetOf(log, partition);
       if (offset === null) values.delete(key);
       else values.set(key, { topic, partitionIndex, offset });

@@ -313,7 +313,10 @@ export class LogManager {
   finishStart(): void {
     this.#recoveryReport.summarize();
     this.#placement.finishStart();
-    for (const { checkpoints } of this.#directories) checkpoints.forgetMissing();
+    for (const { checkpoints } of this.#directories) {
+      checkpoints.resumeRecoveryPoints();
+      checkpoints.forgetMissing();
+    }
     this.#background.start(async () => {
       // Checkpoint the recovered data right away, so that another crash does not repeat the
       // recovery.
@@ -649,8 +652,10 @@ export class LogManager {
     this.#reportIfFull(directory);
     this.#onRecovered();
     // During startup, `finishStart` takes care of this.
-    if (this.#placement.hasStarted)
-      this.#background.start(() => this.#recoverUnopened([directory]));
+    if (!this.#placement.hasStarted) return;
+    directory.checkpoints.resumeRecoveryPoints();
+
+    this.#background.start(() => this.#recoverUnopened([directory]));
   }
 
   #startDirectory(directory: LogDirectory): void {
@@ -733,12 +738,13 @@ async function handleLoss(
   onLoss: (id: PartitionId) => Promise<void>,
 ): Promise<void> {
   const { logEndOffset } = log;
+  const { logStartOffset, isRecoveryPointLost } = checkpoints.forOpening(id);
   const isShort = logEndOffset < (checkpoints.offsetOf("replication-offset-checkpoint", id) ?? 0);
   const hasVanished =
     (role === "leader" || role === "follower") &&
-    log.logStartOffset > checkpoints.forOpening(id).logStartOffset &&
+    log.logStartOffset > logStartOffset &&
     !log.segments.list.some((segment) => segment.isCreated);
-  if (!isShort && !hasVanished && !hasLostFiles(log, checkpoints)) return;
+  if (!isShort && !hasVanished && !hasLostFiles(log, isRecoveryPointLost)) return;
   try {
     await onLoss(id);
     if (hasVanished) {
@@ -755,8 +761,8 @@ async function handleLoss(
 }
 
 /** Whether the log lacks segments, or a checkpoint without which it cannot be trusted to lead. */
-function hasLostFiles(log: Log, { areRecoveryPointsLost }: DirectoryCheckpoints): boolean {
-  return log.corruptRanges.some(isMissingRange) || log.mayLackEpochs || areRecoveryPointsLost;
+function hasLostFiles(log: Log, isRecoveryPointLost: boolean): boolean {
+  return log.corruptRanges.some(isMissingRange) || log.mayLackEpochs || isRecoveryPointLost;
 }
 
 /**

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { DiskError } from "../../../../src/base/disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
@@ -648,6 +648,41 @@ describe("clean shutdown", () => {
     for (const isDelivered of [false, true, true])
       reports.push(await isLossReported(disk, isDelivered));
     expect(reports).toEqual([true, true, false]);
+  });
+
+  test("reports a lost recovery point even if the log is opened only after the startup", async () => {
+    const { start, disk } = managerWorld();
+    const first = await start();
+    for (const index of [0, 1])
+      (await first.openLog(partition(index), CONFIG)).append(batchOf(3), CLIENT);
+    await first.close(11);
+    await disk.remove("/data/recovery-point-offset-checkpoint");
+    const manager = await start({ remembersVanishedLogs: true });
+    const reported: number[] = [];
+    manager.setLossListener((id) => Promise.resolve(void reported.push(id.partitionIndex)));
+    manager.finishStart();
+    for (const index of [0, 2]) await manager.openLog(partition(index), CONFIG);
+    expect(reported).toEqual([0]);
+    // Partition 1 is still unreported, and the new checkpoint hides that from the next startup.
+    await manager.close(12);
+    expect((await start()).previousBrokerEpoch).toBeNull();
+  });
+
+  test("replaces the lost recovery points of a directory that was full at startup", async () => {
+    const { start, disk, clock } = managerWorld();
+    const options = { logDirs: ["/data", "/other"], remembersVanishedLogs: true };
+    await (await start(options)).close(11);
+    await disk.remove("/other/recovery-point-offset-checkpoint");
+    const full = new DiskError("ENOSPC", "/other", "mkdir");
+    vi.spyOn(disk, "mkdir").mockResolvedValueOnce().mockRejectedValueOnce(full);
+    const manager = await start(options);
+    manager.finishStart();
+    expect(manager.offlinePaths).toEqual(["/other"]);
+    const opened = new Promise<void>((resolve) => manager.setRecoveryListener(resolve));
+    await clock.advance(1_000);
+    await opened;
+    await manager.close(12);
+    expect(await disk.list("/other")).toContain("recovery-point-offset-checkpoint");
   });
 
   test("reports no broker epoch for a broker that never registered", async () => {
