@@ -142,12 +142,15 @@ export class FollowedPartition implements FollowedLog {
    * offset gap above the recovery point as corruption, so records after a gap count only once a
    * checkpoint covers them.
    *
-   * A replica outside the ISR reports nothing as safe while it lacks segments, so that it cannot
-   * join before it is repaired (rule `local-loss-stays-local`). Nor does it while its disk is full,
-   * when it would only hold back the high watermark.
+   * A replica outside the ISR reports nothing as safe while it lacks segments or leader epochs, so
+   * that it cannot join before it is repaired (rule `local-loss-stays-local`). Nor does it while its
+   * disk is full, when it would only hold back the high watermark.
    */
   get safeOffset(): number {
-    if (!this.#isInSync && (this.isDiskFull || this.#log.corruptRanges.some(isMissingRange)))
+    if (
+      !this.#isInSync &&
+      (this.isDiskFull || this.#log.mayLackEpochs || this.#log.corruptRanges.some(isMissingRange))
+    )
       return 0;
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
@@ -158,6 +161,7 @@ export class FollowedPartition implements FollowedLog {
     const batches = parseReplicatedBatches(frame.records, frame);
     if (batches === null || log.isTruncating || this.#truncations.depth > 0)
       return this.#truncations.run(() => Promise.resolve());
+    if (hasLostAllEpochs(log)) return this.#restartAt(frame.logStartOffset).then(() => undefined);
     const { purgedEndOffset = 0 } = frame;
     if (purgedEndOffset > log.purgedEndOffset) return this.#recordPurge(purgedEndOffset);
     const [first] = batches;
@@ -439,4 +443,9 @@ export class FollowedPartition implements FollowedLog {
 
 function isStorage(error: unknown): boolean {
   return error instanceof KafkaError || error instanceof DiskError;
+}
+
+/** Whether the log has no valid batch and no epoch by which a repair could match another replica. */
+function hasLostAllEpochs(log: PartitionLog): boolean {
+  return log.mayLackEpochs && log.latestLeaderEpoch < 0;
 }

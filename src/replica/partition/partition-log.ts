@@ -32,6 +32,7 @@ export type PartitionLog = Pick<
   | "logEndOffset"
   | "logStartOffset"
   | "mayHaveAbortFrom"
+  | "mayLackEpochs"
   | "maxSafeEndOffset"
   | "producerEntries"
   | "producerStatus"

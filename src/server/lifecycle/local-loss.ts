@@ -103,7 +103,7 @@ export class LossReporter {
     this.#dependencies.logger.warn(
       logFieldsOf(lost),
       "The logs of these partitions may lack committed records: they have holes, end below their high " +
-        "watermark, or have lost their recovery point checkpoint. Each replica leaves the ISR until it " +
+        "watermark, or have lost a checkpoint file. Each replica leaves the ISR until it " +
         "has been compared with the other replicas",
     );
     await this.#send(lost);

@@ -460,7 +460,8 @@ export class LogChanges {
     const options = {
       ...this.#log.options,
       scanOffset,
-      knownEpochs: logStartOffset < endOffset ? old.epochs.entries : undefined,
+      knownEpochs:
+        logStartOffset < endOffset && !old.mayLackEpochs ? old.epochs.entries : undefined,
       config: this.#log.config(),
       isClean: false,
       recoveryPoint: endOffset,

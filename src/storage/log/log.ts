@@ -75,11 +75,6 @@ export class Log {
    * with a retriable error.
    */
   awaitsRepair = false;
-  /**
-   * Whether the log was opened with corrupt batches and without its leader epoch checkpoint. As the
-   * leader, it would make followers truncate the epochs that start in those batches.
-   */
-  readonly mayLackEpochs: boolean;
   readonly #dependencies: LogDependencies;
   readonly #segmentDependencies: SegmentDependencies;
   readonly #parentSync: DirectorySync;
@@ -107,7 +102,6 @@ export class Log {
       new DirectorySync(dependencies.disk, parentDirectory(options.directory));
     this.#options = options;
     this.directory = options.directory;
-    this.mayLackEpochs = recovered.mayLackEpochs === true;
     this.#config = options.config;
     const tailCache = dependencies.tailCache ?? new TailCache({ capacityBytes: 0 });
     this.#tail = tailCache.open(() => this.writtenEndOffset);
@@ -246,6 +240,14 @@ export class Log {
   get corruptRanges(): readonly CorruptRange[] {
     const all = this.segments.list.flatMap(({ corruptRanges }) => corruptRanges.all);
     return all.filter(({ endOffset }) => endOffset > this.logStartOffset);
+  }
+
+  /**
+   * Whether the leader epochs were rebuilt without corrupt batches that are not repaired yet. As the
+   * leader, the log would misjudge where a follower diverges if an epoch starts in those batches.
+   */
+  get mayLackEpochs(): boolean {
+    return this.#state.mayLackEpochs;
   }
 
   /** Whether a truncation or repair is modifying the files. Appends are rejected meanwhile. */

@@ -12,7 +12,7 @@ import {
   reportMissing,
   type ScannedSegment,
 } from "./corruption.ts";
-import { offsetFileName, parentDirectory } from "../format/file-names.ts";
+import { EPOCH_CHECKPOINT, offsetFileName, parentDirectory } from "../format/file-names.ts";
 import { LeaderEpochs } from "../format/leader-epochs.ts";
 import type { LogOptions } from "./types.ts";
 import { restartAtLogStartOffset } from "./truncation.ts";
@@ -54,8 +54,8 @@ export interface RecoveredLog {
   readonly purgedEndOffset: number;
   /** Whether the data above `flushedEndOffset` should stay unflushed when the log is opened. */
   readonly staysUnflushed?: boolean;
-  /** See `Log.mayLackEpochs`. */
-  readonly mayLackEpochs?: boolean;
+  /** Whether `epochs` comes from the batches alone, because the checkpoint was lost. */
+  readonly areEpochsRebuilt?: boolean;
 }
 
 /**
@@ -133,6 +133,8 @@ async function findLog(
         "Log does not match its clean shutdown state; running full recovery",
       );
     }
+    // A corrupt log writes no new checkpoint, and the next recovery must not trust this one.
+    if (recovery.areEpochsWrong) await removeFile(disk, `${directory}/${EPOCH_CHECKPOINT}`);
     return await recovery.scan(recovery.areEpochsWrong ? null : stored);
   } catch (error) {
     await recovery.release();
@@ -344,10 +346,7 @@ class Recovery {
     const staysUnflushed =
       this.#recoveryPoint < logEndOffset && mayStayUnflushed(this.#options, last.file);
     await this.#syncRecovered(last, staysUnflushed);
-    const mayLackEpochs = stored === null && segments.some((each) => each.corruptRanges.length > 0);
-    // The lost checkpoint is the only evidence, so it is not replaced before the log is used.
-    if (mayLackEpochs) epochs.markWritten();
-    else if (epochs.entries.length > 0) epochs.markDirty();
+    if (epochs.entries.length > 0) epochs.markDirty();
     return {
       segments: await this.#reopen(firstIndex, segments, logEndOffset),
       epochs,
@@ -356,7 +355,7 @@ class Recovery {
       flushedEndOffset: Math.min(this.#recoveryPoint, logEndOffset),
       purgedEndOffset: this.#purgedEndOffset,
       staysUnflushed,
-      mayLackEpochs,
+      areEpochsRebuilt: stored === null,
     };
   }
 

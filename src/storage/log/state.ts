@@ -82,6 +82,8 @@ export class LogState {
   readonly #topicId: Uuid | undefined;
   /** The corrupt ranges whose batches the producer state may lack. */
   #skippedRanges: readonly CorruptRange[];
+  /** The end of the last corrupt range in which an unknown leader epoch may start, or 0. */
+  readonly #unknownEpochsEndOffset: number;
   #config: LogConfig;
   #snapshotOffset = -1;
   #isDirectoryDurable: boolean;
@@ -100,6 +102,8 @@ export class LogState {
     this.producers = recovered.producers;
     this.#skippedRanges = recovered.segments.flatMap(({ corruptRanges }) => corruptRanges.all);
     this.hasSkippedCorruption = this.#skippedRanges.length > 0;
+    this.#unknownEpochsEndOffset =
+      recovered.areEpochsRebuilt === true ? (this.#skippedRanges.at(-1)?.endOffset ?? 0) : 0;
     this.logEndOffset = recovered.logEndOffset;
     this.purgedEndOffset = recovered.purgedEndOffset;
     const firstBase = recovered.segments[0]?.baseOffset ?? recovered.logEndOffset;
@@ -115,7 +119,7 @@ export class LogState {
         scheduler: dependencies.scheduler,
         journal: dependencies.journal,
         flushSlots: dependencies.flushSlots,
-        hasDirtyFiles: () => this.epochs.isDirty,
+        hasDirtyFiles: () => this.#needsEpochCheckpoint,
         syncFiles: () => this.#syncFiles(),
         syncDirectory: () => this.syncDirectory(),
         recordFlushTime: dependencies.recordFlushTime,
@@ -139,6 +143,10 @@ export class LogState {
 
   get isDirectoryDurable(): boolean {
     return this.#isDirectoryDurable;
+  }
+
+  get mayLackEpochs(): boolean {
+    return this.logStartOffset < this.#unknownEpochsEndOffset;
   }
 
   updateConfig(config: LogConfig): void {
@@ -261,8 +269,8 @@ export class LogState {
   }
 
   /**
-   * Adds epoch starts that a repair has found, while the writer is stopped. The next fsync of the
-   * directory makes them durable. Throws DiskError.
+   * Adds epoch starts that a repair has found, while the writer is stopped. If the log has an epoch
+   * checkpoint, the next fsync of the directory makes them durable. Throws DiskError.
    */
   async restoreEpochs(starts: readonly EpochStart[]): Promise<void> {
     for (const start of starts) this.epochs.insert(start);
@@ -317,7 +325,7 @@ export class LogState {
   }
 
   async #syncFiles(): Promise<boolean> {
-    const isDirty = this.epochs.isDirty;
+    const isDirty = this.#needsEpochCheckpoint;
     if (isDirty) {
       const content = encodeEpochCheckpoint(this.epochs.entries);
       this.epochs.markWritten();
@@ -332,6 +340,11 @@ export class LogState {
    */
   get #maySnapshotProducers(): boolean {
     return !this.hasSkippedCorruption || !hasCorruption(this.segments.list);
+  }
+
+  /** Incomplete epochs are never written, because the next recovery would trust them. */
+  get #needsEpochCheckpoint(): boolean {
+    return this.epochs.isDirty && !this.mayLackEpochs;
   }
 
   get #hasFiles(): boolean {

@@ -1,7 +1,36 @@
-import { test } from "vitest";
+import { expect, test } from "vitest";
+import { must } from "../../../src/base/assert.ts";
+import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
+import { batchLeaderEpoch } from "../../../src/protocol/records/batch.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../../../src/storage/format/file-names.ts";
-import { expectEverywhere, leaderOf, logOf, run, writeSegment } from "./support/three-brokers.ts";
+import {
+  expectEverywhere,
+  leaderOf,
+  logOf,
+  run,
+  write,
+  writeSegment,
+} from "./support/three-brokers.ts";
+
+/** Stops the broker and corrupts the first batch of a segment. */
+async function stopAndCorrupt(
+  world: ClusterWorld,
+  node: ClusterNode,
+  baseOffset: number,
+  losesEpochs: boolean,
+): Promise<void> {
+  const { directory } = logOf(world, node);
+  await node.stop();
+  node.powerOff();
+  const { durable } = node.disk;
+  const file = await durable.open(`${directory}/${offsetFileName(baseOffset, ".log")}`);
+  await file.writev([Buffer.alloc(64)], 0);
+  await file.close();
+  if (losesEpochs) await durable.remove(`${directory}/${EPOCH_CHECKPOINT}`);
+}
 
 test.each([
   { loss: "its last batch", losesEpochs: false },
@@ -22,17 +51,65 @@ test.each([
       await writeSegment(world, ["b"]);
       for (const node of followers) node.kill();
       await world.sleep(20_000);
-      const { directory } = logOf(world, leader);
-      await leader.stop();
-      leader.powerOff();
-      const { durable } = leader.disk;
-      const file = await durable.open(`${directory}/${offsetFileName(1, ".log")}`);
-      await file.writev([Buffer.alloc(64)], 0);
-      await file.close();
-      if (losesEpochs) await durable.remove(`${directory}/${EPOCH_CHECKPOINT}`);
+      await stopAndCorrupt(world, leader, 1, losesEpochs);
       await leader.start();
       await world.sleep(2_000);
       for (const node of followers) world.start(node);
       await expectEverywhere(world, [0, 1]);
+    }),
+);
+
+const CASES = [
+  { epochs: "with", losesEpochs: false },
+  { epochs: "without", losesEpochs: true },
+];
+
+test.each(CASES)(
+  "a replica with no valid batch is restored $epochs its leader epochs",
+  { timeout: 60_000 },
+  ({ losesEpochs }) =>
+    run({ "min.insync.replicas": "2" }, async (world) => {
+      await write(world, ["a"]);
+      const node = leaderOf(world);
+      await stopAndCorrupt(world, node, 0, losesEpochs);
+      await node.start();
+      await expectEverywhere(world, [0]);
+    }),
+);
+
+test.each(CASES)(
+  "a corrupt replica $epochs its leader epochs lets no follower keep a diverged record",
+  { timeout: 60_000 },
+  ({ losesEpochs }) =>
+    run({ "min.insync.replicas": "2" }, async (world) => {
+      await writeSegment(world, ["a"]);
+      const diverged = leaderOf(world);
+      const others = world.brokers.filter((node) => node !== diverged);
+      for (const node of others) await node.stop();
+      await write(world, ["uncommitted"], 1);
+      await diverged.stop();
+      for (const node of others) await node.start();
+      await world.sleep(5_000);
+      for (const key of "bc") await writeSegment(world, [key]);
+      const intact = leaderOf(world);
+      const epoch = logOf(world, intact).leaderEpochAt(1);
+      const corrupt = must(
+        others.find((node) => node !== intact),
+        "has a follower",
+      );
+      await stopAndCorrupt(world, corrupt, 1, losesEpochs);
+      // The repair is slow, and the leader is gone before it has finished.
+      logOf(world, intact).read = () => Promise.reject(new KafkaError("NOT_LEADER_OR_FOLLOWER"));
+      await corrupt.start();
+      await world.sleep(2_000);
+      await intact.stop();
+      await diverged.start();
+      await world.sleep(10_000);
+      await intact.start();
+      await expectEverywhere(world, [0, 1, 2]);
+      for (const node of world.brokers) {
+        const options = { offset: 1, endOffset: 2, maxBytes: 1, minOneBatch: true };
+        expect(batchLeaderEpoch((await logOf(world, node).read(options)).records)).toBe(epoch);
+      }
     }),
 );

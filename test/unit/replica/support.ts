@@ -65,6 +65,7 @@ export class FakeLog implements PartitionLog {
   readonly expireProducers = noop;
   isTruncating = false;
   hasUnreportedLoss = false;
+  mayLackEpochs = false;
   /** Records at or beyond this offset do not count as written. */
   writeLimit = Infinity;
   config = LOG_CONFIG;

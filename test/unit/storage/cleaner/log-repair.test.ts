@@ -225,7 +225,10 @@ describe("repairLog", () => {
     const { healthy, corrupt, start, dependencies, disk } = await replicas();
     corrupt(8, 1);
     await disk.remove(`${DIRECTORY}/leader-epoch-checkpoint`);
-    await (await start(AFTER_CRASH)).close();
+    const first = await start(AFTER_CRASH);
+    first.append(batchOf(1), { ...CLIENT, leaderEpoch: 3 });
+    await first.truncateTo(2 * COUNT);
+    await first.close();
     const log = await start(AFTER_CRASH);
     expect(log.mayLackEpochs).toBe(true);
     await repairLog(dependencies, log, fetchFrom(healthy));
