@@ -268,7 +268,8 @@ export class Log {
    * offsets.
    */
   get isCompacted(): boolean {
-    return this.#config.cleanupPolicy.compacts || (this.#options.cleanedOffset ?? 0) > 0;
+    const { cleanedOffset = 0 } = this.#options;
+    return this.#config.cleanupPolicy.compacts || cleanedOffset > 0 || this.purgedEndOffset > 0;
   }
 
   /**

@@ -327,6 +327,30 @@ describe("repairLog on a compacted log", () => {
     expect(lowerCleanerCheckpoint).not.toHaveBeenCalled();
   });
 
+  test("restores no transaction without its purged marker after compaction was turned off", async () => {
+    const healthy = await logWorld().open();
+    const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
+    healthy.append(batchOf(1, 60, producer), LEADER);
+    healthy.append(batchOf(1, 60), LEADER);
+    healthy.append(commitMarker(producer), { ...LEADER, origin: "coordinator" });
+    for (let i = 0; i < 2; i += 1) healthy.append(batchOf(1, 60), LEADER);
+    await healthy.flush();
+    const batches = await readAll(healthy);
+    const { open, disk, dependencies } = logWorld();
+    const compacted = await open(COMPACTED);
+    for (const offset of [1, 3, 4]) {
+      compacted.rollSegment();
+      compacted.appendReplicated(batches[offset]!);
+    }
+    await compacted.flush();
+    await compacted.recordPurge(3);
+    await compacted.close();
+    disk.put(pathOf(0), Buffer.alloc(SIZE_BYTES));
+    const log = await open({}, { recoveryPoint: 5, scanOffset: 0 });
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect([log.corruptRanges, log.firstUnstableOffset(5)]).toEqual([[], null]);
+  });
+
   test("does not take batches that the replica has yet to write for a gap of compaction", async () => {
     const { healthy } = await replicas(COMPACTED);
     const offset = healthy.logEndOffset;
