@@ -53,7 +53,8 @@ export class GroupCore implements CoordinatorCore<GroupsState, GroupCommand, Gro
   readonly replay = replayGroupRecord;
   readonly replayMarker = (state: GroupsState, producerId: number, isCommit: boolean): void =>
     state.completeTransaction(producerId, isCommit);
-  readonly encode = encodeGroupRecord;
+  readonly encode = (record: GroupRecord) =>
+    encodeGroupRecord(record, this.#options.consumer.profile);
   readonly decode = decodeGroupRecord;
 
   handle(

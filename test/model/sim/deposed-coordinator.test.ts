@@ -128,7 +128,8 @@ test("a commit reaches a recreated topic although the coordinator's metadata lag
     const producer = await initProducer(scene);
     // Broker 1 then applies the deletion and the creation one after the other.
     stallMetadata(world, 300);
-    await recreateTopic(scene, [2, 3, 5]);
+    await recreateTopic(next, [2, 3, 5]);
+    await whenMoved(world, PARTITION);
     await succeed(world, () => addPartition(old, producer));
     expect(world.replica(world.node(1), PARTITION)).toMatchObject({ isLeader: true });
     while ((await write(scene, producer, next)) !== "NONE") await world.sleep(20);
@@ -140,6 +141,25 @@ test("a commit reaches a recreated topic although the coordinator's metadata lag
     await until(world, () => state.highWatermark === 4, "the transaction to complete");
     expect(world.replica(world.node(2), PARTITION)).toHaveProperty("lastStableOffset", 2);
   }));
+
+test.each([-1n, 3_600_000n])(
+  "a successor that learns late of a recreation keeps the new topic's offset (retention %s)",
+  (retentionTimeMs) =>
+    play(async (scene) => {
+      const { world, old, next } = scene;
+      // Broker 2 waits for its disk on the first change, and then applies the others together.
+      stallMetadata(world, 1_000, 2);
+      await reassign(old, OFFSETS, [2, 1, 3]);
+      await recreateTopic(old, [1, 3, 5]);
+      await commitOffset(scene, retentionTimeMs);
+      await reassign(old, OFFSETS, [2, 3]);
+      await whenMoved(world, OFFSETS);
+
+      world.node(2).process!.faults.setRules([]);
+      await world.sleep(5_000);
+      expect(await fetchOffset(next)).toBe(10);
+    }),
+);
 
 test("a coordinator that cannot read its log hands it over", () =>
   play(
@@ -209,9 +229,9 @@ async function succeed<T extends { errorCode: number }>(
   }
 }
 
-/** Keeps broker 1 from learning of metadata changes, while its heartbeats continue. */
-function stallMetadata(world: ClusterWorld, ms = 60_000): void {
-  const node = world.node(1);
+/** Keeps a broker from learning of metadata changes, while its heartbeats continue. */
+function stallMetadata(world: ClusterWorld, ms = 60_000, nodeId = 1): void {
+  const node = world.node(nodeId);
   const path = `${node.options.logDirectory}/__cluster_metadata-0/*.log`;
   node.process!.faults.setRules([{ path, times: Infinity, fault: { kind: "delay", ms } }]);
 }
@@ -226,22 +246,21 @@ async function reassign(client: SimClient, { topic }: PartitionRef, replicas: nu
   await client.request(APIS.alterPartitionReassignments, 1, { topics, timeoutMs: 1_000 });
 }
 
-async function recreateTopic({ world, next }: Scene, brokerIds: number[]): Promise<void> {
+async function recreateTopic(client: SimClient, brokerIds: number[]): Promise<void> {
   const { topic: name } = PARTITION;
-  await next.request(APIS.deleteTopics, 5, { topicNames: [name], topics: [], timeoutMs: 1_000 });
+  await client.request(APIS.deleteTopics, 5, { topicNames: [name], topics: [], timeoutMs: 1_000 });
   const assignments = [{ partitionIndex: 0, brokerIds }];
-  await next.request(APIS.createTopics, 5, {
+  await client.request(APIS.createTopics, 5, {
     topics: [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
     timeoutMs: 1_000,
   });
-  await whenMoved(world, PARTITION);
 }
 
-async function commitOffset({ world, old }: Scene): Promise<void> {
+async function commitOffset({ world, old }: Scene, retentionTimeMs = -1n): Promise<void> {
   const partitions = [{ partitionIndex: 0, committedOffset: 10, committedMetadata: "" }];
-  const commit = { groupId, topics: [{ name: PARTITION.topic, partitions }] };
+  const commit = { groupId, retentionTimeMs, topics: [{ name: PARTITION.topic, partitions }] };
   await succeed(world, async () => {
-    const { topics } = await old.request(APIS.offsetCommit, 8, commit);
+    const { topics } = await old.request(APIS.offsetCommit, 4, commit);
     return topics[0]!.partitions[0]!;
   });
 }

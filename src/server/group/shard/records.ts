@@ -1,5 +1,6 @@
 import type { Uuid } from "../../../base/ids.ts";
 import type { WideInt64 } from "../../../base/int64.ts";
+import { exactInt64, message } from "../../../protocol/codec/schema.ts";
 import { KafkaError, ProtocolError } from "../../../protocol/errors/kafka-error.ts";
 import {
   groupMetadataKey,
@@ -10,6 +11,7 @@ import {
   offsetCommitKey,
   offsetCommitValue,
 } from "../../../protocol/messages/internal/group-offsets.ts";
+import type { Profile } from "../../config/profiles.ts";
 import type { KeyValue } from "../../coordinator/core.ts";
 import {
   decodeKey,
@@ -64,8 +66,27 @@ const OFFSET_VALUE_VERSION = 4;
 const OFFSET_VALUE_VERSION_WITH_EXPIRY = 1;
 const GROUP_VALUE_VERSION = 3;
 
+/**
+ * Kafka's value with one more tagged field, which its tools skip. Kafka stores an expiration time only
+ * in version 1, which has no topic id. A coordinator that learns late that a topic was recreated
+ * deletes such an offset of the new topic along with those of the old one.
+ */
+const extendedOffsetValue = message(
+  "OffsetCommitValue",
+  { apiKey: 1, versions: "0-4", flexible: "4+" },
+  {
+    ...offsetCommitValue.fields,
+    taggedExpireTimestamp: exactInt64({
+      versions: "4+",
+      default: -1n,
+      ignorable: true,
+      tag: 10_000,
+    }),
+  },
+);
+
 /** Encodes a __consumer_offsets record. The key and the value each start with an int16 version. */
-export function encodeGroupRecord(record: GroupRecord): KeyValue {
+export function encodeGroupRecord(record: GroupRecord, profile: Profile = "durable"): KeyValue {
   if (record.kind === "group") {
     return {
       key: encodeKey(GROUP_KEY_VERSION, groupMetadataKey, { group: record.groupId }),
@@ -79,7 +100,7 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
   const { groupId: group, topic, partitionIndex: partition, value } = record;
   return {
     key: encodeKey(OFFSET_KEY_VERSION, offsetCommitKey, { group, topic, partition }),
-    value: value === null ? null : encodeOffset(value),
+    value: value === null ? null : encodeOffset(value, profile),
   };
 }
 
@@ -110,16 +131,17 @@ export function decodeGroupRecord(key: Buffer, value: Buffer | null): GroupRecor
   }
 }
 
-function encodeOffset(value: CommittedOffset): Buffer {
-  const expires = value.expireTimestampMs !== null;
-  const version = expires ? OFFSET_VALUE_VERSION_WITH_EXPIRY : OFFSET_VALUE_VERSION;
-  return encodeValue(version, offsetCommitValue, {
+function encodeOffset(value: CommittedOffset, profile: Profile): Buffer {
+  const isLegacy = profile === "kafka" && value.expireTimestampMs !== null;
+  const version = isLegacy ? OFFSET_VALUE_VERSION_WITH_EXPIRY : OFFSET_VALUE_VERSION;
+  return encodeValue(version, extendedOffsetValue, {
     offset: value.offset,
     leaderEpoch: value.leaderEpoch,
     metadata: value.metadata,
     commitTimestamp: value.commitTimestampMs,
     expireTimestamp: value.expireTimestampMs ?? -1n,
     topicId: value.topicId,
+    taggedExpireTimestamp: value.expireTimestampMs ?? -1n,
   });
 }
 
@@ -127,7 +149,9 @@ function decodeOffset(key: Buffer, value: Buffer | null): GroupRecord {
   const { group: groupId, topic, partition } = decodeKey(offsetCommitKey, key);
   const base = { kind: "offset", groupId, topic, partitionIndex: partition } as const;
   if (value === null) return { ...base, value: null };
-  const decoded = decodeValue(offsetCommitValue, value);
+  const decoded = decodeValue(extendedOffsetValue, value);
+  const expireMs =
+    decoded.expireTimestamp === -1n ? decoded.taggedExpireTimestamp : decoded.expireTimestamp;
   return {
     ...base,
     value: {
@@ -135,7 +159,7 @@ function decodeOffset(key: Buffer, value: Buffer | null): GroupRecord {
       leaderEpoch: decoded.leaderEpoch,
       metadata: decoded.metadata,
       commitTimestampMs: decoded.commitTimestamp,
-      expireTimestampMs: decoded.expireTimestamp === -1n ? null : decoded.expireTimestamp,
+      expireTimestampMs: expireMs === -1n ? null : expireMs,
       topicId: decoded.topicId,
     },
   };

@@ -1,9 +1,11 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
-import { ZERO_UUID } from "../../../../src/base/ids.ts";
+import { type Uuid, ZERO_UUID } from "../../../../src/base/ids.ts";
 import { toWideInt64 } from "../../../../src/base/int64.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { offsetCommitValue } from "../../../../src/protocol/messages/internal/group-offsets.ts";
+import { decodeValue } from "../../../../src/server/coordinator/versioned-record.ts";
 import {
   decodeGroupRecord,
   encodeGroupRecord,
@@ -76,7 +78,7 @@ describe("__consumer_offsets records", () => {
         return;
       }
       count += 1;
-      expect(encodeGroupRecord(record!).value!.toString("hex")).toBe(prefixedHex);
+      expect(encodeGroupRecord(record!, "kafka").value!.toString("hex")).toBe(prefixedHex);
     };
     const { key: offsetKey } = encodeGroupRecord(OFFSET);
     for (const vector of vectors("internal-records.jsonl.gz", "OffsetCommitValue")) {
@@ -109,13 +111,21 @@ describe("__consumer_offsets records", () => {
     expect([...versions].sort()).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test("writes offsets as version 4, offsets with an expiry as version 1, and groups as version 3", () => {
+  test("stores both an expiry and a topic id, in a value that Kafka's schema can read", () => {
+    const topicId = "AAAAAAAAAAAAAAAAAAAABw" as Uuid;
+    const record = { ...OFFSET, value: { ...OFFSET.value!, expireTimestampMs: 99n, topicId } };
+    const { key, value } = encodeGroupRecord(record);
+    expect(decodeGroupRecord(key, value)).toEqual(record);
+    expect(decodeValue(offsetCommitValue, value!)).toMatchObject({ offset: 7, topicId });
+  });
+
+  test("writes offsets as version 4, or 1 with an expiry in the kafka profile, and groups as version 3", () => {
     expect(encodeGroupRecord(OFFSET).value!.readInt16BE()).toBe(4);
     const expiring: GroupRecord = {
       ...OFFSET,
       value: { ...OFFSET.value!, expireTimestampMs: 99n },
     };
-    const { key, value } = encodeGroupRecord(expiring);
+    const { key, value } = encodeGroupRecord(expiring, "kafka");
     expect(value!.readInt16BE()).toBe(1);
     expect(decodeGroupRecord(key, value)).toMatchObject({
       value: { offset: 7, expireTimestampMs: 99n },
