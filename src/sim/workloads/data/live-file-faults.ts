@@ -1,5 +1,9 @@
 import { type Disk, isNotFound } from "../../../base/disk.ts";
-import { offsetFileName, parentDirectory } from "../../../storage/format/file-names.ts";
+import {
+  EPOCH_CHECKPOINT,
+  offsetFileName,
+  parentDirectory,
+} from "../../../storage/format/file-names.ts";
 import { DISK_FULL, type Fault, type FaultSchedule } from "../../cluster/faults.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { PartitionRef } from "../../cluster/world.ts";
@@ -104,14 +108,25 @@ async function editFiles(
   if (log === null || log.baseOffsets.length === 0 || !losses.mayStrike(node, partition)) return;
   world.result.logEvent(`  node ${node.id}`);
   await losses.whileStriking(node, partition, async () => {
-    const edited = schedule.pick([removeFiles, zeroPage])(schedule, node.disk.process(), log);
+    const disk = node.disk.process();
+    const edit = async (): Promise<void> => {
+      // Recovery and repair then lack the evidence of what the log held.
+      if (schedule.below(3) === 0) await removeEpochs(schedule, disk, log);
+      await schedule.pick([removeFiles, zeroPage])(schedule, disk, log);
+    };
     try {
-      await Promise.race([edited, world.sleep(MAX_EDIT_MS)]);
+      await Promise.race([edit(), world.sleep(MAX_EDIT_MS)]);
     } catch (error) {
-      // The broker has just deleted the file itself.
+      // The file is gone already.
       if (!isNotFound(error)) throw error;
     }
   });
+}
+
+async function removeEpochs({ world }: FaultSchedule, disk: Disk, log: StoredLog): Promise<void> {
+  const path = `${log.directory}/${EPOCH_CHECKPOINT}`;
+  world.result.logEvent(`  remove ${path}`);
+  await disk.remove(path);
 }
 
 async function removeFiles(schedule: FaultSchedule, disk: Disk, log: StoredLog): Promise<void> {
