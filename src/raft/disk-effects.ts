@@ -10,7 +10,7 @@ import type { SnapshotId } from "./core/messages.ts";
 import type { RaftNode } from "./core/node.ts";
 import type { ReplicaKey } from "./core/voters.ts";
 import type { MetadataLog, MetadataLogPorts } from "./log/metadata-log.ts";
-import { readQuorumState, writeQuorumState } from "./log/quorum-state.ts";
+import { type StoredQuorumState, writeQuorumState } from "./log/quorum-state.ts";
 import { ReplicaLog } from "./log/replica-log.ts";
 import { SnapshotManager, type SnapshotConfig } from "./log/snapshot-manager.ts";
 import type { RaftTransport } from "./transport/transport.ts";
@@ -57,6 +57,8 @@ export class DiskEffects {
    */
   readonly #directoryWrites = new Mailbox();
   readonly #replicaLog: ReplicaLog;
+  /** The state of the latest quorum-state write, or null before the first. */
+  #quorumState: StoredQuorumState | null = null;
 
   constructor(
     metadataLog: MetadataLog & MetadataLogPorts,
@@ -128,8 +130,9 @@ export class DiskEffects {
   #persist(state: QuorumState): void {
     const { disk, directory } = this.#metadataLog;
     const hasOthers = this.#listener.node()?.voters.isOnly(this.#self) === false;
+    const stored = (this.#quorumState = { ...state, hasOthers });
     this.#changeQuorumState(async () => {
-      await writeQuorumState(disk, directory, { ...state, hasOthers });
+      await writeQuorumState(disk, directory, stored);
       this.#listener.step({ kind: "persisted" });
     });
   }
@@ -137,10 +140,10 @@ export class DiskEffects {
   /** Records that this node is no longer the only voter, without waiting for the next epoch. */
   #persistOtherVoters(): void {
     const { disk, directory } = this.#metadataLog;
+    if (this.#quorumState?.hasOthers !== false) return;
+    const stored = (this.#quorumState = { ...this.#quorumState, hasOthers: true });
     this.#changeQuorumState(async () => {
-      const state = await readQuorumState(disk, directory);
-      if (state?.hasOthers === false)
-        await writeQuorumState(disk, directory, { ...state, hasOthers: true });
+      await writeQuorumState(disk, directory, stored);
     });
   }
 
@@ -153,7 +156,10 @@ export class DiskEffects {
         throw error;
       }
     });
-    this.persisted.catch(ignore);
+    this.persisted.catch((error: unknown) => {
+      // A disk error has failed the log. Any other error is a bug, and must end the process.
+      if (!(error instanceof DiskError)) throw error;
+    });
   }
 
   #appendEpochStart(epochStart: EpochStart): void {
