@@ -50,7 +50,7 @@ const WARNING_INTERVAL_MS = 10_000;
  * leader and have not, an unknown replica may request a vote and announce its epoch, and a voter
  * with a new disk may name the leader in its vote response. Each such message restarts the election
  * timeout, so they are admitted only part of the time. So is the rejection that names the leader to
- * an observer, because every voter in an old part of the log may have been replaced.
+ * an unattached node, because every voter in an old part of the log may have been replaced.
  */
 export class MessageFilter {
   readonly #dependencies: MessageFilterDependencies;
