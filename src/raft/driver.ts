@@ -20,6 +20,7 @@ import type { ReplicaKey, Voter, VoterChange, VoterChangeRejection } from "./cor
 import { Delivery, logFailedError } from "./delivery.ts";
 import { DiskEffects } from "./disk-effects.ts";
 import {
+  checkLastEpoch,
   checkMetadataLog,
   corruptLogError,
   type MetadataLog,
@@ -672,6 +673,7 @@ async function loadCoreState(
   checkQuorumState(quorumState, { directory, isEmpty, self, isSingleNode, logger });
   if (isSingleNode)
     return { quorumState, view: recoveredSingleNodeLog(metadataLog, [{ ...self, endpoints: [] }]) };
+  if (peers.isController && quorumState?.hasOthers === true) checkLastEpoch(log, quorumState);
   if (!durablePoint.covers(minRecoveryPoint(log))) {
     durablePoint.advance(log.flushedEndOffset);
     await durablePoint.flush();

@@ -8,10 +8,11 @@ import { Log } from "../../storage/log/log.ts";
 import { DEFAULT_LOG_CONFIG, type LogConfig } from "../../storage/segment/log-config.ts";
 import { isMissingRange } from "../../storage/segment/corruption.ts";
 import { TailCache } from "../../storage/segment/tail-cache.ts";
+import type { QuorumState } from "../core/events.ts";
 import { LOG_BEGINNING } from "../core/log-view.ts";
 import type { SnapshotId } from "../core/messages.ts";
 import { DurablePoint } from "./durable-point.ts";
-import { REJOIN_REMEDY } from "./quorum-state.ts";
+import { QUORUM_STATE_FILE, REJOIN_REMEDY } from "./quorum-state.ts";
 import { SnapshotStore } from "./snapshot-store.ts";
 
 export interface MetadataLogPorts {
@@ -137,6 +138,19 @@ export async function checkMetadataLog(
   if (corruption !== null) throw corruptLogError(log, corruption, isSingleNode);
   // Complete a snapshot installation that a crash or a full disk interrupted.
   if (!containsSnapshotEnd(log, newest)) await log.truncateFullyAndStartAt(newest.endOffset);
+}
+
+/**
+ * Throws DirectoryError if the log has an epoch that this node never entered. A batch's checksum
+ * omits its epoch, and a corrupt one could win an election for a log that lacks committed records.
+ */
+export function checkLastEpoch(log: Log, { leaderEpoch }: QuorumState): void {
+  if (log.latestLeaderEpoch <= leaderEpoch) return;
+  throw new DirectoryError(
+    "CORRUPT_METADATA",
+    `The metadata log in ${log.directory} ends in epoch ${log.latestLeaderEpoch}, but its ` +
+      `${QUORUM_STATE_FILE} file has epoch ${leaderEpoch}, so one of them is corrupt. To recover, ${REJOIN_REMEDY}`,
+  );
 }
 
 /** The error for a metadata log that has lost fsynced records, with the remedy. */

@@ -5,6 +5,7 @@ import { METADATA_PARTITION } from "../../../src/raft/log/metadata-log.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
+import { offsetFileName } from "../../../src/storage/format/file-names.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";
 
 // Invariant `no-vote-without-state`: a node loses files of the metadata log while it is down.
@@ -21,6 +22,9 @@ async function lose(node: ClusterNode, pattern: RegExp): Promise<void> {
 const SEGMENTS = new RegExp(`${METADATA_PARTITION}/.*\\.log$`);
 const SEGMENTS_AND_RECOVERY_POINT = new RegExp(`${METADATA_PARTITION}/(.*\\.log$|recovery-point)`);
 const ALL_BUT_META_PROPERTIES = /(?<!meta\.properties)$/;
+
+/** Position in a record batch. */
+const LEADER_EPOCH_LOW_BYTE = 15;
 
 const ONE_VOTER = [1, 2, 3].map((id) => ({ nodeId: id, isBroker: true, isController: id === 1 }));
 
@@ -54,6 +58,36 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
       world.start(leader);
       await until(world, isInSync, "the cluster to recover");
       expect(world.reference.image.topicsByName.has("new")).toBe(true);
+    });
+  });
+
+  test("is not elected with a stale log whose last batch has a corrupt epoch", async () => {
+    const random = new SeededRandom("corrupt epoch");
+    const world = await threeNodes(random, { config: {}, hasSecondDisk: false });
+    await runScript(world, random, async () => {
+      const leader = must(world.leader, "the quorum has a leader");
+      const stale = world.nodes.find((node) => node !== leader)!;
+      const admin = new TopicAdmin(world, "creator");
+      const topic = { partitionCount: 1, replicationFactor: 1, replicas: [leader.id], config: {} };
+      await world.sleep(2_000);
+      const endOffset = stale.durableLog.endOffset();
+      const created = admin.create({ ...topic, name: "old" }, 0);
+      while (stale.durableLog.endOffset() === endOffset) await world.sleep(1);
+      stale.powerOff();
+      await created;
+      await admin.create({ ...topic, name: "new" }, 0);
+
+      // Neither the batch's checksum nor the recovery point covers this epoch.
+      const [, segment] = [...stale.disk.durable.files()].find(([path]) => SEGMENTS.test(path))!;
+      const position = stale.durableLog.checkpointedBytes(offsetFileName(0, ".log"));
+      expect(position).toBeLessThan(segment.length);
+      segment[position + LEADER_EPOCH_LOW_BYTE]! ^= 64;
+      world.corruptedNodes.add(stale.id);
+      for (const node of world.nodes) node.powerOff();
+      for (const node of world.nodes) if (node !== leader) world.start(node);
+      await world.sleep(10_000);
+      expect(world.leader?.id).not.toBe(stale.id);
+      expect(world.result.events.join()).toMatch(/fails to start.*with an empty log directory/);
     });
   });
 

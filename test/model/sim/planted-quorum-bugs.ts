@@ -37,7 +37,8 @@ export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
     from: "  return parseQuorumState(text, path);\n}",
     to:
       "  try { return parseQuorumState(text, path); } catch { " +
-      "return { leaderEpoch: 0, leaderId: null, voted: null, hasOthers: true }; }\n}",
+      // An epoch below the log's would be caught by another check.
+      "return { leaderEpoch: 1000, leaderId: null, voted: null, hasOthers: true }; }\n}",
   },
   {
     name: "amnesiac-voter: a controller that has kept only meta.properties joins as if it were new",
