@@ -74,14 +74,14 @@ export function writePlaceholder(disk: Disk, directory: string, baseOffset: numb
  * deletes segments. The first leader epoch must agree, because a log that was copied into the log
  * directory has no checkpointed start offset.
  */
-function findHoleAtStart(options: LogOptions, { segmentBases, epochs }: SegmentEvidence): Hole[] {
+function findHoleAtStart(options: LogOptions, evidence: SegmentEvidence): Hole[] {
   const { logStartOffset = 0, recoveryPoint = 0, replicaRole, knownEpochs } = options;
-  const [endOffset = recoveryPoint] = segmentBases;
+  const [endOffset = recoveryPoint] = evidence.segmentBases;
   // A sole replica accepts a later start at startup. It may have gained replicas when it is reopened.
   const acceptsLaterStart = replicaRole === "sole" && knownEpochs === undefined;
   if (acceptsLaterStart || endOffset <= logStartOffset) return [];
   // The placeholder may start below the log start offset, which can lie inside a batch.
-  let offset = firstEpochOffset(options, epochs, endOffset);
+  let offset = firstEpochOffset(evidence, endOffset);
   // A replica that fetched a compacted log has its first epoch at the first batch that was left. A
   // placeholder there would advance the log start offset.
   if (options.config.cleanupPolicy.compacts && offset < endOffset)
@@ -90,14 +90,10 @@ function findHoleAtStart(options: LogOptions, { segmentBases, epochs }: SegmentE
 }
 
 /** Returns the lowest offset at which the log's first batch can have been, going by its epochs. */
-function firstEpochOffset(
-  { recoveryPoint = 0, isRecoveryPointLost = false }: LogOptions,
-  stored: StoredEpochs | null,
-  firstBase: number,
-): number {
-  if (stored?.isVerified === true) return stored.epochs.entries[0]?.startOffset ?? firstBase;
-  // The first fsync of a log writes its leader epochs. If there was one, that file has been lost.
-  const isLost = stored === null && (recoveryPoint > firstBase || isRecoveryPointLost);
+function firstEpochOffset({ segmentBases, epochs }: SegmentEvidence, firstBase: number): number {
+  if (epochs?.isVerified === true) return epochs.epochs.entries[0]?.startOffset ?? firstBase;
+  // A log that restarts at a later offset leaves an empty checkpoint, so this one has been lost.
+  const isLost = epochs === null && segmentBases.length > 0;
   return isLost ? Math.max(0, firstBase - MAX_RELATIVE_OFFSET) : firstBase;
 }
 
@@ -144,13 +140,13 @@ async function findGapsBetweenSegments(
 
 /**
  * Returns the offset up to which gaps are accepted because the log comes from Kafka, which does not
- * list them. Kafka's leader epoch checkpoint has no checksum.
+ * list them. Kafka's leader epoch checkpoint has no checksum. Nor has our own if it is empty.
  */
 function trustedEndOffsetOf(
   { config, recoveryPoint = 0 }: LogOptions,
   epochs: StoredEpochs | null,
 ): number {
-  if (epochs === null || epochs.isVerified) return 0;
+  if (epochs === null || epochs.isVerified || epochs.epochs.entries.length === 0) return 0;
   return config.cleanupPolicy.compacts ? Infinity : recoveryPoint;
 }
 

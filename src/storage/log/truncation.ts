@@ -2,8 +2,14 @@ import { must } from "../../base/assert.ts";
 import { type Disk, type DiskFile, isNotFound } from "../../base/disk.ts";
 import type { Clock } from "../../base/clock.ts";
 import { batchBaseOffset, batchLastOffset, batchSizeBytes } from "../../protocol/records/batch.ts";
+import { encodeEpochCheckpoint } from "../format/checkpoint.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
-import { openUnlessMissing, removeFile, removeSegmentFiles } from "../format/log-files.ts";
+import {
+  openUnlessMissing,
+  removeFile,
+  removeSegmentFiles,
+  replaceLogFile,
+} from "../format/log-files.ts";
 import { loadCompactionGaps } from "./compaction-gaps.ts";
 import type { LogOptions } from "./types.ts";
 import type { OffsetPosition } from "../format/offset-index.ts";
@@ -146,8 +152,8 @@ export async function replaceWithEmptySegment(
   segments: readonly Segment[],
   offset: number,
 ): Promise<void> {
-  // The leader epochs must go first, or recovery would report the deleted segments as missing.
-  await removeFile(disk, `${directory}/${EPOCH_CHECKPOINT}`);
+  // Without an empty leader epoch checkpoint, recovery would report the deleted segments as missing.
+  await replaceLogFile(disk, directory, EPOCH_CHECKPOINT, encodeEpochCheckpoint([]));
   await disk.syncDir(directory);
   for (const { baseOffset } of segments.toReversed()) {
     await removeSegmentFiles(disk, directory, baseOffset);

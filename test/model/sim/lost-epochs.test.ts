@@ -113,3 +113,21 @@ test.each(CASES)(
       }
     }),
 );
+
+test.each(CASES)(
+  "a replica $epochs its leader epochs notices that its first segment is gone after a crash",
+  { timeout: 60_000 },
+  ({ losesEpochs }) =>
+    run({ "min.insync.replicas": "2" }, async (world) => {
+      for (const key of "ab") await writeSegment(world, [key]);
+      const leader = leaderOf(world);
+      const { directory } = logOf(world, leader);
+      for (const node of world.brokers) node.powerOff();
+      const { durable } = leader.disk;
+      await durable.remove(`${directory}/${offsetFileName(0, ".log")}`);
+      if (losesEpochs) await durable.remove(`${directory}/${EPOCH_CHECKPOINT}`);
+      await world.sleep(20_000);
+      for (const node of world.brokers) await node.start();
+      await expectEverywhere(world, [0, 1]);
+    }),
+);

@@ -180,6 +180,14 @@ test("segments below the checkpointed log start offset are not missing", async (
   expect([holesOf(log), logged]).toEqual([[], []]);
 });
 
+test("the segments that a restart at a later offset has deleted are not missing", async () => {
+  const { open } = await logWithout();
+  const log = await open({}, CLEAN);
+  await log.truncateFullyAndStartAt(20);
+  await log.abandon();
+  expect(holesOf(await open({}, { replicaRole: "follower" }))).toEqual([]);
+});
+
 test("a missing tail stays known when only a corrupt batch before it is repaired", async () => {
   const world = await logWithout(12);
   flipBit(world, segmentAt(8));
