@@ -1,8 +1,14 @@
 import { must } from "../../base/assert.ts";
 import type { DiskFile } from "../../base/disk.ts";
-import { batchBaseOffset, batchLeaderEpoch, batchSizeBytes } from "../../protocol/records/batch.ts";
-import { CHUNK_BYTES } from "../segment/batch-source.ts";
+import {
+  BATCH_OVERHEAD,
+  batchBaseOffset,
+  batchLeaderEpoch,
+  batchSizeBytes,
+} from "../../protocol/records/batch.ts";
+import { CHUNK_BYTES, isBatchStart } from "../segment/batch-source.ts";
 import type { RecoveryTruncation, ScannedSegment } from "./corruption.ts";
+import type { ScanOptions } from "../segment/batch-scanner.ts";
 import { parentDirectory } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import { includesGap, loadCompactionGaps } from "./compaction-gaps.ts";
@@ -34,6 +40,8 @@ export interface ScanStart {
    * it is corrupt.
    */
   readonly areEpochsVerified: boolean;
+  /** The whole leader epoch checkpoint. Above the recovery point, it may be outdated. */
+  readonly checkpointedEpochs: LeaderEpochs;
   readonly producers: StoredProducers;
 }
 
@@ -204,6 +212,32 @@ function corruptionBoundary(
   return nextBase <= cleanedOffset ? Math.max(recoveryPoint, nextBase) : recoveryPoint;
 }
 
+/**
+ * Returns the check for a batch above the recovery point that starts an epoch which the checkpoint
+ * lacks. The CRC does not cover the epoch, so the next batch must not contradict it. Truncating only
+ * that next batch would leave a short log with a high last epoch, which wins a best-log election.
+ */
+function epochStartCheck(
+  { checkpointedEpochs, open }: ScanStart,
+  recoveryPoint: number,
+  file: DiskFile,
+  nextBase: number | undefined,
+): NonNullable<ScanOptions["checkEpochStart"]> {
+  return async ({ epoch, startOffset }, endPosition) => {
+    if (startOffset < recoveryPoint || checkpointedEpochs.epochAt(startOffset) === epoch)
+      return null;
+    const next = Buffer.alloc(BATCH_OVERHEAD);
+    if ((await file.read(next, endPosition)) === 0 && nextBase !== undefined) {
+      const nextFile = await open(nextBase);
+      await nextFile.read(next, 0);
+      await nextFile.close();
+    }
+    const isContradicted =
+      isBatchStart(next) && batchBaseOffset(next) > startOffset && batchLeaderEpoch(next) < epoch;
+    return isContradicted ? "batch leader epoch is higher than the next one" : null;
+  };
+}
+
 async function scanSegment(
   { clock, report }: SegmentDependencies,
   options: LogOptions,
@@ -230,6 +264,7 @@ async function scanSegment(
       minLeaderEpoch: areEpochsVerified && baseOffset < durableOffset ? -1 : epochs.latestEpoch,
       epochAt: (offset) =>
         areEpochsVerified && offset < durableOffset ? epochs.epochAt(offset) : -1,
+      checkEpochStart: epochStartCheck(start, durableOffset, file, nextBase),
       // The active segment is never compacted. Older ones may be, even if the cleaner checkpoint
       // does not show it yet.
       gaplessFrom:
@@ -242,8 +277,7 @@ async function scanSegment(
     (bytes, at, position) => {
       report?.scanned(logDirectory, batchSizeBytes(bytes, at));
       const offset = batchBaseOffset(bytes, at);
-      const leaderEpoch = batchLeaderEpoch(bytes, at);
-      if (leaderEpoch > epochs.latestEpoch) epochs.assign(leaderEpoch, offset);
+      epochs.assign(Math.max(batchLeaderEpoch(bytes, at), epochs.latestEpoch), offset);
       if (offset >= producers.offset) {
         const completed = producers.state.update(bytes, at, nowMs);
         if (completed?.isAborted === true) txns.add(completed);

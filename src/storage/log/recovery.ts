@@ -328,6 +328,7 @@ class Recovery {
    */
   async scan(stored: StoredEpochs | null): Promise<RecoveredLog> {
     const { segmentBases } = this.#files;
+    const checkpointedEpochs = new LeaderEpochs(stored?.epochs.entries);
     const { firstIndex, epochs, isVerified } = await this.#chooseStart(stored);
     const firstBase = must(segmentBases[firstIndex], "the log must have a segment");
     const producers = await this.#replayProducers(firstBase, firstIndex);
@@ -337,6 +338,7 @@ class Recovery {
       firstIndex,
       epochs,
       areEpochsVerified: isVerified,
+      checkpointedEpochs,
       producers,
     });
     const last = must(segments.at(-1), "at least one segment must have been scanned");

@@ -14,6 +14,7 @@ import {
   LOG_OVERHEAD,
   MAGIC_V2,
 } from "../../protocol/records/batch.ts";
+import type { EpochStart } from "../format/checkpoint.ts";
 import { BatchSource, CHUNK_BYTES } from "./batch-source.ts";
 
 /** Largest offset, relative to the segment's base offset, that an index entry can hold. */
@@ -54,6 +55,11 @@ export interface ScanOptions {
    * unknown.
    */
   readonly epochAt?: (baseOffset: number) => number;
+  /**
+   * Checks a batch that raises the leader epoch, given the file position at which it ends. Resolves
+   * to what is wrong with it, or null.
+   */
+  readonly checkEpochStart?: (start: EpochStart, endPosition: number) => Promise<string | null>;
   /** Size of each read. Default: 1 MiB. Use less if the scan is expected to stop early. */
   readonly chunkBytes?: number;
   /**
@@ -160,8 +166,8 @@ async function scan(
     }
     const at = position - source.start;
     let corruption = findBatchCorruption(source.bytes, at, cursor, options);
-    if (corruption === null && batchBaseOffset(source.bytes, at) > cursor.nextOffset) {
-      corruption = await findGapCorruption(source, position, options);
+    if (corruption === null && isJump(source.bytes, at, cursor)) {
+      corruption = await findJumpCorruption(source, cursor, options);
     }
     if (corruption !== null) return corruption;
     // Checking the next batch may have moved the read window.
@@ -214,6 +220,25 @@ function isOutOfBounds(baseOffset: number, lastOffset: number, options: BatchChe
     lastOffset >= endOffset ||
     (baseOffset < boundaryOffset && lastOffset >= boundaryOffset)
   );
+}
+
+/** Whether a batch skips offsets or raises the leader epoch. The CRC can confirm neither. */
+function isJump(bytes: Buffer, at: number, { nextOffset, leaderEpoch }: ScanCursor): boolean {
+  return batchBaseOffset(bytes, at) > nextOffset || batchLeaderEpoch(bytes, at) > leaderEpoch;
+}
+
+async function findJumpCorruption(
+  source: BatchSource,
+  { position, nextOffset, leaderEpoch }: ScanCursor,
+  options: ScanOptions,
+): Promise<string | null> {
+  const batch = source.bytes.subarray(position - source.start);
+  const start = { epoch: batchLeaderEpoch(batch), startOffset: batchBaseOffset(batch) };
+  if (start.epoch > leaderEpoch && options.checkEpochStart !== undefined) {
+    const corruption = await options.checkEpochStart(start, position + batchSizeBytes(batch));
+    if (corruption !== null) return corruption;
+  }
+  return start.startOffset > nextOffset ? await findGapCorruption(source, position, options) : null;
 }
 
 /**

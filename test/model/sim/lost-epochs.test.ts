@@ -131,3 +131,26 @@ test.each(CASES)(
       await expectEverywhere(world, [0, 1]);
     }),
 );
+
+test.each([
+  { field: "checksum", position: 17, next: "batch" },
+  { field: "leader epoch", position: 15, next: "batch" },
+  { field: "leader epoch", position: 15, next: "segment" },
+])(
+  "a corrupt $field above the recovery point does not cost the other replicas the next $next",
+  { timeout: 60_000 },
+  ({ position, next }) =>
+    run({ "min.insync.replicas": "2" }, async (world) => {
+      for (const key of "ab") await writeSegment(world, [key]);
+      await (next === "batch" ? write : writeSegment)(world, ["c"]);
+      const leader = leaderOf(world);
+      const { directory } = logOf(world, leader);
+      for (const node of world.brokers) node.powerOff();
+      const file = await leader.disk.durable.open(`${directory}/${offsetFileName(1, ".log")}`);
+      await file.writev([Buffer.of(1)], position);
+      await file.close();
+      await world.sleep(20_000);
+      for (const node of world.brokers) await node.start();
+      await expectEverywhere(world, [0, 1, 2]);
+    }),
+);
