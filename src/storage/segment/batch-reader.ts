@@ -141,13 +141,17 @@ export class BatchReader {
 
   /**
    * Advances to the batch that contains `offset`, or the first one after it. Returns false if there
-   * is none.
+   * is none. Throws UnexpectedBatchError.
    */
   async findOffset(offset: number, byteCount: number): Promise<boolean> {
+    let skippedPosition: number | null = null;
     while (this.hasBatch && this.lastOffset < offset) {
+      skippedPosition = this.position;
       this.#skipBatch();
       await this.#loadHeader(byteCount);
     }
+    const isGap = !this.hasBatch || batchBaseOffset(this.#bytes, this.#at) > offset;
+    if (isGap && skippedPosition !== null) await this.#validateSkipped(skippedPosition);
     return this.hasBatch;
   }
 
@@ -193,6 +197,17 @@ export class BatchReader {
   async #loadHeader(byteCount: number): Promise<void> {
     if (this.#bytes.length - this.#at < BATCH_OVERHEAD) await this.fill(byteCount);
     else if (this.hasBatch) this.#validateHeader();
+  }
+
+  /**
+   * Checks the CRC of the batch before the current one. A corrupt length or last offset there looks
+   * like a gap left by compaction (invariant `no-silent-gap`).
+   */
+  async #validateSkipped(position: number): Promise<void> {
+    const batch = Buffer.alloc(this.position - position);
+    await this.#file.read(batch, position);
+    if (!isBatchCrcValid(batch, 0))
+      throw new UnexpectedBatchError(position, "batch checksum mismatch");
   }
 
   #skipBatch(): void {

@@ -70,6 +70,23 @@ describe("a corrupt batch", () => {
     expect(records.equals(Buffer.concat(batches.slice(7, 10)))).toBe(true);
   });
 
+  test.each([1, COUNT - 1])(
+    "is not skipped because of a lowered last offset (batch %i)",
+    async (batch) => {
+      const { read, corrupt } = await stored();
+      corrupt(batch, 26, () => 0);
+      await expect(read(2 * batch + 1)).rejects.toMatchObject({ errorName: "CORRUPT_MESSAGE" });
+    },
+  );
+
+  test("does not hide the next batch behind a doubled length", async () => {
+    const { read, disk, sizeBytes, batches } = await stored();
+    const bytes = disk.content(PATH);
+    bytes.writeInt32BE(bytes.readInt32BE(8) + sizeBytes, 8);
+    disk.put(PATH, bytes);
+    expect((await read(2, 1)).records).toEqual(batches[1]);
+  });
+
   test("triggers only one scan of the segment, not one per read", async () => {
     const { read, corrupt, disk } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
