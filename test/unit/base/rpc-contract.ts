@@ -79,15 +79,19 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
     },
   });
 
-  function open(service = SERVICE, address = { host: world.host, port: port.port }): Side {
+  function open(service = SERVICE, toPort = port.port): Side {
+    const address = { host: world.host, port: toPort };
     const side = new Side();
     side.stream = world.opening.open(address, service, Buffer.from("me"), side.listener);
     return side;
   }
 
-  async function connected(): Promise<{ near: Side; far: Side }> {
-    const near = open();
-    await world.until(() => near.opens.length === 1 && accepted.length > 0);
+  async function connected(toPort = port.port): Promise<{ near: Side; far: Side }> {
+    const acceptedCount = accepted.length;
+    const near = open(SERVICE, toPort);
+    await world.until(() => near.opens.length + near.ends.length > 0);
+    expect(near.ends).toEqual([]);
+    expect([near.opens.length, accepted.length]).toEqual([1, acceptedCount + 1]);
     return { near, far: accepted.at(-1)! };
   }
 
@@ -238,9 +242,7 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
       await start();
       const way = await world.breakable(port.port);
       for (let round = 1; round <= 30; round += 1) {
-        const near = open(SERVICE, { host: world.host, port: way.port });
-        await world.until(() => near.opens.length === 1 && accepted.length === round);
-        const far = accepted.at(-1)!;
+        const { near, far } = await connected(way.port);
         // Break with data in flight in either direction, or with none.
         if (round % 3 === 1) near.say("a", "b".repeat(100_000));
         if (round % 3 === 2) far.say("a", "b".repeat(100_000));

@@ -13,7 +13,7 @@ import {
   type StatusObject,
 } from "@grpc/grpc-js";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { type Clock, SystemClock } from "../../../src/base/clock.ts";
+import type { Clock } from "../../../src/base/clock.ts";
 import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
@@ -33,7 +33,7 @@ function helloWith(text: string): Metadata {
 
 /** Opens a stream with `GrpcRpc` and records its events. */
 function open(port: number, options: { clock?: Clock; host?: string } = {}) {
-  const { clock = new SystemClock(), host = "127.0.0.1" } = options;
+  const { clock = new ManualClock(), host = "127.0.0.1" } = options;
   const received: string[] = [];
   const ends: RpcEnd[] = [];
   const rpc = new GrpcRpc({ clock }, { tls: null });
@@ -47,7 +47,7 @@ function open(port: number, options: { clock?: Clock; host?: string } = {}) {
 }
 
 /** Starts a `GrpcRpc` listener that echoes every message. */
-async function echo(clock: Clock = new SystemClock()) {
+async function echo(clock: Clock = new ManualClock()) {
   const ends: RpcEnd[] = [];
   const service: RpcService = ({ bytes }) => ({
     kind: "admitted",

@@ -1,12 +1,13 @@
-import { SystemClock } from "../../../src/base/clock.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { CONTRACT_MAX_MESSAGE_BYTES, describeRpcContract } from "../base/rpc-contract.ts";
 import { proxies } from "./proxies.ts";
+import { ManualClock } from "../../support/manual-clock.ts";
 import { spinUntil } from "../../support/until.ts";
 
 describeRpcContract("GrpcRpc", () => {
+  // The clock never advances, so that a stall of the machine cannot time a handshake out.
   const rpc = new GrpcRpc(
-    { clock: new SystemClock() },
+    { clock: new ManualClock() },
     { tls: null, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
   );
   return Promise.resolve({

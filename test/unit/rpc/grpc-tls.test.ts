@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from "vitest";
-import { SystemClock } from "../../../src/base/clock.ts";
 import type { Listener } from "../../../src/base/net.ts";
 import { PING_MS, type RpcEnd, type RpcTls } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
@@ -24,8 +23,9 @@ function tlsOf(authority: "cluster" | "untrusted", node: "cluster" | "untrusted"
 }
 
 function rpcWith(tls: RpcTls | null): GrpcRpc {
+  // The clock never advances, so that a stall of the machine cannot time a handshake out.
   return new GrpcRpc(
-    { clock: new SystemClock() },
+    { clock: new ManualClock() },
     { tls, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
   );
 }
