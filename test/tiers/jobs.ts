@@ -83,7 +83,7 @@ const FOR_ANY_LANE = [
 /**
  * The commit tier, which should take at most 20 minutes on two cores. Only the seeds and the
  * rotation differ between commits. All checks that install toolchains share a lane, because two
- * installations would compete for the same files and locks. Each Node has a folder of its own.
+ * installations would compete for the same files and locks. Node versions install into separate folders.
  */
 export const COMMIT_JOB: Job = {
   name: "commit",
@@ -334,7 +334,7 @@ function npmTest(prefix: string): Check {
   return { ...program("test", `${prefix} npm test`), tests };
 }
 
-/** Returns a check that runs, including its brokers, on a release line of Node. */
+/** Makes a check, and the brokers that it starts, run on a release line of Node. */
 function onNode(line: "20.19" | "24" | "26", check: Check): Check {
   const command = `bash scripts/with-node.sh ${line} ${check.command}`;
   return { ...check, name: `${check.name}-node-${line}`, command };

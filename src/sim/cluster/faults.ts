@@ -362,7 +362,7 @@ export class FaultSchedule {
    * read again or exit.
    */
   async flipBit(node: ClusterNode): Promise<void> {
-    // A node that is opening its metadata log would rightly refuse to start.
+    // Skip a node that is opening its metadata log: it would find corruption and refuse to start.
     if (node.process?.raft === null) return;
     const fault = { kind: "flipBit", position: null, bit: this.below(8) } as const;
     const rule = { operations: ["read"], path: "*.log", times: 1, fault } as const;

@@ -20,7 +20,7 @@ interface Tools extends Pick<TransitionTools, "admin" | "triggers"> {
   readonly losses: LossChecks;
 }
 
-/** Disk calls never return once the machine has lost power. */
+/** How long to wait for an edit. Disk calls never return once the machine has lost power. */
 const MAX_EDIT_MS = 1_000;
 const MAX_TRUNCATION_MS = 3_000;
 const PAGE_BYTES = 4_096;
@@ -56,7 +56,7 @@ async function strikeAnyReplica(schedule: FaultSchedule, { admin, losses }: Tool
 
 /**
  * Deposes a leader with records that its successor lacks, and elects it again as soon as it truncates
- * them, so that it cannot first fetch whatever else the truncation has cost.
+ * them, so that it cannot first fetch any committed records that the truncation has removed.
  */
 async function strikeBeforeTruncation(
   schedule: FaultSchedule,
@@ -96,7 +96,7 @@ function restartIfOffline(
   world.start(node);
 }
 
-/** Edits a replica's files as another process on its machine would, if the cluster must survive it. */
+/** Edits a replica's files as another process on its machine would, if `mayStrike` allows it. */
 async function editFiles(
   schedule: FaultSchedule,
   losses: LossChecks,

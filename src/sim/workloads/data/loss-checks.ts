@@ -110,7 +110,7 @@ export class LossChecks {
     struck.endOffset = shadow.endOffset;
   }
 
-  /** The node that was struck while it ran, until it is in the ISR with sound files on its disk. */
+  /** The node that lost files while it ran, or null once it is in the ISR with intact files. */
   nodeWithBadFiles(partition: PartitionRef): ClusterNode | null {
     const tracker = this.#trackerOf(partition);
     const struck = tracker && this.#struck.get(tracker);

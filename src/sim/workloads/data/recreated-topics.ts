@@ -101,8 +101,8 @@ export class RecreatedTopics {
   }
 
   /**
-   * Resets the topics while renames are slow, so that the steps of deletions and
-   * creations overtake each other. Brokers then crash, and must recover from what those have left.
+   * Recreates the topics while renames are slow, so that the steps of deletions and creations
+   * interleave. Brokers then crash, and must recover from the files that those steps have left.
    */
   async #crashAfterReset(schedule: FaultSchedule): Promise<void> {
     const world = this.#world;

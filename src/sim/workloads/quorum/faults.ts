@@ -22,7 +22,7 @@ const LOSSES: Readonly<Record<string, Loss>> = {
   "wiped controller": (_schedule, node) => node.wipe(),
 };
 
-/** Each seed opens with the next of these faults, because a pending voter change can rule them out. */
+/** Each seed opens with one of these faults, because later a pending voter change can prevent them. */
 export const OPENING_FAULTS: readonly string[] = Object.keys(LOSSES);
 
 /** The faults with the most variants, which are drawn three times as often as the others. */

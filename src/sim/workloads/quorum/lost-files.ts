@@ -18,7 +18,7 @@ interface Target {
   readonly sizeBytes: number;
 }
 
-/** Removes the whole metadata log: all files but the vote, its directory, or every trace of it. */
+/** Removes the metadata log: all files except quorum-state, or its directory, or the formation file too. */
 export const removeLog: FileFault = (schedule, node, disk) => {
   const { directory } = node.durableLog;
   const names = node.disk.durable.namesIn(directory).filter((name) => name !== QUORUM_STATE_FILE);
