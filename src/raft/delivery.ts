@@ -127,7 +127,8 @@ export class Delivery {
       "This node is no longer the leader of the metadata log; the change may still be committed",
     );
     // Keep the batches that are already committed and only waiting for delivery.
-    for (const { reject } of this.#uncommitted.splice(this.#committedCount)) reject(error);
+    const committedCount = this.#countBelow(this.#highWatermark);
+    for (const { reject } of this.#uncommitted.splice(committedCount)) reject(error);
   }
 
   /**
@@ -218,19 +219,17 @@ export class Delivery {
   }
 
   /**
-   * Removes this node's committed batches from the pending list, resolves their promises and
-   * returns them.
+   * Removes this node's committed batches below `endOffset` from the pending list, resolves their
+   * promises and returns them.
    */
-  #takeCommitted(): CommittedBatch[] {
-    const done = this.#uncommitted.splice(0, this.#committedCount);
+  #takeCommitted(endOffset = this.#highWatermark): CommittedBatch[] {
+    const done = this.#uncommitted.splice(0, this.#countBelow(endOffset));
     for (const { resolve } of done) resolve();
     return done.map(({ batch }) => batch);
   }
 
-  get #committedCount(): number {
-    const count = this.#uncommitted.findIndex(
-      ({ batch }) => batch.lastOffset >= this.#highWatermark,
-    );
+  #countBelow(endOffset: number): number {
+    const count = this.#uncommitted.findIndex(({ batch }) => batch.lastOffset >= endOffset);
     return count === -1 ? this.#uncommitted.length : count;
   }
 
@@ -283,6 +282,8 @@ export class Delivery {
     );
     deliverPart(head, [], true);
     this.#deliveredOffset = endOffset;
+    // The snapshot may cover batches that this node committed as the leader, but had yet to deliver.
+    this.#takeCommitted(endOffset);
     if (this.#snapshotId === id) this.#snapshotId = null;
   }
 
