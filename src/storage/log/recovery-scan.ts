@@ -216,13 +216,18 @@ function corruptionBoundary(
  * Returns the check for a batch above the recovery point that starts an epoch which the checkpoint
  * lacks. The CRC does not cover the epoch, so the next batch must not contradict it. Truncating only
  * that next batch would leave a short log with a high last epoch, which wins a best-log election.
+ *
+ * With flush.messages=1, an epoch is checkpointed before any of its batches is acknowledged. If no
+ * batch follows, this one is therefore unacknowledged or corrupt. A sole replica keeps it anyway,
+ * because it has no other copy and no election to win.
  */
 function epochStartCheck(
-  { checkpointedEpochs, open }: ScanStart,
-  recoveryPoint: number,
+  { checkpointedEpochs, areEpochsVerified, open }: ScanStart,
+  { config, recoveryPoint = 0, replicaRole = "sole" }: LogOptions,
   file: DiskFile,
   nextBase: number | undefined,
 ): NonNullable<ScanOptions["checkEpochStart"]> {
+  const needsNextBatch = areEpochsVerified && config.flushMessages === 1 && replicaRole !== "sole";
   return async ({ epoch, startOffset }, endPosition) => {
     if (startOffset < recoveryPoint || checkpointedEpochs.epochAt(startOffset) === epoch)
       return null;
@@ -232,9 +237,9 @@ function epochStartCheck(
       await nextFile.read(next, 0);
       await nextFile.close();
     }
-    const isContradicted =
-      isBatchStart(next) && batchBaseOffset(next) > startOffset && batchLeaderEpoch(next) < epoch;
-    return isContradicted ? "batch leader epoch is higher than the next one" : null;
+    if (!isBatchStart(next) || batchBaseOffset(next) <= startOffset)
+      return needsNextBatch ? "batch leader epoch is not in the leader epoch checkpoint" : null;
+    return batchLeaderEpoch(next) < epoch ? "batch leader epoch is higher than the next one" : null;
   };
 }
 
@@ -264,7 +269,7 @@ async function scanSegment(
       minLeaderEpoch: areEpochsVerified && baseOffset < durableOffset ? -1 : epochs.latestEpoch,
       epochAt: (offset) =>
         areEpochsVerified && offset < durableOffset ? epochs.epochAt(offset) : -1,
-      checkEpochStart: epochStartCheck(start, durableOffset, file, nextBase),
+      checkEpochStart: epochStartCheck(start, options, file, nextBase),
       // The active segment is never compacted. Older ones may be, even if the cleaner checkpoint
       // does not show it yet.
       gaplessFrom:

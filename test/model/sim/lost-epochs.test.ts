@@ -15,6 +15,9 @@ import {
   writeSegment,
 } from "./support/three-brokers.ts";
 
+/** Position in a record batch. */
+const LEADER_EPOCH_LOW_BYTE = 15;
+
 /** Stops the broker and corrupts the first batch of a segment. */
 async function stopAndCorrupt(
   world: ClusterWorld,
@@ -134,8 +137,8 @@ test.each(CASES)(
 
 test.each([
   { field: "checksum", position: 17, next: "batch" },
-  { field: "leader epoch", position: 15, next: "batch" },
-  { field: "leader epoch", position: 15, next: "segment" },
+  { field: "leader epoch", position: LEADER_EPOCH_LOW_BYTE, next: "batch" },
+  { field: "leader epoch", position: LEADER_EPOCH_LOW_BYTE, next: "segment" },
 ])(
   "a corrupt $field above the recovery point does not cost the other replicas the next $next",
   { timeout: 60_000 },
@@ -153,4 +156,21 @@ test.each([
       for (const node of world.brokers) await node.start();
       await expectEverywhere(world, [0, 1, 2]);
     }),
+);
+
+test("a stale replica does not win an election by a corrupt last epoch", { timeout: 60_000 }, () =>
+  run({ "min.insync.replicas": "2" }, async (world) => {
+    for (const key of "ab") await writeSegment(world, [key]);
+    const stale = world.brokers.find((node) => node !== leaderOf(world))!;
+    const { directory } = logOf(world, stale);
+    stale.powerOff();
+    await writeSegment(world, ["c"]);
+    for (const node of world.brokers) node.powerOff();
+    const file = await stale.disk.durable.open(`${directory}/${offsetFileName(1, ".log")}`);
+    await file.writev([Buffer.of(1)], LEADER_EPOCH_LOW_BYTE);
+    await file.close();
+    await world.sleep(20_000);
+    for (const node of world.brokers) await node.start();
+    await expectEverywhere(world, [0, 1, 2]);
+  }),
 );
