@@ -87,15 +87,18 @@ export class LogReads {
       const segments = this.#log.segments.from(offset);
       for (const [index, segment] of segments.entries()) {
         if (segment.baseOffset >= limitOffset) break;
+        // After a gap, the read must fail if the next segment starts with a corrupt range.
+        const startOffset = Math.max(offset, segment.baseOffset);
         const found = await readSegment(
           segment,
-          { offset, limitOffset, maxBytes, minOneBatch },
+          { offset: startOffset, limitOffset, maxBytes, minOneBatch },
           {
             pool: this.#tail.readPool,
             endOffset: () => segments[index + 1]?.baseOffset ?? this.#log.logEndOffset,
             leaderEpochAt: (baseOffset) => this.#log.leaderEpochAt(baseOffset),
           },
         );
+        if (found?.records.length === 0) break;
         if (found !== null) return found;
       }
       return { records: NO_BYTES, nextOffset: offset };

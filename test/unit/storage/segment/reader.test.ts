@@ -87,6 +87,22 @@ describe("a corrupt batch", () => {
     expect((await read(2, 1)).records).toEqual(batches[1]);
   });
 
+  test("at the start of a segment is not skipped by a read from the gap before it", async () => {
+    const { open, disk } = logWorld();
+    const sizeBytes = batchOf(2).length;
+    const config = { segmentBytes: 2 * sizeBytes };
+    const written = await open(config);
+    for (let i = 0; i < 6; i += 1) written.append(batchOf(2), CLIENT);
+    await written.close();
+    // Compaction has removed offsets 2 and 3.
+    disk.put(PATH, disk.content(PATH).subarray(0, sizeBytes));
+    const nextPath = `${DIRECTORY}/00000000000000000004.log`;
+    disk.put(nextPath, disk.content(nextPath).fill(0, 0, sizeBytes));
+
+    const { rejected } = await readEverywhere(await open(config, { isClean: true }));
+    expect(rejected).toEqual([2, 4]);
+  });
+
   test("triggers only one scan of the segment, not one per read", async () => {
     const { read, corrupt, disk } = await stored();
     corrupt(10, 70, (byte) => byte ^ 1);
