@@ -17,6 +17,7 @@ import { CleanedTransactions } from "./cleaned-transactions.ts";
 import { CleaningAbortedError, CleanerThrottle } from "./throttle.ts";
 import { type CleaningPlan, groupSegments, planCleaning } from "./cleaning-plan.ts";
 import type { CompactionRules } from "./compaction.ts";
+import { ensurePurgeCheckpoint } from "../format/log-files.ts";
 import type { Log } from "../log/log.ts";
 import type { LogSegments } from "../log/segments.ts";
 import { OffsetMap } from "./offset-map.ts";
@@ -235,10 +236,7 @@ export class LogCleaner {
     const { directory } = log;
     const { firstDirtyOffset, firstUncleanableOffset } = plan;
     const startMs = clock.nowMs();
-    // Flush first, so that the markers that made this range stable are durable. If a power loss
-    // dropped one, its transaction would be open again after its records had been compacted.
-    await log.flush();
-    await this.#logs.checkpointFlushed(log);
+    await this.#prepare(log);
     let rest: readonly Segment[] = segmentsOf(log, plan);
     const checkAborted = (): void => this.#checkAborted(log, segments, rest);
     checkAborted();
@@ -291,6 +289,17 @@ export class LogCleaner {
         durationMs: Math.round(clock.nowMs() - startMs),
       },
       "Compacted log",
+    );
+  }
+
+  /** Makes durable what recovery needs to know about a cleaned log. */
+  async #prepare(log: Log): Promise<void> {
+    // Flush first, so that the markers that made the range stable are durable. If a power loss
+    // dropped one, its transaction would be open again after its records had been compacted.
+    await log.flush();
+    await this.#logs.checkpointFlushed(log);
+    await log.rewriter.withSegmentsLocked(() =>
+      ensurePurgeCheckpoint(this.#dependencies.disk, log),
     );
   }
 

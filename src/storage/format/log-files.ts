@@ -5,6 +5,7 @@ import {
   CorruptFileError,
   decodeEpochCheckpoint,
   decodePurgeCheckpoint,
+  encodePurgeCheckpoint,
   hasChecksum,
 } from "./checkpoint.ts";
 import {
@@ -174,19 +175,34 @@ export async function loadLeaderEpochs(
 }
 
 /**
- * Loads the offset in `purge-checkpoint`. Returns 0 if the file is missing, and null if it is
- * corrupt. Throws DiskError.
+ * Creates `purge-checkpoint` unless it exists. The cleaner does so before it cleans a log, so that
+ * recovery can tell a lost file from a log without purges. Throws DiskError.
+ */
+export async function ensurePurgeCheckpoint(
+  disk: Disk,
+  { directory, purgedEndOffset }: { readonly directory: string; readonly purgedEndOffset: number },
+): Promise<void> {
+  if ((await readUnlessMissing(disk, `${directory}/${PURGE_CHECKPOINT}`)) !== null) return;
+  await replaceLogFile(disk, directory, PURGE_CHECKPOINT, encodePurgeCheckpoint(purgedEndOffset));
+  await disk.syncDir(directory);
+}
+
+/**
+ * Loads the offset in `purge-checkpoint`. If the file is missing, anything that was cleaned may have
+ * been purged. If it is corrupt, the recovery point stands in, which compaction never passes.
+ * Throws DiskError.
  */
 export async function loadPurgedEndOffset(
   disk: Disk,
   directory: string,
   files: LogFiles,
-): Promise<number | null> {
-  if (!files.hasPurgeCheckpoint) return 0;
+  { cleanedOffset = 0, recoveryPoint }: { cleanedOffset?: number; recoveryPoint: number },
+): Promise<number> {
+  if (!files.hasPurgeCheckpoint) return Math.min(cleanedOffset, recoveryPoint);
   try {
     return decodePurgeCheckpoint(await readSmallFile(disk, `${directory}/${PURGE_CHECKPOINT}`));
   } catch (error) {
-    if (error instanceof CorruptFileError) return null;
+    if (error instanceof CorruptFileError) return recoveryPoint;
     throw error;
   }
 }

@@ -113,14 +113,9 @@ async function findLog(
     await disk.syncDir(directory);
     return emptyLog(options);
   }
-  // Compaction never passes the recovery point, so that can stand in for a corrupt checkpoint.
-  const purgedEndOffset = (await loadPurgedEndOffset(disk, directory, files)) ?? recoveryPoint;
-  const recovery = new Recovery(
-    dependencies,
-    { ...options, recoveryPoint },
-    files,
-    purgedEndOffset,
-  );
+  const inferred = { ...options, recoveryPoint };
+  const purgedEndOffset = await loadPurgedEndOffset(disk, directory, files, inferred);
+  const recovery = new Recovery(dependencies, inferred, files, purgedEndOffset);
   try {
     if (options.isClean === true && stored !== null) {
       const found = await recovery.openClean(stored);

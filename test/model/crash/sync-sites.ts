@@ -49,7 +49,7 @@ const SHARED: ReadonlySet<string> = new Set([
   "Journal.evict",
 ]);
 
-/** Journal checkpoints on which no crash state depends. */
+/** Fsyncs on which no crash state depends. */
 const OPTIONAL_SITES: ReadonlySet<string> = new Set([
   // This one only bounds the size of the journal.
   "src/storage/journal/journal.ts #checkpointInBackground checkpoint",
@@ -57,6 +57,9 @@ const OPTIONAL_SITES: ReadonlySet<string> = new Set([
   // the segment has also been corrupted.
   "src/storage/log/changes.ts recover evict",
   "src/storage/log/log.ts open evict",
+  // Without this fsync, a lagging follower may copy a log again needlessly.
+  "src/storage/format/log-files.ts ensurePurgeCheckpoint syncDir",
+  "src/storage/cleaner/log-cleaner.ts #prepare ensurePurgeCheckpoint",
 ]);
 
 /**

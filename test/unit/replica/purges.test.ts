@@ -17,7 +17,7 @@ import {
 } from "../../../src/replica/stream/replication-codec.ts";
 import { repairLog } from "../../../src/storage/cleaner/log-repair.ts";
 import type { FetchMissing } from "../../../src/storage/cleaner/segment-repair.ts";
-import { offsetFileName } from "../../../src/storage/format/file-names.ts";
+import { offsetFileName, PURGE_CHECKPOINT } from "../../../src/storage/format/file-names.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { COMPACTED, CompactionWorld, type End } from "../storage/support/compaction-world.ts";
 import { abortMarker, commitMarker } from "../storage/support/markers.ts";
@@ -209,6 +209,17 @@ describe.each(Object.entries(CASES))("with an expired %s", (_name, batchesOf) =>
     },
   );
 
+  test("a leader that has lost its purge checkpoint still makes the follower start again", async () => {
+    const { leader, follower } = await lagging();
+    follower.disconnect();
+    await leader.compact();
+    const { world, log } = leader;
+    await world.run(world.ports.disk.remove(`${log.directory}/${PURGE_CHECKPOINT}`));
+    await leader.restart("order");
+    await follower.follow(await leader.lead(2));
+    await expectSound(follower, 1);
+  });
+
   test("the leader purges nothing that a connected follower has yet to copy", async () => {
     const { leader, follower } = await lagging();
     await leader.compact();
@@ -219,6 +230,13 @@ describe.each(Object.entries(CASES))("with an expired %s", (_name, batchesOf) =>
     follower.disconnect();
     await follower.follow(leader);
     await expectSound(follower, 0);
+  });
+
+  test("a log that was cleaned without a purge reports none after a restart", async () => {
+    const { leader } = await lagging();
+    await leader.compact();
+    await leader.restart("power");
+    expect(leader.log.purgedEndOffset).toBe(0);
   });
 
   test("a leader that has only copied a purged log also makes the follower start again", async () => {

@@ -115,7 +115,7 @@ describe("during compaction", () => {
       expect(world.manager.directories.every(({ isOnline }) => isOnline)).toBe(true);
     }
     // Both retention and compaction have removed records.
-    await cleanBeyond(world, "topic", log.logEndOffset - 60);
+    await cleanBeyond(world, "topic", log.segments.active.baseOffset);
     expect(log.logStartOffset).toBeGreaterThan(0);
     const found = await offsetsOf(world, log);
     expect(found.length).toBeLessThan((log.logEndOffset - log.logStartOffset) * 0.7);
