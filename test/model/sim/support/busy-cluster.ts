@@ -77,7 +77,9 @@ async function createState({ world, requests, connect }: BusyCluster): Promise<v
     committedMetadata,
   }));
   await send(APIS.offsetCommit, 8, { memberId: "", partitions: offsets });
-  await send(APIS.produce, 9, { transactionalId: null, partitionData: INDEXES.map(firstBatchOf) });
+  for (const batch of INDEXES.map(firstBatchOf)) {
+    await send(APIS.produce, 9, { transactionalId: null, partitionData: [batch] });
+  }
   const producer = await send(APIS.initProducerId, 4, { producerId: -1, producerEpoch: -1 });
   await send(APIS.addPartitionsToTxn, 4, { ...producer, partitions: INDEXES });
   const configs = [{ name: "consumer.session.timeout.ms", value: "50000", configOperation: 0 }];
