@@ -164,6 +164,7 @@ export class SimConsumer {
         position.offset !== fetchOffsets.get(position) && nextOffset < position.offset;
       this.#onFetched(
         all.filter((each) => !isOvertaken(each)),
+        fetchOffsets,
         startedMs,
       );
       if (all.some(({ error }) => error !== "NONE"))
@@ -176,7 +177,11 @@ export class SimConsumer {
     this.#fetchingBrokers.delete(brokerId);
   }
 
-  #onFetched(all: readonly Fetched[], startedMs: number): void {
+  #onFetched(
+    all: readonly Fetched[],
+    fetchOffsets: ReadonlyMap<Position, number>,
+    startedMs: number,
+  ): void {
     recordPoll(this.#world, this.#name, startedMs, all);
     for (const { position, error, ...found } of all) {
       const { key, offset } = position;
@@ -191,7 +196,9 @@ export class SimConsumer {
       else this.#corruptSinceMs.delete(key);
       if (error === "NONE") {
         const { records, nextOffset: endOffset } = found;
-        this.#world.onRead?.(position, { offset, endOffset, records });
+        // Another broker's OFFSET_OUT_OF_RANGE may have reset the position during this fetch.
+        const readOffset = Math.max(offset, fetchOffsets.get(position) ?? 0);
+        this.#world.onRead?.(position, { offset: readOffset, endOffset, records });
         position.offset = endOffset;
         this.#highWatermarks.set(position.key, found.highWatermark);
       } else if (error === "OFFSET_OUT_OF_RANGE") {

@@ -131,6 +131,16 @@ export class CleanupChecks {
     }
   }
 
+  /** Checks a read after a permitted loss, which can replace records but leaves no gap. */
+  checkGapless({ reader, offset, endOffset, records }: ReadRange): void {
+    this.#world.result.check(
+      "no-silent-gap",
+      this.policy.compacts || records.length >= endOffset - offset,
+      () =>
+        `${this.#name}: ${reader} read offsets ${offset} to ${endOffset - 1}, but got only ${records.length} records`,
+    );
+  }
+
   #deletableEndOffset({ id }: ClusterNode): number {
     return Math.max(
       this.#deletedEndOffset,

@@ -59,7 +59,9 @@ export function withReadChecks(world: ConsumerWorld, checks: ReplicaChecks): Con
     deletedEndOffsetOf: (partition) => trackerOf(partition).cleanup.deletedEndOffset,
     onRead: (partition, range) => {
       const { mayLose, cleanup } = trackerOf(partition);
-      if (!mayLose) cleanup.checkRead({ reader: "a consumer", ...range });
+      const read = { reader: "a consumer", ...range };
+      if (mayLose) cleanup.checkGapless(read);
+      else cleanup.checkRead(read);
     },
   };
 }
