@@ -136,15 +136,19 @@ function stoppedOrRunning(fault: FileFault): Loss {
     const { world } = schedule;
     if (node.process?.isStarted === true && schedule.below(2) === 0) {
       world.result.logEvent("  while it runs");
+      const { directoryId } = node;
       const disk = node.disk.process();
       // Not awaited, because a power loss would leave its disk calls unsettled.
       void fault(schedule, node, disk);
       await world.sleep(1_000 + schedule.below(10_000));
       node.kill();
-      return;
+      if (node.directoryId !== directoryId || node.durableLog.state() !== null) return;
+      // The node may have rewritten its vote file in the page cache. This settles whether it is lost.
+      node.powerOff();
+    } else {
+      node.powerOff();
+      await fault(schedule, node, node.disk.durable);
     }
-    node.powerOff();
-    await fault(schedule, node, node.disk.durable);
     if (node.durableLog.state() === null) world.wire.onVoteFileLost(node);
   };
 }
