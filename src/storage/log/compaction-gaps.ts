@@ -14,7 +14,11 @@ import { readUnlessMissing, replaceLogFile } from "../format/log-files.ts";
 
 /** Returns the listed gaps, or none if the file is missing or corrupt. Throws DiskError. */
 export async function loadCompactionGaps(disk: Disk, directory: string): Promise<SegmentGap[]> {
-  const bytes = await readUnlessMissing(disk, `${directory}/${GAP_CHECKPOINT}`);
+  return parseCompactionGaps(await readUnlessMissing(disk, `${directory}/${GAP_CHECKPOINT}`));
+}
+
+/** Like `loadCompactionGaps`, for a file that has been read. */
+export function parseCompactionGaps(bytes: Buffer | null): SegmentGap[] {
   try {
     return bytes === null ? [] : decodeGapCheckpoint(bytes);
   } catch (error) {

@@ -5,10 +5,12 @@ import {
   isBatchCrcValid,
 } from "../../../protocol/records/batch.ts";
 import {
+  GAP_CHECKPOINT,
   offsetFileName,
   offsetOfFileName,
   partitionDirectoryName,
 } from "../../../storage/format/file-names.ts";
+import { includesGap, parseCompactionGaps } from "../../../storage/log/compaction-gaps.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld, PartitionRef } from "../../cluster/world.ts";
 
@@ -45,7 +47,9 @@ export function storedLog(
 export function soundEndOffset({ disk }: ClusterNode, log: StoredLog, startOffset: number): number {
   let endOffset = Math.min(startOffset, ...log.baseOffsets);
   if (endOffset !== log.baseOffsets[0]) return 0;
+  const gaps = parseCompactionGaps(disk.durable.contentOf(`${log.directory}/${GAP_CHECKPOINT}`));
   for (const baseOffset of log.baseOffsets) {
+    if (includesGap(gaps, { offset: endOffset, endOffset: baseOffset })) endOffset = baseOffset;
     if (baseOffset > endOffset) break;
     const path = `${log.directory}/${offsetFileName(baseOffset, ".log")}`;
     const bytes = must(disk.durable.contentOf(path), "a listed segment must exist");
