@@ -33,7 +33,7 @@ interface PendingLoss extends Loss {
 }
 
 /** A replica whose files were removed or corrupted while its broker ran. It may not have noticed. */
-interface StruckReplica {
+interface FaultyReplica {
   readonly node: ClusterNode;
   readonly partition: PartitionRef;
   /** The log end offset at that time, or Infinity while the fault is in progress. */
@@ -48,7 +48,7 @@ export class LossChecks {
   readonly #world: ClusterWorld;
   readonly #trackerOf: TrackerOf;
   readonly #losses = new Map<PartitionTracker, PendingLoss>();
-  readonly #struck = new Map<PartitionTracker, StruckReplica>();
+  readonly #faulty = new Map<PartitionTracker, FaultyReplica>();
 
   constructor(world: ClusterWorld, trackerOf: TrackerOf) {
     this.#world = world;
@@ -102,22 +102,22 @@ export class LossChecks {
   ): Promise<void> {
     const tracker = must(this.#trackerOf(partition), "an open partition is tracked");
     const shadow = tracker.shadow(node.id);
-    const struck = { node, partition, endOffset: Infinity };
-    this.#struck.set(tracker, struck);
+    const faulty = { node, partition, endOffset: Infinity };
+    this.#faulty.set(tracker, faulty);
     tracker.onFilesLost(node.id);
     shadow.hasBadFiles = true;
     await fault();
-    struck.endOffset = shadow.endOffset;
+    faulty.endOffset = shadow.endOffset;
   }
 
   /** The node that lost files while it ran, or null once it is in the ISR with intact files. */
   nodeWithBadFiles(partition: PartitionRef): ClusterNode | null {
     const tracker = this.#trackerOf(partition);
-    const struck = tracker && this.#struck.get(tracker);
-    if (tracker === undefined || struck === undefined) return null;
-    if (!this.#isSoundAgain(tracker, struck)) return struck.node;
-    this.#struck.delete(tracker);
-    Object.assign(tracker.shadow(struck.node.id), { hasBadFiles: false, hasLostFiles: false });
+    const faulty = tracker && this.#faulty.get(tracker);
+    if (tracker === undefined || faulty === undefined) return null;
+    if (!this.#isSoundAgain(tracker, faulty)) return faulty.node;
+    this.#faulty.delete(tracker);
+    Object.assign(tracker.shadow(faulty.node.id), { hasBadFiles: false, hasLostFiles: false });
     return null;
   }
 
@@ -166,7 +166,7 @@ export class LossChecks {
 
   #isSoundAgain(
     { cleanup }: PartitionTracker,
-    { node, partition, endOffset }: StruckReplica,
+    { node, partition, endOffset }: FaultyReplica,
   ): boolean {
     const world = this.#world;
     const stored = storedLog(world, node, partition);

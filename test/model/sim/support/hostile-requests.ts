@@ -19,7 +19,7 @@ const LONG_NAME = "x".repeat(32_000);
 const LARGE_COUNT = 9_999;
 
 /**
- * Derives requests from an API's schema, by inflating each of its arrays in several ways. `build`
+ * Derives requests from an API's schema, by enlarging each of its arrays in several ways. `build`
  * returns an ordinary request in which the given arrays have an entry.
  */
 export function* hostileRequests(
