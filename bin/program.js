@@ -10,8 +10,9 @@ const { setFlagsFromString } = require("node:v8");
 const { Script } = require("node:vm");
 
 const SCRIPT = join(__dirname, "..", "dist", "bin", "broker.js");
-// V8 does not check the platform of a code cache, and may crash on one that was built elsewhere.
-const CODE_CACHE = `${SCRIPT}.${process.platform}-${process.arch}.cache`;
+// V8 checks neither the platform nor the Node release of a code cache, and may crash on one that was built elsewhere.
+// Node 20.19.0 accepts the cache of 20.20, for example, and exits with SIGSEGV.
+const CODE_CACHE = `${SCRIPT}.${process.version}-${process.platform}-${process.arch}.cache`;
 const SCRIPT_URL = pathToFileURL(SCRIPT).href;
 
 // Lets the heap grow to four times its live size between full garbage collections. V8 counts short-lived message

@@ -15,7 +15,9 @@ import { packageFiles } from "./npm.mjs";
 /** Creates the engine directory. `runtime` is the result of `findRuntime`. */
 export async function stageEngine(directory, runtime) {
   const dependencyFiles = await Promise.all(externalFolders().map(filesOf));
-  const files = [...(await packageFiles()), ...dependencyFiles.flat()];
+  // dist may have been built by another Node, whose code cache the runtime would ignore.
+  const ownFiles = (await packageFiles()).filter((file) => !file.endsWith(".cache"));
+  const files = [...ownFiles, ...dependencyFiles.flat()];
   const copies = [
     ["LICENSE", "LICENSE"],
     ["dist/bin/THIRD-PARTY-NOTICES.txt", "THIRD-PARTY-NOTICES.txt"],
@@ -32,7 +34,6 @@ export async function stageEngine(directory, runtime) {
     await copyFile(source, target);
     await chmod(target, mode);
   }
-  // dist may have been built by another Node, whose code cache the runtime would ignore.
   await writeFile(join(directory, "package", relative(".", CODE_CACHE)), createCodeCache());
   process.umask(umask);
   const launcher = join(directory, "bin/holdfast");
