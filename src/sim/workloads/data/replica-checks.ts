@@ -322,7 +322,12 @@ export class ReplicaChecks {
     };
     const truncateTo = log.truncateTo.bind(log);
     log.truncateTo = async (endOffset) => {
-      tracker.onTruncate(node.id, endOffset);
+      // A follower that has lost the end of its log, and an epoch that started there, seems to
+      // diverge where that epoch starts. It gives up only offsets whose records it no longer has.
+      const isAlreadyLost = log.corruptRanges.some(
+        (range) => range.offset <= endOffset && range.endOffset >= log.logEndOffset,
+      );
+      if (!(log.mayLackEpochs && isAlreadyLost)) tracker.onTruncate(node.id, endOffset);
       await truncateTo(endOffset);
       tracker.shadow(node.id).truncateTo(log.logEndOffset);
     };
