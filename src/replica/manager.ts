@@ -392,8 +392,7 @@ export class ReplicaManager implements LedPartitions {
         const needsNewPartition =
           hosted.hasLostRecords && assignment.leaderEpoch > hosted.leaderEpoch;
         if (!needsNewPartition) {
-          hosted.updateConfig(configOf(assignment));
-          hosted.updateLeadership(assignment);
+          hosted.updateLeadership(assignment, configOf(assignment));
           return hosted;
         }
         this.#stopLeader(hosted);

@@ -542,10 +542,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Applies a metadata update in which this replica remains the leader. Called only by
-   * ReplicaManager.
+   * Applies a metadata update in which this replica remains the leader. The ISR and the config take
+   * effect together, because the old value of one and the new value of the other may satisfy min ISR
+   * although the partition never did (rule `strict-min-isr`). Called only by ReplicaManager.
    */
-  updateLeadership(leadership: Leadership): void {
+  updateLeadership(leadership: Leadership, config: PartitionConfig): void {
     assert(this.#isLeader, "a resigned partition gets no leadership update");
     assert(
       leadership.leaderEpoch >= this.#leadership.leaderEpoch,
@@ -560,8 +561,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     }
     this.#leadership = leadership;
     this.#isr.update(leadership, this.#context.nowMs());
-    this.#isrSizes = isrSizesOf(leadership, this.#config);
-    this.#advance();
+    this.updateConfig(config);
     // A follower may catch up before we learn that it left the ISR. Below min ISR it has no further
     // progress to report, so propose the expansion now.
     if (this.#isr.hasCaughtUpNonMember(this.#offsets())) this.#context.onIsrMayExpand(this);
@@ -572,7 +572,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#config = config;
     this.#isrSizes = isrSizesOf(this.#leadership, config);
     this.log.updateConfig(config.log);
-    // Lowering min.insync.replicas may unblock the high watermark.
+    // A new ISR or a lower min.insync.replicas may unblock the high watermark.
     this.#advance();
   }
 

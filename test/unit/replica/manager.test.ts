@@ -47,6 +47,35 @@ describe("ReplicaManager", () => {
     expect(node.log().config).toBe(config);
   });
 
+  test.each([
+    [
+      { isr: [1, 2], minInsyncReplicas: 3 },
+      { isr: [1], minInsyncReplicas: 2 },
+    ],
+    [
+      { isr: [1], minInsyncReplicas: 2 },
+      { isr: [1, 2], minInsyncReplicas: 3 },
+    ],
+  ])("commits nothing when one update changes %j to %j", async (before, after) => {
+    const node = new Node();
+    const replicas = [1, 2, 3];
+    const partition = await node.lead({ replicas, ...before });
+    const session = partition.follow(
+      { brokerId: 2, brokerEpoch: 20 },
+      { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 },
+      { onUpdate: vi.fn(), onEnd: vi.fn() },
+    );
+    if ("kind" in session) throw new Error(`Expected a session, got ${session.kind}`);
+    partition.append(batch(1), { requiredAcks: 1, origin: "client" });
+    node.log().makeSafe();
+    session.reportProgress(1, 1);
+
+    await node.lead({ replicas, ...after, partitionEpoch: 1 });
+    expect(partition.highWatermark).toBe(0);
+    node.replicas.updateConfig("t", assignmentOf({ minInsyncReplicas: after.isr.length }));
+    expect(partition.highWatermark).toBe(1);
+  });
+
   test("applies a topic config change to all its partitions", async () => {
     const node = new Node();
     const first = await node.lead();

@@ -130,6 +130,7 @@ describe("Partition with followers", () => {
     expect(partition.highWatermark).toBe(0);
     partition.updateLeadership(
       assignmentOf({ partitionEpoch: 1, isr: [1, 2], replicas: [1, 2, 3] }),
+      partition.config,
     );
     expect(partition.highWatermark).toBe(1);
   });
@@ -198,6 +199,7 @@ describe("Partition with followers", () => {
     expect(first.watcher.onEnd).toHaveBeenCalledOnce();
     partition.updateLeadership(
       assignmentOf({ leaderEpoch: 4, partitionEpoch: 1, isr: [1, 2], replicas: [1, 2] }),
+      partition.config,
     );
     expect(second.watcher.onEnd).toHaveBeenCalledWith("FENCED_LEADER_EPOCH");
     const third = sessionOf(partition, two, { leaderEpoch: 4 });
@@ -218,7 +220,10 @@ describe("Partition with followers", () => {
     const { partition } = lead({}, { onIsrMayExpand: onIsrNews });
     sessionOf(partition).session.reportProgress(0, 0);
     expect(onIsrNews).not.toHaveBeenCalled();
-    partition.updateLeadership(assignmentOf({ partitionEpoch: 1, isr: [1], replicas: [1, 2, 3] }));
+    partition.updateLeadership(
+      assignmentOf({ partitionEpoch: 1, isr: [1], replicas: [1, 2, 3] }),
+      partition.config,
+    );
     expect(onIsrNews).toHaveBeenCalledWith(partition);
   });
 });
@@ -389,7 +394,7 @@ describe("a leader that violates an invariant", () => {
   const update =
     (change: Partial<Leadership>): Violate =>
     ({ partition }) =>
-      partition.updateLeadership({ ...partition.leadership, ...change });
+      partition.updateLeadership({ ...partition.leadership, ...change }, partition.config);
 
   test.each<[string, Violate]>([
     ["the leader is in the ISR", update({ isr: [2, 3] })],

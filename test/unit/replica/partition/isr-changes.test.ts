@@ -85,7 +85,10 @@ describe("ISR changes", () => {
     await settle();
     expect(requests).toHaveLength(2);
     // Retries stop once the metadata shows the outcome.
-    partition.updateLeadership(assignmentOf({ replicas: [1, 2], isr: [1, 2], partitionEpoch: 1 }));
+    partition.updateLeadership(
+      assignmentOf({ replicas: [1, 2], isr: [1, 2], partitionEpoch: 1 }),
+      partition.config,
+    );
     clock.advanceSync(1_000);
     await settle();
     expect(requests).toHaveLength(2);

@@ -232,7 +232,7 @@ describe("Partition leader epochs", () => {
   test("stamps a new epoch on the next batch and keeps pending acks waiting", async () => {
     const { log, partition } = lead();
     const { acked } = partition.appendAsLeader(batch(), CLIENT_ALL);
-    partition.updateLeadership(assignmentOf({ leaderEpoch: 5 }));
+    partition.updateLeadership(assignmentOf({ leaderEpoch: 5 }), partition.config);
     partition.append(batch(), CLIENT_ALL);
     expect(log.batches.map((each) => batchLeaderEpoch(each))).toEqual([3, 5]);
     expect(await stateOf(acked)).toBe("pending");
@@ -242,9 +242,9 @@ describe("Partition leader epochs", () => {
 
   test("asserts that the epoch does not decrease", () => {
     const { partition } = lead();
-    expect(() => partition.updateLeadership(assignmentOf({ leaderEpoch: 2 }))).toThrow(
-      InvariantError,
-    );
+    expect(() =>
+      partition.updateLeadership(assignmentOf({ leaderEpoch: 2 }), partition.config),
+    ).toThrow(InvariantError);
   });
 });
 
