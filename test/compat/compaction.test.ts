@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { startBroker } from "../support/clusters.ts";
 import { isFullyCompacted } from "../support/compaction.ts";
 import { dumpLog } from "../support/dump-log.ts";
+import { kafkaClient, readTopic } from "../support/kafkajs-log.ts";
 import { runPython } from "../support/python.ts";
 import { until } from "../support/until.ts";
 
@@ -91,3 +92,36 @@ test(
     expect(dump.records.length).toBeGreaterThan(KEYS);
   },
 );
+
+test("clients and kafka-dump-log read past the empty batch that starts a leader epoch", async () => {
+  await using cluster = await startBroker(BROKER_CONFIG);
+  const broker = cluster.node(1);
+  const topic = "epochs";
+  await createCompacted(broker.address, topic);
+  const kafka = kafkaClient(broker.address);
+  // Each record fills a segment, and each restart begins an epoch.
+  const value = "x".repeat(600_000);
+  for (const keys of ["a", "b", "bbc"]) {
+    const producer = kafka.producer();
+    await producer.connect();
+    for (const key of keys) await producer.send({ topic, messages: [{ key, value }] });
+    await producer.disconnect();
+    await broker.stop();
+    await broker.start();
+  }
+  await until(() => isFullyCompacted(broker.dataDir, topic), "the log is fully compacted");
+
+  expect((await readTopic(kafka, topic)).map(({ offset }) => offset)).toEqual([0, 3, 4]);
+  const output = await runPython("test/compat/read_topics.py", broker.address, topic);
+  const read = JSON.parse(output) as { epochs: Record<string, { records: unknown[][] }> };
+  for (const isolation of ["read_committed", "read_uncommitted"])
+    expect(read.epochs[isolation]?.records.map(([offset]) => offset)).toEqual([0, 3, 4]);
+
+  await broker.stop();
+  const dump = await dumpLog(join(broker.dataDir, `${topic}-0`), { isCompacted: true });
+  expect(dump.problems).toEqual([]);
+  expect(dump.lines.filter((line) => line.includes(" count: 0 "))).toEqual([
+    expect.stringMatching(/^baseOffset: 1 /),
+    expect.stringMatching(/^baseOffset: 2 /),
+  ]);
+});
