@@ -2,7 +2,6 @@ import { describe, expect, test } from "vitest";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import type { Rule } from "../../../src/sim/runtime/check-result.ts";
 import {
   ALL_OFFSETS,
   expectEverywhere,
@@ -12,7 +11,7 @@ import {
   run,
   write,
 } from "./support/three-brokers.ts";
-import { electUnclean, PARTITION } from "./support/three-nodes.ts";
+import { collectFindings, electUnclean, PARTITION } from "./support/three-nodes.ts";
 
 // Rule `leader-yields-to-committed`.
 
@@ -32,17 +31,6 @@ function rolesOf(world: ClusterWorld) {
 
 function untilLeads(world: ClusterWorld, node: ClusterNode): Promise<unknown> {
   return until(world, () => world.partition(PARTITION)!.leader === node.id, "it leads");
-}
-
-/** Collects the findings of one rule, which would otherwise end the run. */
-function collectFindings({ result }: ClusterWorld, expected: Rule): readonly string[] {
-  const details: string[] = [];
-  const report = result.report.bind(result);
-  result.report = (rule, detail) => {
-    if (rule === expected) details.push(detail);
-    else report(rule, detail);
-  };
-  return details;
 }
 
 /** Starts a node, and checks that it adopts the leader's offsets while that leader stays in office. */

@@ -5,10 +5,9 @@ import { Partition } from "../../../src/replica/partition/partition.ts";
 import { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { corruptSegmentsFault } from "../../../src/sim/workloads/data/corrupt-segments.ts";
-import { ReplicaChecks } from "../../../src/sim/workloads/data/replica-checks.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { batch } from "../../unit/replica/support.ts";
-import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
+import { checkReplicas, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 /** A schedule that always makes the first choice: stop cleanly, and remove the time index. */
 class FirstChoices extends FaultSchedule {
@@ -25,11 +24,7 @@ test("the simulator corrupts a segment again before its time index is rebuilt", 
     "log.initial.task.delay.ms": "0",
   };
   const world = await threeNodes(random, { config, mayLogErrors: true });
-  const checks = new ReplicaChecks(world);
-  world.observer = {
-    afterEvent: (nodes) => checks.afterEvent(nodes),
-    onApplied: (before, after) => checks.onApplied(before, after),
-  };
+  const checks = checkReplicas(world);
   await runScript(world, random, async () => {
     const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
     const partition = world.replica(leader, PARTITION);

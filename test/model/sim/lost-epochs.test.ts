@@ -14,6 +14,7 @@ import {
   write,
   writeSegment,
 } from "./support/three-brokers.ts";
+import { checkReplicas, collectFindings } from "./support/three-nodes.ts";
 
 /** Position in a record batch. */
 const LEADER_EPOCH_LOW_BYTE = 15;
@@ -173,4 +174,52 @@ test("a stale replica does not win an election by a corrupt last epoch", { timeo
     for (const node of world.brokers) await node.start();
     await expectEverywhere(world, [0, 1, 2]);
   }),
+);
+
+test.each([
+  {
+    removed: "a lost record without its epoch",
+    lostOffset: 2,
+    endOffset: 2,
+    losesEpochs: true,
+    count: 0,
+  },
+  {
+    removed: "a lost record with its epoch",
+    lostOffset: 2,
+    endOffset: 2,
+    losesEpochs: false,
+    count: 1,
+  },
+  {
+    removed: "a record before a lost one",
+    lostOffset: 2,
+    endOffset: 1,
+    losesEpochs: true,
+    count: 1,
+  },
+  {
+    removed: "a record after a lost one",
+    lostOffset: 1,
+    endOffset: 1,
+    losesEpochs: true,
+    count: 1,
+  },
+])(
+  "the simulator excuses only the truncation of lost records and epochs: $removed",
+  { timeout: 60_000 },
+  ({ lostOffset, endOffset, losesEpochs, count }) =>
+    run({ "min.insync.replicas": "2" }, async (world) => {
+      checkReplicas(world);
+      const violations = collectFindings(world, "no-committed-truncation");
+      for (const key of "abc") await writeSegment(world, [key]);
+      const node = leaderOf(world);
+      await stopAndCorrupt(world, node, lostOffset, losesEpochs);
+      // Without a leader, nothing repairs the log.
+      for (const other of world.brokers) if (other !== node) await other.stop();
+      await node.start();
+      expect(logOf(world, node).logEndOffset).toBe(3);
+      await logOf(world, node).truncateTo(endOffset);
+      expect(violations).toHaveLength(count);
+    }),
 );

@@ -3,6 +3,7 @@ import type { Random } from "../../../../src/base/random.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
 import { ClusterClient } from "../../../../src/sim/clients/cluster-client.ts";
+import type { Rule } from "../../../../src/sim/runtime/check-result.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
 import { formCluster, isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
@@ -10,6 +11,7 @@ import { type ClusterPlan, DEFAULT_PLAN } from "../../../../src/sim/cluster/plan
 import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import { ClusterWorld, type PartitionRef } from "../../../../src/sim/cluster/world.ts";
 import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
+import { ReplicaChecks } from "../../../../src/sim/workloads/data/replica-checks.ts";
 
 /** The only partition of the cluster's only topic. */
 export const PARTITION: PartitionRef = { topic: "orders", partitionIndex: 0 };
@@ -54,6 +56,29 @@ export async function runScript(
     await script();
   });
   expect(findings).toEqual([]);
+}
+
+/** Adds the replication checks of the `data` workload. Call it before the first write. */
+export function checkReplicas(world: ClusterWorld): ReplicaChecks {
+  const checks = new ReplicaChecks(world);
+  world.observer = {
+    afterEvent: (nodes) => checks.afterEvent(nodes),
+    onApplied: (before, after) => checks.onApplied(before, after),
+  };
+  // Start watching the logs that are already open.
+  checks.afterEvent(world.nodes);
+  return checks;
+}
+
+/** Collects the findings of one rule, which would otherwise end the run. */
+export function collectFindings({ result }: ClusterWorld, expected: Rule): readonly string[] {
+  const details: string[] = [];
+  const report = result.report.bind(result);
+  result.report = (rule, detail) => {
+    if (rule === expected) details.push(detail);
+    else report(rule, detail);
+  };
+  return details;
 }
 
 /** Requests an unclean election for `PARTITION` through a broker, as an operator would. */
