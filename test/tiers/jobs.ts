@@ -66,6 +66,7 @@ const ROTATING_TESTS = {
       "sim/lost-epochs",
       "sim/matrix",
       "sim/metadata-loss",
+      "sim/rare-paths",
       "sim/regressions",
       "sim/second-quorum",
       "sim/stale-acls",

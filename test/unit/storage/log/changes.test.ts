@@ -144,6 +144,16 @@ describe("truncateTo", () => {
     expect(log.logEndOffset).toBe(3);
   });
 
+  test("restarts the log at a target below its first segment", async () => {
+    const { log } = await filled(10);
+    await log.advanceLogStartOffset(7);
+    expect(log.segmentBaseOffsets[0]).toBeGreaterThan(2);
+    await log.truncateTo(2);
+    log.append(batchOf(1), CLIENT);
+    await log.flush();
+    expect(offsets(await readAll(log))).toEqual([2]);
+  });
+
   test("handles unwritten batches and a target at a segment boundary", async () => {
     const { open } = logWorld();
     const log = await open(SMALL);
