@@ -221,7 +221,11 @@ function metadataOptionsOf(
       isAutoRebalanceEnabled: config["auto.leader.rebalance.enable"],
       balanceIntervalMs: config["leader.imbalance.check.interval.seconds"].value * 1000,
       electionIntervalMs: config["unclean.leader.election.interval.ms"].value,
-      recoveryWaitMs: waitOf(config["holdfast.recovery.wait.ms"].value),
+      // Where unclean elections are enabled, Kafka does not wait for a better replica.
+      recoveryWaitMs:
+        config["holdfast.profile"] === "kafka"
+          ? 0
+          : waitOf(config["holdfast.recovery.wait.ms"].value),
     }),
     defaults: {
       numPartitions: config["num.partitions"],

@@ -86,7 +86,7 @@ describe.concurrent("the verdict", { timeout: 20 * 60_000 }, () => {
     [
       "a steady producer under the kafka profile",
       "steady_producer",
-      { ...PRODUCER, profile: "kafka" },
+      { ...PRODUCER, profile: "kafka", config: { "min.insync.replicas": 2 } },
     ],
     ["a bursty producer", "steady_producer 200 6", PRODUCER],
     ["a slow consumer", "pipeline all 1", PIPELINE],

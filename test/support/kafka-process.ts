@@ -167,11 +167,7 @@ export class KafkaProcess {
     const omitted =
       this.#layout.brokerCount > 1
         ? []
-        : [
-            ...Object.keys(SHARED_MACHINE_CONFIG),
-            "default.replication.factor",
-            "min.insync.replicas",
-          ];
+        : [...Object.keys(SHARED_MACHINE_CONFIG), "default.replication.factor"];
     const defaults = Object.entries(serverConfigOf(this.#kafka.version, this.#layout));
     return {
       ...Object.fromEntries(defaults.filter(([key]) => !omitted.includes(key))),

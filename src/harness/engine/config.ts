@@ -128,7 +128,7 @@ export function configOf(options: RunOptions): RunConfig {
   const { application, dependencies } = description;
   const target = targetOf(options);
   const audit = { failOn: options.failOn, guarantee: options.guarantee };
-  const situation = situationOf(description, target, audit);
+  const situation = situationOf(description, audit);
   const scenarios = new Map([...BUILT_IN_SCENARIOS, ...Object.entries(options.scenarios ?? {})]);
   const schedule = scheduleOf(options);
   // This only validates the names. The members of a set depend on the application's traffic.

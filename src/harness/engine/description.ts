@@ -19,12 +19,11 @@ import {
   targetsOf,
 } from "../application/processes/spec.ts";
 import type { AuditOptions } from "../checks/types.ts";
-import { clusterSpec, DEFAULT_NODE_COUNT } from "../control/api/schemas.ts";
+import { clusterSpec } from "../control/api/schemas.ts";
 import type { ClusterSpec } from "../control/api/types.ts";
 import { controlToken } from "../control/client/control-token.ts";
-import type { TargetInfo } from "../faults/target.ts";
 import type { Situation } from "../faults/types.ts";
-import { traitsOf } from "../timeline/target-traits.ts";
+import { brokerCountOf, profileOf } from "../targets/nodes/default-config.ts";
 import type { RunOptions } from "./options.ts";
 import { filled, type Job } from "./placeholders.ts";
 import { type Secrets, secretsOf } from "./secrets.ts";
@@ -78,13 +77,12 @@ export function descriptionOf(given: RunOptions, job: Job): Description {
 /** Returns the facts that decide which scenarios apply. */
 export function situationOf(
   { application, delivery, dependencies, spec }: Description,
-  target: TargetInfo,
   { guarantee = [] }: AuditOptions,
 ): Situation {
   const { feed } = delivery;
   const targets = targetsOf(application);
   return {
-    profile: traitsOf(target).hasProfiles ? (spec.profile ?? "durable") : "kafka",
+    profile: profileOf(spec),
     isService: application.isService,
     instanceCount: Math.max(
       application.compose?.instances ?? 1,
@@ -113,15 +111,12 @@ function sinkKindOf({ sinks }: DeliverySpec): Situation["sink"] {
 }
 
 function clusterSituationOf(
-  { nodes = DEFAULT_NODE_COUNT, topics, config, security }: ClusterSpec,
+  { nodes, topics, config, security }: ClusterSpec,
   inputTopic: string | undefined,
 ) {
   const inputConfig = { ...config, ...topics?.[inputTopic ?? ""]?.config };
   return {
-    brokerCount:
-      typeof nodes === "number"
-        ? nodes
-        : nodes.filter(({ roles }) => roles?.includes("broker") ?? true).length,
+    brokerCount: brokerCountOf({ nodes }),
     hasTopicFeed: inputTopic !== undefined,
     allowsUncleanElection: String(inputConfig["unclean.leader.election.enable"]) === "true",
     hasSasl: security?.sasl !== undefined,

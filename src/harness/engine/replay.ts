@@ -9,6 +9,7 @@ import { errorsIn } from "../report/verdict.ts";
 import type { PlanStep } from "../faults/plan.ts";
 import type { Scenarios } from "../faults/selection.ts";
 import { limitOf, splitBySupport, stepNameOf } from "../faults/target-limits.ts";
+import { brokerCountOf, defaultConfigOf, profileOf } from "../targets/nodes/default-config.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import type { RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
@@ -61,9 +62,20 @@ export function retargeted(
   const dropped = new Set<string>();
   const options = { ...saved, ...spec, ...replacementsFor(traitsOf(to), saved, dropped) };
   return {
-    options,
+    options: withMinIsrOf(saved, options),
     warnings: dropped.size === 0 ? [] : [describeDroppedOptions(to, [...dropped])],
   };
+}
+
+/** Keeps the saved run's min ISR on a target with another default, where the same faults would do other harm. */
+function withMinIsrOf(saved: ClusterSpec, options: RunOptions): RunOptions {
+  const minIsr = defaultMinIsrOf(saved);
+  if (minIsr === defaultMinIsrOf(options)) return options;
+  return { ...options, config: { "min.insync.replicas": minIsr, ...options.config } };
+}
+
+function defaultMinIsrOf(spec: ClusterSpec): Config[string] {
+  return defaultConfigOf(profileOf(spec), brokerCountOf(spec))["min.insync.replicas"] ?? 1;
 }
 
 /** Returns the options that differ on a target. Adds the names of those that it lacks to `dropped`. */

@@ -47,7 +47,7 @@ export const QUORUM_KEYS = {
     { min: -1 },
     "After every in-sync replica of a partition has crashed, how long the controller waits for all of them to return before it " +
       "elects the one with the most complete log among those available. Applies only to topics with " +
-      "unclean.leader.election.enable=true; all others wait indefinitely, as does the value -1.",
+      "unclean.leader.election.enable=true; all others wait indefinitely, as does the value -1. The kafka profile never waits.",
   ),
   // In Kafka these three are dynamic-only, and DescribeConfigs lists them only when they are set.
   "leader.replication.throttled.rate": throttle(

@@ -127,7 +127,9 @@ def errors_of(sends):
 
 def main():
     admin = AdminClient(common)
-    admin.create_topics([NewTopic(topic, 1, replica_assignment=[replicas])])[topic].result()
+    config = {"min.insync.replicas": "2"}
+    new_topic = NewTopic(topic, 1, replica_assignment=[replicas], config=config)
+    admin.create_topics([new_topic])[topic].result()
     leader = wait_for_full_isr()
     assert leader == replicas[0], f"The leader is {leader} instead of {replicas[0]}"
 

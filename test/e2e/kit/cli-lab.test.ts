@@ -53,7 +53,10 @@ test.each(PROFILES)(
     expect(JSON.parse(stdout)).toMatchObject({
       broker: "holdfast",
       profile,
-      changes: profile === "kafka" ? ["acks=all", "flush.messages=1"] : ["acks=all"],
+      changes:
+        profile === "kafka"
+          ? ["acks=all", "min.insync.replicas=2", "flush.messages=1"]
+          : ["acks=all"],
     });
     expect(await holdfast(`explain missing ${options}`)).toMatchObject({
       code: 1,

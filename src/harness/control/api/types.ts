@@ -60,8 +60,8 @@ export interface ClusterSpec {
   /** Default: `"durable"`. The target `"kafka"` has only the profile `"kafka"`. */
   readonly profile?: ClusterProfile | undefined;
   /**
-   * Broker configs for all nodes. They override those of the profile: three replicas,
-   * `min.insync.replicas=2` and, unless the profile is `"kafka"`, `log.flush.interval.messages=1`.
+   * Broker configs for all nodes. They override those of the profile: three replicas and,
+   * unless the profile is `"kafka"`, `min.insync.replicas=2` and `log.flush.interval.messages=1`.
    */
   readonly config?: Config | undefined;
   /**

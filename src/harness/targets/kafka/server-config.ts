@@ -1,5 +1,6 @@
 import { type Address, addressText } from "../../../base/address.ts";
 import type { Config, NodeRole } from "../../control/api/types.ts";
+import { defaultConfigOf, safeMinIsrOf } from "../nodes/default-config.ts";
 import { isAtLeast } from "./distribution.ts";
 
 /** The addresses of one of a node's listeners. */
@@ -52,8 +53,6 @@ export function serverConfigOf(
   node: KafkaNodeLayout,
   config: Config = {},
 ): Config {
-  const replicationFactor = Math.min(3, node.brokerCount);
-  const minIsr = node.brokerCount < 3 ? 1 : 2;
   return {
     "node.id": node.nodeId,
     "process.roles": node.roles.join(","),
@@ -61,13 +60,9 @@ export function serverConfigOf(
     "controller.quorum.voters": node.voters
       .map(({ id, address }) => `${id}@${addressText(address)}`)
       .join(","),
-    "default.replication.factor": replicationFactor,
-    "min.insync.replicas": minIsr,
-    "offsets.topic.replication.factor": replicationFactor,
-    "transaction.state.log.replication.factor": replicationFactor,
-    "transaction.state.log.min.isr": minIsr,
-    "share.coordinator.state.topic.replication.factor": replicationFactor,
-    "share.coordinator.state.topic.min.isr": minIsr,
+    ...defaultConfigOf("kafka", node.brokerCount),
+    "share.coordinator.state.topic.replication.factor": Math.min(3, node.brokerCount),
+    "share.coordinator.state.topic.min.isr": safeMinIsrOf(node.brokerCount),
     ...listenerConfigOf(version, node),
     ...SHARED_MACHINE_CONFIG,
     ...config,

@@ -3,9 +3,9 @@ import { addressText } from "../../../base/address.ts";
 import { resolveConfig } from "../../../server/config/config.ts";
 import { ConfigError } from "../../../server/config/error.ts";
 import { allKeys, type BrokerConfig, specOf } from "../../../server/config/keys.ts";
-import { PROFILE_CONFIGS } from "../../../server/config/profiles.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { Config } from "../../control/api/types.ts";
+import { brokerCountOf, defaultConfigOf } from "./default-config.ts";
 import type { ClusterLayout, NodeLayout } from "./layout.ts";
 import { LOOPBACK } from "./ports.ts";
 import type { NodeSettings } from "./node.ts";
@@ -101,18 +101,13 @@ export function resolveOverrides(nodeId: number, overrides: Config): BrokerConfi
   }
 }
 
-function defaultsOf({ nodes, profile }: ClusterLayout): Config {
-  const brokerCount = nodes.filter(({ roles }) => roles.includes("broker")).length;
+function defaultsOf(cluster: ClusterLayout): Config {
   return {
-    "default.replication.factor": Math.min(3, brokerCount),
-    "offsets.topic.replication.factor": Math.min(3, brokerCount),
-    "transaction.state.log.replication.factor": Math.min(3, brokerCount),
-    "min.insync.replicas": brokerCount < 3 ? 1 : 2,
-    "transaction.state.log.min.isr": brokerCount < 3 ? 1 : 2,
+    ...defaultConfigOf(cluster.profile, brokerCountOf(cluster)),
+    ...(cluster.profile === "kafka" && { "holdfast.profile": "kafka" }),
     "holdfast.disk.page.cache": "file",
     // A controller whose disk was wiped becomes a voter again by itself.
     "controller.quorum.auto.join.enable": true,
-    ...PROFILE_CONFIGS[profile],
   };
 }
 

@@ -55,7 +55,18 @@ describe("the saved options", () => {
     expect(retargeted(KAFKA, { target: "holdfast" }).options).toEqual({
       command,
       target: "holdfast",
+      config: { "min.insync.replicas": 1 },
     });
+  });
+
+  test.for([
+    [{}, 2],
+    [{ config: { "min.insync.replicas": 3 } }, 3],
+    [{ profile: "kafka" }, undefined],
+    [{ nodes: 2 }, undefined],
+  ] as const)("keep their min ISR on Apache Kafka: %j sets %s", ([saved, minIsr]) => {
+    const { options } = retargeted({ command, ...saved }, { target: "kafka" });
+    expect(options.config?.["min.insync.replicas"]).toBe(minIsr);
   });
 });
 
