@@ -671,13 +671,12 @@ async function loadCoreState(
   const isEmpty = log.logEndOffset === 0;
   const quorumState = await readQuorumState(disk, directory);
   checkQuorumState(quorumState, { directory, isEmpty, self, isSingleNode, logger });
+  if (peers?.isController && quorumState?.hasOthers === true) checkLastEpoch(log, quorumState);
+  // A new log gets its checkpoint before its first record, so that a missing one always means a
+  // loss. The checks come first, because this write removes the evidence of that loss.
+  if (!durablePoint.covers(minRecoveryPoint(log))) await durablePoint.raiseTo(log.flushedEndOffset);
   if (isSingleNode)
     return { quorumState, view: recoveredSingleNodeLog(metadataLog, [{ ...self, endpoints: [] }]) };
-  if (peers.isController && quorumState?.hasOthers === true) checkLastEpoch(log, quorumState);
-  if (!durablePoint.covers(minRecoveryPoint(log))) {
-    durablePoint.advance(log.flushedEndOffset);
-    await durablePoint.flush();
-  }
   return { quorumState, view: await recoveredLog(metadataLog, clock, peers.voters) };
 }
 

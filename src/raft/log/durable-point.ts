@@ -57,7 +57,7 @@ export class DurablePoint {
   readonly #directory: string;
   /** The content of the file, or null if it is unknown because a write is in progress or has failed. */
   #written: Checkpoint | null;
-  /** A lower bound of the offset in the file, which holds during a write too. */
+  /** A lower bound of the offset in the file, which holds during a write too. -1 without a file. */
   #coveredOffset: number;
   #current: Checkpoint;
   #timer: Timer | null = null;
@@ -79,7 +79,7 @@ export class DurablePoint {
     this.#directory = directory;
     this.#current = stored ?? EMPTY_CHECKPOINT;
     this.#written = this.#current;
-    this.#coveredOffset = this.offset;
+    this.#coveredOffset = stored?.offset ?? -1;
   }
 
   /** Loads the checkpoint. If the file is missing or corrupt, the offset starts at 0. */
@@ -142,6 +142,13 @@ export class DurablePoint {
   async lowerTo(offset: number): Promise<void> {
     if (offset < this.offset) this.#current = { ...this.#current, offset };
     await this.flush();
+  }
+
+  /** Like `advance`, but writes the file now, and creates it even for offset 0. Throws DiskError. */
+  async raiseTo(offset: number): Promise<void> {
+    this.advance(offset);
+    await this.stop();
+    await this.#replace();
   }
 
   /** Brings the file up to date, and leaves no write scheduled. Throws DiskError. */

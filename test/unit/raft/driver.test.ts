@@ -71,6 +71,28 @@ describe("RaftDriver in a single-node cluster", () => {
     expect(driver.highWatermark).toBe(second.lastOffset + 1);
   });
 
+  test("reports a lost recovery point only if it was removed, not after an early crash", async () => {
+    const world = new SimWorld(1);
+    const warnings: string[] = [];
+    const warn = (_fields: object, message: string) => void warnings.push(message);
+    const restart = async () => {
+      world.losePower();
+      const process = world.startProcess();
+      const logger = { ...process.logger, warn };
+      await world.run(RaftDriver.open({ ...process, logger }, OPTIONS));
+      return process;
+    };
+    await start(world);
+    const { disk } = await restart();
+    expect(warnings).toEqual([]);
+
+    await world.run(disk.remove(`${DIRECTORY}/recovery-point-offset-checkpoint`));
+    await world.run(disk.syncDir(DIRECTORY));
+    await restart();
+    await restart();
+    expect(warnings).toEqual([expect.stringContaining("recovery point checkpoint")]);
+  });
+
   test("persists a new epoch at every start (epoch-monotonic)", async () => {
     const world = new SimWorld(2);
     for (let epoch = 1; epoch <= 4; epoch += 1) {
