@@ -4,7 +4,7 @@ import type { Disk } from "../../base/disk.ts";
 import type { Logger } from "../../base/logger.ts";
 import { FaultRuleError, parseFaultRules } from "../../storage/disk/fault-file.ts";
 import { describeRule, type FaultRule } from "../../storage/disk/fault-rules.ts";
-import { type DiskCall, FaultyDisk } from "../../storage/disk/faulty-disk.ts";
+import { type FaultedCall, FaultyDisk } from "../../storage/disk/faulty-disk.ts";
 
 interface Dependencies {
   readonly clock: Clock;
@@ -70,12 +70,8 @@ export class DiskFaults {
     );
   }
 
-  #onFault(rule: FaultRule, call: DiskCall): void {
-    const { operation, path, callSite } = call;
-    this.#dependencies.logger.warn(
-      { rule: rule.name, operation, path, callSite },
-      "Injected a disk fault",
-    );
+  #onFault(rule: FaultRule, { operation, path }: FaultedCall): void {
+    this.#dependencies.logger.warn({ rule: rule.name, operation, path }, "Injected a disk fault");
     this.#hitListeners.get(rule.name)?.();
   }
 }

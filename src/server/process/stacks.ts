@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { fileURLToPath } from "node:url";
+import { DiskError } from "../../base/disk.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 
 /**
  * Makes stack traces point into the TypeScript sources, like Node's --enable-source-maps. Unlike that flag, it
@@ -18,13 +20,15 @@ export function enableLazySourceMaps(): void {
 }
 
 /**
- * Whether a library reads the error's stack in normal operation. Loading the map for it would block the event loop
- * for 100 ms or more just when a peer has crashed or a client has disconnected, and take 70 MiB of heap for good.
+ * Whether the error's stack is read although there is no bug. Loading the map for it would block the event loop
+ * for up to seconds just when a peer has crashed or a disk is full, and take 70 MiB of heap for good.
  *
  * Node's streams read the stack of every system error that closes a socket. For every failed call, grpc-js reads
- * those of a status such as "14 UNAVAILABLE: …" and of an error without a message, which records the caller.
+ * those of a status such as "14 UNAVAILABLE: …" and of an error without a message, which records the caller. The
+ * logger reads those of DiskError and KafkaError.
  */
 function isRoutineError(error: Error): boolean {
+  if (error instanceof DiskError || error instanceof KafkaError) return true;
   return "syscall" in error || error.message === "" || /^\d+ [A-Z_]+: /.test(error.message);
 }
 

@@ -25,6 +25,12 @@ export interface DiskCall {
   readonly callSite: string;
 }
 
+/**
+ * A call that gets a fault. It has no call site, because the first stack trace loads the broker's
+ * source map, which can block a busy node until it is fenced.
+ */
+export type FaultedCall = Omit<DiskCall, "callSite">;
+
 export interface FaultyDiskDependencies {
   readonly disk: Disk;
   readonly clock: Clock;
@@ -58,7 +64,7 @@ export class FaultyDisk implements Disk {
   readonly #clock: Clock;
   #rules: readonly ActiveRule[] = [];
   #recorder: ((call: DiskCall) => void) | null = null;
-  #onFault: (rule: FaultRule, call: DiskCall) => void = () => undefined;
+  #onFault: (rule: FaultRule, call: FaultedCall) => void = () => undefined;
   #delayedCount = 0;
 
   constructor({ disk, clock }: FaultyDiskDependencies, rules: readonly NewFaultRule[] = []) {
@@ -96,7 +102,7 @@ export class FaultyDisk implements Disk {
   }
 
   /** Sets a callback that is notified of every injected fault before the caller sees it. */
-  setFaultListener(onFault: (rule: FaultRule, call: DiskCall) => void): void {
+  setFaultListener(onFault: (rule: FaultRule, call: FaultedCall) => void): void {
     this.#onFault = onFault;
   }
 
@@ -253,7 +259,7 @@ export class FaultyDisk implements Disk {
       if (active.matchedCount <= rule.after) continue;
       if (active.matchedCount > rule.after + rule.times) continue;
       faults.push(rule.fault);
-      this.#onFault(rule, call());
+      this.#onFault(rule, { operation, path, target });
     }
     return faults;
   }

@@ -1,7 +1,7 @@
 import { must } from "../../../src/base/assert.ts";
 import { DiskError, isOutOfSpace } from "../../../src/base/disk.ts";
 import type { FaultRule, NewFaultRule } from "../../../src/storage/disk/fault-rules.ts";
-import type { DiskCall, FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
+import type { DiskCall, FaultedCall, FaultyDisk } from "../../../src/storage/disk/faulty-disk.ts";
 import { DIRECTORIES, Machine } from "./machine.ts";
 import { type Stage, Workload } from "./workload.ts";
 
@@ -132,7 +132,7 @@ export class FaultRun {
     }
   }
 
-  #onFault({ operation, path }: DiskCall): void {
+  #onFault({ operation, path }: FaultedCall): void {
     this.#firedCount += 1;
     if (this.#fault === "ENOSPC at writeback") {
       this.#machine.faultyDevice.setRules(DEVICE_FULL);

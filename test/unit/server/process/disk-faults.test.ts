@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
 import { DiskFaultFile } from "../../../../src/server/process/disk-faults.ts";
@@ -67,6 +67,16 @@ test("keeps the current rules and logs an error if the reloaded file is invalid"
     `Keeping the current disk faults, because the file is invalid: holdfast.disk.faults=${path}: rule 1: fault must be an object`,
   );
   await expect(file.datasync()).rejects.toMatchObject({ code: "EIO" });
+});
+
+test("injects and logs a fault without a stack trace, which would load the source map", async () => {
+  const { logged, write, load } = world();
+  write([EIO_SYNC]);
+  const file = await load().faults.over(new MemoryDisk(), "call").open("/0.log", { create: true });
+  using formatStack = vi.spyOn(Error, "prepareStackTrace");
+  await file.datasync().catch(() => undefined);
+  expect(formatStack).not.toHaveBeenCalled();
+  expect(logged.at(-1)?.message).toBe("Injected a disk fault");
 });
 
 test("names a missing file in the error", () => {

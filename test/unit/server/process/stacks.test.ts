@@ -2,6 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
+import { DiskError } from "../../../../src/base/disk.ts";
+import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { enableLazySourceMaps } from "../../../../src/server/process/stacks.ts";
 
 /** Returns the location in the error's stack trace, as if it was thrown at 1:1 of a script with a source map. */
@@ -34,6 +36,11 @@ test("maps a stack trace to the source file", () => {
 test("does not load a source map for a system error such as EPIPE", () => {
   const error = Object.assign(new Error("write EPIPE"), { code: "EPIPE", syscall: "write" });
   expect(locationOf(error)).toBe("program.js:1:1");
+});
+
+test("does not load a source map for the errors of a full disk", () => {
+  expect(locationOf(new DiskError("ENOSPC", "/0.log", "writev"))).toBe("program.js:1:1");
+  expect(locationOf(new KafkaError("KAFKA_STORAGE_ERROR"))).toBe("program.js:1:1");
 });
 
 test.each(["14 UNAVAILABLE: No connection established", ""])(
