@@ -2,7 +2,13 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { type Cluster, type ClusterNode, startCluster } from "../../../src/index.ts";
+import {
+  type Cluster,
+  type ClusterNode,
+  type DiskFaultRule,
+  type Fault,
+  startCluster,
+} from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { disconnectConsumer, kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
@@ -21,11 +27,13 @@ import {
 const DAY_MS = 86_400_000;
 
 let cluster: Cluster;
+const faults: Fault[] = [];
 
 beforeAll(async () => {
   cluster = await startCluster({ config: FAST_FAILOVER, topics: { orders: { partitions: 2 } } });
 });
 afterEach(async () => {
+  for (const fault of faults.splice(0)) await fault.remove();
   await cluster.heal();
   for (const node of cluster.nodes) if (node.state === "paused") await node.resume();
   await cluster.start();
@@ -40,6 +48,13 @@ async function topicWithLeader(topic: string, config = {}) {
   const [leader, follower] = cluster.nodes.filter((node) => node !== controller);
   await cluster.moveLeader(topic, 0, { to: leader });
   return { leader: leader!, follower: follower!, controller };
+}
+
+/** Injects a disk fault that ends with the test, even if the test fails. */
+async function injectForTest(node: ClusterNode, rule: DiskFaultRule): Promise<Fault> {
+  const fault = await node.injectDiskFault(rule);
+  faults.push(fault);
+  return fault;
 }
 
 async function leadersAt(nodes: readonly ClusterNode[], topic: string): Promise<number[]> {
@@ -212,7 +227,7 @@ describe("processes", () => {
     const node = cluster.node(1);
     await cluster.kill();
     // This fault only reports that the broker has begun to start.
-    const probe = await node.injectDiskFault({
+    const probe = await injectForTest(node, {
       fault: { kind: "delay", ms: 1 },
       path: "__cluster_metadata-0/*",
     });
@@ -304,7 +319,7 @@ describe("disk and clock", () => {
     });
     const node = await cluster.leaderOf("disk");
     await sendOnce(node, "disk", "a");
-    const slow = await node.injectDiskFault({
+    const slow = await injectForTest(node, {
       fault: { kind: "delay", ms: 1 },
       operation: "writev",
       path: "disk-0/*.log",
@@ -312,7 +327,7 @@ describe("disk and clock", () => {
     });
     await sendOnce(node, "disk", "b");
     await slow.waitForHit();
-    const unused = await node.injectDiskFault({ fault: { kind: "error" }, path: "no-such-file" });
+    const unused = await injectForTest(node, { fault: { kind: "error" }, path: "no-such-file" });
     await sendOnce(node, "disk", "c");
     expect([await slow.hits(), await unused.hits()]).toEqual([1, 0]);
     await Promise.all([slow.remove(), unused.remove()]);
@@ -320,7 +335,7 @@ describe("disk and clock", () => {
 
     // A fault that is injected while the node is down is in force when it serves again.
     await node.stop();
-    const full = await node.injectDiskFault({
+    const full = await injectForTest(node, {
       fault: { kind: "error", code: "ENOSPC" },
       operation: "writev",
       path: "disk-0/*.log",
