@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdir, open, readFile, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import type { JsonTestResults } from "vitest/reporters";
 import type { Check, Job } from "./checks.ts";
 
@@ -18,8 +19,10 @@ export interface RunOptions {
 }
 
 export interface CheckResult {
+  /** The job and the check, as in `commit/smoke`. */
+  readonly title: string;
   readonly passed: number;
-  /** One description for each failure. */
+  /** One description for each failure. Its first line says what failed, and the others why. */
   readonly failures: readonly string[];
   /** The number of tests that were skipped for a declared reason. */
   readonly skipped: number;
@@ -27,6 +30,9 @@ export interface CheckResult {
 
 const LOG_TAIL_LINES = 60;
 const MAX_MESSAGE_LENGTH = 3000;
+/** Limits of the summary, which must fit into the few last lines that some CI systems show. */
+const SUMMARY_FAILURES_PER_CHECK = 3;
+const SUMMARY_REASON_LENGTH = 400;
 /** The time that a stopped check has to clean up before it is killed. */
 const STOP_GRACE_MS = 10_000;
 
@@ -46,22 +52,46 @@ export async function runJob({ name, lanes }: Job, options: RunOptions): Promise
   return results;
 }
 
-/** Returns the closing lines of a run: its failures, and last the totals. */
+/** Returns the closing lines of a run: the first failures of each check, and last the totals. */
 export function summaryOf(results: readonly CheckResult[], seconds: number): string[] {
   const failures = results.flatMap((result) => result.failures);
   const sum = (key: "passed" | "skipped") => results.reduce((total, each) => total + each[key], 0);
   const skips = `; skipped ${sum("skipped")} tests for toolchains in HOLDFAST_UNAVAILABLE`;
   return [
-    ...failures.map((failure) => `\nFAILED ${failure}`),
-    `\nFinished in ${seconds.toFixed(0)} s${sum("skipped") === 0 ? "" : skips}`,
+    ...results.flatMap(failureSummaryOf),
+    `Finished in ${seconds.toFixed(0)} s${sum("skipped") === 0 ? "" : skips}`,
     `${sum("passed")} passed, ${failures.length} failed`,
   ];
+}
+
+/** Describes the first failures of a check, which often cause the others, in up to two lines each. */
+function failureSummaryOf({ title, failures }: CheckResult): string[] {
+  const lines = failures.slice(0, SUMMARY_FAILURES_PER_CHECK).flatMap((failure) => {
+    const [subject, ...details] = stripVTControlCharacters(failure).split("\n");
+    const reason = reasonOf(details);
+    return [`FAILED ${title}: ${subject}`, ...(reason === "" ? [] : [`  ${reason}`])];
+  });
+  const omitted = failures.length - SUMMARY_FAILURES_PER_CHECK;
+  return omitted > 0 ? [...lines, `FAILED ${title}: ${omitted} more`] : lines;
+}
+
+/**
+ * Condenses a message or the end of a log into one line. Of a stack, only the position in the test
+ * file remains. A long text keeps both ends, because a message starts with its point and a log ends with it.
+ */
+function reasonOf(lines: readonly string[]): string {
+  const isFrame = (line: string) => /^\s+at /.test(line);
+  const position = /[\w-]+\.test\.ts:\d+/.exec(lines.filter(isFrame).join("\n"))?.[0];
+  const parts = [position ?? "", ...lines.filter((line) => !isFrame(line))];
+  const text = parts.join(" ").replaceAll(/\s+/g, " ").trim();
+  const half = SUMMARY_REASON_LENGTH / 2;
+  return text.length > 2 * half ? `${text.slice(0, half)} ... ${text.slice(-half)}` : text;
 }
 
 async function runCheck(title: string, check: Check, options: RunOptions): Promise<CheckResult> {
   const { folder, signal, print } = options;
   if (signal.aborted) {
-    return { passed: 0, skipped: 0, failures: [`${title} did not run: ${String(signal.reason)}`] };
+    return { title, passed: 0, skipped: 0, failures: [`did not run: ${String(signal.reason)}`] };
   }
   const logFile = join(folder, `${check.name}.log`);
   const reportFile = resolve(folder, `${check.name}.json`);
@@ -82,16 +112,18 @@ async function runCheck(title: string, check: Check, options: RunOptions): Promi
   failures.push(...unexpectedSkips.map((test) => [`skipped ${test}`, ...reasons].join("\n")));
 
   const result = {
+    title,
     passed: existsSync(reportFile) || failures.length > 0 ? passed : 1,
     skipped,
-    failures: failures.map((failure) => `${title} (log: ${logFile}): ${failure}`),
+    failures,
   };
-  print(resultLine(title, result, (performance.now() - startMs) / 1000));
+  for (const failure of failures) print(`\n${title} (log: ${logFile}): ${failure}\n`);
+  print(resultLine(result, (performance.now() - startMs) / 1000));
   return result;
 }
 
-function resultLine(title: string, result: CheckResult, seconds: number): string {
-  const { passed, failures, skipped } = result;
+function resultLine(result: CheckResult, seconds: number): string {
+  const { title, passed, failures, skipped } = result;
   const status = failures.length === 0 ? "ok    " : "FAIL  ";
   const counts = `passed: ${passed}, failed: ${failures.length}, skipped: ${skipped}`;
   return `${status} ${title} took ${seconds.toFixed(0)} s (${counts})`;

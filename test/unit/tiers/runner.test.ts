@@ -53,9 +53,27 @@ test("continues after a failure, keeps its log, and prints the log's end", async
   await withTemporaryFolder(async (folder) => {
     const checks = [program("bad", "echo $((6 * 7)) >&2; exit 3"), program("good", "true")];
     const output = await outputOf(checks, { folder });
-    expect(output).toMatch(/FAILED job\/bad .*exited with 3\n42\n[^]*\n1 passed, 1 failed$/);
+    expect(output).toMatch(/job\/bad \(log: .*exited with 3\n42\n[^]*\n1 passed, 1 failed$/);
     expect(readFileSync(join(folder, "bad.log"), "utf8")).toBe("42\n");
   });
+});
+
+test("summarizes the first failures of each check in two lines each, and counts the rest", () => {
+  const stack = "    at send (/src/a.ts:1:2)\n    at /test/a.test.ts:30:4";
+  const failures = [1, 2, 3, 4, 5].map((id) => `test ${id}\nError: no\n  leader\n${stack}`);
+  const log = `exited with 1\nfirst\n${"noise\n".repeat(100)}last`;
+  const results = [
+    { title: "job/kit", passed: 1, skipped: 0, failures },
+    { title: "job/lint", passed: 0, skipped: 0, failures: [log] },
+  ];
+  expect(summaryOf(results, 0)).toEqual([
+    ...[1, 2, 3].flatMap((id) => [`FAILED job/kit: test ${id}`, "  a.test.ts:30 Error: no leader"]),
+    "FAILED job/kit: 2 more",
+    "FAILED job/lint: exited with 1",
+    expect.stringMatching(/^ {2}first.{1,400}last$/),
+    "Finished in 0 s",
+    "1 passed, 6 failed",
+  ]);
 });
 
 test.each([
@@ -88,7 +106,7 @@ test("an abort stops the running check, and fails it and the remaining ones", as
     await until(() => existsSync(join(folder, "started")), "the check has started");
     limit.abort("time is up");
     expect(await output).toMatch(
-      /stopped: time is up[^]*next did not run: time is up[^]*\n0 passed, 2 failed$/,
+      /stopped: time is up[^]*next: did not run: time is up[^]*\n0 passed, 2 failed$/,
     );
   });
 });
