@@ -5,7 +5,7 @@ import type {
   OperationName,
   OutputOf,
 } from "../../harness/control/api/operations.ts";
-import type { FaultInfo } from "../../harness/control/api/types.ts";
+import type { FaultInfo, PartitionStatus } from "../../harness/control/api/types.ts";
 import { sections, table } from "../common/output.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 
@@ -49,6 +49,8 @@ const FORMATTERS: Formatters = {
   waitForScenario: stepsText,
   cancelScenarios: () => "No scenario is running",
   createTopic: (_output, { topic }) => `Created topic ${topic}`,
+  waitForIsr: partitionText,
+  waitForLeaderChange: partitionText,
   moveLeader: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,
   moveCoordinator: ({ id }, { group, transactionalId }) =>
     `node ${id}: coordinator of ${group === undefined ? `transactional id ${transactionalId}` : `group ${group}`}`,
@@ -111,6 +113,10 @@ function cellOf(value: unknown): string {
   if (value === null || value === undefined) return "-";
   if (Array.isArray(value)) return value.map(cellOf).join(",") || "-";
   return typeof value === "string" ? value : JSON.stringify(value);
+}
+
+function partitionText({ topic, partition, leader, isr }: PartitionStatus): string {
+  return `${topic}/${partition}: ${leader === null ? "offline" : `leader ${leader}`}, ISR ${cellOf(isr)}`;
 }
 
 function statesText(output: AffectedNodes): string {

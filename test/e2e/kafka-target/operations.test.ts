@@ -46,11 +46,9 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
     return (await cluster.status()).partitions.find((each) => each.topic === topic)!;
   }
 
-  function waitForNewLeader(topic: string, oldId: number): Promise<void> {
-    return until(
-      async () => ![null, oldId].includes((await statusOf(topic)).leader),
-      `${topic} has another leader`,
-    );
+  async function waitForNewLeader(topic: string, from: number): Promise<void> {
+    const { leader } = await cluster.waitForLeaderChange(topic, 0, { from, ...SLOW });
+    expect([null, from]).not.toContain(leader);
   }
 
   test("reports its status, and serves the console", async () => {
@@ -221,12 +219,14 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
   });
 
   test("elects a replica outside the ISR", async () => {
-    const topic = await newTopic({ replicationFactor: 2, config: { "min.insync.replicas": 1 } });
-    const [leader, follower] = (await statusOf(topic)).replicas.map((id) => cluster.node(id));
-    await follower!.stop();
-    await until(async () => (await statusOf(topic)).isr.length === 1, "the ISR has shrunk");
-    await leader!.kill();
-    await follower!.start(SLOW);
-    expect((await cluster.electUnclean(topic, 0, SLOW)).id).toBe(follower!.id);
+    const topic = await newTopic({ replicas: [3, 1], config: { "min.insync.replicas": 1 } });
+    const [leader, follower] = [cluster.node(3), cluster.node(1)];
+    await follower.stop();
+    expect(await cluster.waitForIsr(topic, 0, { size: 1 })).toMatchObject({ leader: 3, isr: [3] });
+    await leader.kill();
+    await follower.start(SLOW);
+    const offline = await cluster.waitForLeaderChange(topic, 0, { from: leader, ...SLOW });
+    expect(offline.leader).toBeNull();
+    expect((await cluster.electUnclean(topic, 0, SLOW)).id).toBe(follower.id);
   });
 });

@@ -50,6 +50,42 @@ test("addPartitions adds to the current count", async () => {
   expect(await replicasOf("orders")).toHaveLength(3);
 });
 
+test("createTopic gives each partition the replicas, of which the first leads", async () => {
+  await cluster.createTopic("placed", { partitions: 2, replicas: [3, 1] });
+  expect(await replicasOf("placed")).toEqual([
+    [3, 1],
+    [3, 1],
+  ]);
+  expect((await cluster.leaderOf("placed", 1)).id).toBe(3);
+  await expect(cluster.createTopic("bad", { replicas: [1, 9] })).rejects.toThrow(/"bad".*9/);
+  await expect(cluster.createTopic("bad", { replicas: [1], replicationFactor: 1 })).rejects.toThrow(
+    "either replicas or replicationFactor",
+  );
+});
+
+test("waitForIsr and waitForLeaderChange wait for a failover, and say what they saw", async () => {
+  await cluster.createTopic("pair", { replicas: [3, 1] });
+  await cluster.createTopic("single", { replicas: [3] });
+  const from = cluster.node(3);
+  await expect(cluster.waitForIsr("pair", 0, { size: 1, timeoutMs: 0 })).rejects.toThrow(
+    "Partition pair-0 has the replicas [3, 1] and the ISR",
+  );
+  await expect(cluster.waitForLeaderChange("pair", 0, { from, timeoutMs: 0 })).rejects.toThrow(
+    "Node 3 is still the leader",
+  );
+  await expect(cluster.waitForLeaderChange("pair", 0, { from: 9 })).rejects.toThrow("Unknown node");
+  const waits = Promise.all([
+    cluster.waitForIsr("pair", 0, { size: 1 }),
+    cluster.waitForLeaderChange("pair", 0, { from }),
+    cluster.waitForLeaderChange("single", 0, { from }),
+  ]);
+  await from.stop();
+  expect(await waits).toMatchObject([{ isr: [1] }, { leader: 1 }, { leader: null }]);
+  await from.start();
+  expect((await cluster.waitForIsr("pair", 0, { size: 2 })).isr).toContain(3);
+  await cluster.waitUntilHealthy();
+});
+
 test("the request log has a write that its leader held when it was killed", async () => {
   const playing = cluster.scenario("stale-broker-list", { topic: "orders" });
   await cluster.status();

@@ -22,6 +22,7 @@ import {
   loggedRequest,
   name,
   nodeInfo,
+  partitionStatus,
   positive,
   requestFaultRule,
   requestMatch,
@@ -59,6 +60,7 @@ export interface Operation {
 }
 
 const { nodes } = schemaOf("kill");
+const { topic, partition } = schemaOf("move-leader");
 const nothing = input({});
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
@@ -358,6 +360,31 @@ const TABLE = {
     output: nothing,
     arguments: ["topic"],
     example: { topic: "orders", partitions: 3 },
+  },
+  waitForIsr: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Wait until a partition's ISR has exactly this many members",
+    input: input({
+      topic,
+      partition,
+      size: positive.describe("The number of in-sync replicas"),
+      ...wait,
+    }),
+    output: partitionStatus,
+    arguments: ["topic", "partition"],
+    commandDefaults: { partition: 0 },
+    example: { topic: "orders", partition: 0, size: 1 },
+  },
+  waitForLeaderChange: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Wait until a node no longer leads a partition, which may then be offline",
+    input: input({ topic, partition, from: count.describe("The id of the old leader"), ...wait }),
+    output: partitionStatus,
+    arguments: ["topic", "partition"],
+    commandDefaults: { partition: 0 },
+    example: { topic: "orders", partition: 0, from: 1 },
   },
   moveLeader: {
     group: "Topics and groups",

@@ -11,6 +11,7 @@ import type {
   FaultInfo,
   LoggedRequest,
   NodeInfo,
+  PartitionStatus,
   RequestFaultRule,
 } from "./types.ts";
 import { TARGET_KINDS } from "../../timeline/target-traits.ts";
@@ -48,6 +49,11 @@ export const wait = {
 export const topicOptions = {
   partitions: positive.optional().describe("Number of partitions"),
   replicationFactor: positive.max(32_767).optional().describe("Number of replicas"),
+  replicas: z
+    .array(nodeId)
+    .min(1)
+    .optional()
+    .describe("The node ids of each partition's replicas; the first is the leader"),
   config: config.optional(),
 };
 
@@ -165,22 +171,22 @@ export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
   ...affectedNodes.shape,
 });
 
+export const partitionStatus: z.ZodType<PartitionStatus> = z.object({
+  topic: z.string(),
+  partition: count,
+  leader: nodeId.nullable(),
+  replicas: nodeIds,
+  isr: nodeIds,
+  elr: nodeIds,
+  highWatermark: z.number().nullable(),
+  unsyncedBytes: z.number().nullable(),
+});
+
 export const status: z.ZodType<ClusterStatus> = z.object({
   profile,
   ...affectedNodes.shape,
   controller: nodeId.nullable(),
-  partitions: z.array(
-    z.object({
-      topic: z.string(),
-      partition: count,
-      leader: nodeId.nullable(),
-      replicas: nodeIds,
-      isr: nodeIds,
-      elr: nodeIds,
-      highWatermark: z.number().nullable(),
-      unsyncedBytes: z.number().nullable(),
-    }),
-  ),
+  partitions: z.array(partitionStatus),
   ...links.shape,
   faults: z.array(faultInfo),
   problems: z.array(z.string()).describe("Why the cluster is not healthy; empty if it is"),

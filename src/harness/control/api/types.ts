@@ -40,6 +40,11 @@ export interface TopicOptions {
   readonly partitions?: number | undefined;
   /** Default: the brokers' `default.replication.factor`, which is 3, or the number of brokers if lower. */
   readonly replicationFactor?: number | undefined;
+  /**
+   * The node ids of each partition's replicas, instead of `replicationFactor`. The first is the leader, if it is
+   * running. With this option, `partitions` defaults to 1.
+   */
+  readonly replicas?: readonly number[] | undefined;
   /** Topic configs, such as `{ "flush.messages": 1 }`. */
   readonly config?: Config | undefined;
 }

@@ -18,6 +18,7 @@ import type {
   ClusterStatus,
   CoordinatorKey,
   LoggedRequest,
+  PartitionStatus,
   RequestFaultRule,
   RequestFilter,
   StartOptions,
@@ -192,6 +193,41 @@ export class Cluster {
    */
   async waitUntilHealthy(options: WaitOptions = {}): Promise<void> {
     await this.#connection.call("waitUntilHealthy", options);
+  }
+
+  /**
+   * Resolves with a partition's state when its ISR has exactly `size` members. A follower that is running but cannot
+   * reach its leader leaves the ISR only after `replica.lag.time.max.ms`.
+   *
+   * @example await cluster.waitForIsr("orders", 0, { size: 1 });
+   */
+  async waitForIsr(
+    topic: string,
+    partition: number,
+    options: { readonly size: number } & WaitOptions,
+  ): Promise<PartitionStatus> {
+    return this.#connection.call("waitForIsr", { ...checked(options), topic, partition });
+  }
+
+  /**
+   * Resolves with a partition's state when the node `from` no longer leads it. `leader` is then another node, or null
+   * if the partition is offline. An old leader that cannot reach the controller may still act as the leader.
+   *
+   * @example await cluster.waitForLeaderChange("orders", 0, { from: leader });
+   */
+  async waitForLeaderChange(
+    topic: string,
+    partition: number,
+    options: { readonly from: ClusterNode | number } & WaitOptions,
+  ): Promise<PartitionStatus> {
+    const { from } = checked(options);
+    const input = {
+      ...options,
+      topic,
+      partition,
+      from: from instanceof ClusterNode ? from.id : from,
+    };
+    return this.#connection.call("waitForLeaderChange", input);
   }
 
   /** Creates a topic, and resolves when its partitions have leaders that all brokers know. */

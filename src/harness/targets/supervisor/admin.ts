@@ -45,11 +45,9 @@ export class Admin {
 
   /** Creates a topic, and resolves when its partitions have leaders that all brokers know. */
   async createTopic(topic: string, options: TopicOptions): Promise<void> {
-    const { partitions = -1, replicationFactor = -1, config = {} } = options;
+    const { config = {} } = options;
     const configs = Object.entries(config).map(([name, value]) => ({ name, value: String(value) }));
-    const topics = [
-      { name: topic, numPartitions: partitions, replicationFactor, assignments: [], configs },
-    ];
+    const topics = [{ name: topic, configs, ...placementOf(topic, options) }];
     const goal = `the creation of topic ${topic}`;
     let attemptCount = 0;
     await this.#withBroker(goal, async (broker) => {
@@ -298,6 +296,26 @@ export function pendingIfFailed(outcome: Outcome | Pending): Pending | null {
   if (outcome instanceof Pending) return outcome;
   const error = errorIn(outcome);
   return error === null ? null : new Pending(error.message);
+}
+
+/** CreateTopics takes either the two counts or an assignment. A count of -1 is the brokers' default. */
+function placementOf(topic: string, { partitions, replicationFactor, replicas }: TopicOptions) {
+  if (replicas === undefined) {
+    return {
+      numPartitions: partitions ?? -1,
+      replicationFactor: replicationFactor ?? -1,
+      assignments: [],
+    };
+  }
+  if (replicationFactor !== undefined) {
+    const message = "give either replicas or replicationFactor, not both";
+    throw createTopicError(topic, new KafkaError("INVALID_REQUEST", message));
+  }
+  const assignments = Array.from({ length: partitions ?? 1 }, (_, partitionIndex) => ({
+    partitionIndex,
+    brokerIds: replicas,
+  }));
+  return { numPartitions: -1, replicationFactor: -1, assignments };
 }
 
 function createTopicError(topic: string, { errorName: name, message }: KafkaError): ClusterError {

@@ -136,10 +136,31 @@ export class Snapshot {
     if (leader.state !== "running") {
       return new Pending(`Node ${leader.id} is still the leader. ${leader.describeState()}`);
     }
-    const leaderIn = ({ partitions }: NodeView) =>
-      partitions.find(({ topic, partition }) => topic === id.topic && partition === id.partition)
-        ?.leader;
-    return this.#disagreement(leaderIn) ?? leader;
+    return this.#disagreement((view) => partitionIn(view, id)?.leader) ?? leader;
+  }
+
+  /** Returns a partition's state if the brokers agree that its ISR has `size` members. Throws NOT_FOUND. */
+  findWithIsrSize(id: PartitionId, size: number): PartitionView | Pending {
+    const partition = this.findPartition(id);
+    if (partition instanceof Pending) return partition;
+    const { isr, replicas } = partition;
+    if (isr.length !== size) {
+      return new Pending(
+        `${nameOf(id)} has the replicas [${replicas.join(", ")}] and the ISR [${isr.join(", ")}].`,
+      );
+    }
+    return this.#disagreement((view) => partitionIn(view, id)?.isr.length) ?? partition;
+  }
+
+  /** Returns a partition's state if the brokers agree that `node` does not lead it. Throws NOT_FOUND. */
+  findNotLedBy(id: PartitionId, node: SupervisedNode): PartitionView | Pending {
+    const partition = this.findPartition(id);
+    if (partition instanceof Pending) return partition;
+    if (partition.leader === node.id) {
+      const cause = this.controller === undefined ? this.#noController() : node.describeState();
+      return new Pending(`Node ${node.id} is still the leader. ${cause}`);
+    }
+    return this.#disagreement((view) => partitionIn(view, id)?.leader) ?? partition;
   }
 
   /** Returns null if all partitions of the topic have leaders on which the brokers agree. */
@@ -262,6 +283,12 @@ export class Snapshot {
 /** Returns a partition's name as the subject of a sentence. */
 export function nameOf({ topic, partition }: PartitionId): string {
   return `Partition ${topic}-${partition}`;
+}
+
+function partitionIn({ partitions }: NodeView, id: PartitionId): PartitionView | undefined {
+  return partitions.find(
+    ({ topic, partition }) => topic === id.topic && partition === id.partition,
+  );
 }
 
 function statesOfDown(nodes: readonly SupervisedNode[]): readonly string[] {

@@ -1,6 +1,8 @@
 import { existsSync } from "node:fs";
+import { assert } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
+import type { PartitionView } from "../../../server/process/parent.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
@@ -15,6 +17,7 @@ import type {
   ClusterStatus,
   FaultInfo,
   NodeInfo,
+  PartitionStatus,
   RequestFaultRule,
   RequestFilter,
   RequestMatch,
@@ -222,6 +225,17 @@ export class Supervisor implements Operations {
     const snapshot = await deadline.until("a healthy cluster", attempt);
     await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
     return this.#statusOf(snapshot);
+  }
+
+  waitForIsr({ size, ...input }: InputOf<"waitForIsr">): Promise<PartitionStatus> {
+    const goal = `an ISR of size ${size}`;
+    return this.#waitForPartition(goal, input, (snapshot) => snapshot.findWithIsrSize(input, size));
+  }
+
+  async waitForLeaderChange(input: InputOf<"waitForLeaderChange">): Promise<PartitionStatus> {
+    const from = this.#brokerWithId(input.from);
+    const goal = `the leader of ${input.topic}-${input.partition} to change`;
+    return this.#waitForPartition(goal, input, (snapshot) => snapshot.findNotLedBy(input, from));
   }
 
   async findNode({ node, ...options }: InputOf<"findNode">): Promise<NodeInfo> {
@@ -698,6 +712,19 @@ export class Supervisor implements Operations {
       return { result };
     };
     return (await this.#mutate(to === undefined ? [] : [to], begin, deadline)).result;
+  }
+
+  async #waitForPartition(
+    goal: string,
+    options: WaitOptions,
+    find: (snapshot: Snapshot) => PartitionView | Pending,
+  ): Promise<PartitionStatus> {
+    const view = await this.#deadline(options).until(goal, async () =>
+      find(await this.#snapshot()),
+    );
+    const [status] = await withLeaderMetrics([view], this.nodes);
+    assert(status !== undefined, "each partition has a status");
+    return status;
   }
 
   async #waitUntilServing(nodes: NodeList, deadline: Deadline): Promise<void> {

@@ -23,6 +23,8 @@ test("the pages call every operation of the control API that they have no equiva
     "startScenario",
     "waitForScenario",
     "createTopic",
+    "waitForIsr",
+    "waitForLeaderChange",
     "addPartitions",
     "configureTopic",
     "reassign",
