@@ -26,6 +26,11 @@ export interface FollowerStreamDependencies {
   readonly throttle?: Throttle | undefined;
   /** Max time a high watermark update waits to be sent along with records. Defaults to 0. */
   readonly watermarkLingerMs?: number | undefined;
+  /**
+   * Whether new records wait until the follower has written those in flight, as they wait for its
+   * next Fetch request in Kafka. A slow or paused follower then lacks them if the leader crashes.
+   */
+  readonly waitsForFetch?: boolean | undefined;
 }
 
 /** Target size of one log read and of one message, in bytes. A single batch may exceed it. */
@@ -77,6 +82,11 @@ export class FollowerStream {
   #lastSession = 0;
   #sentBytes = 0;
   #consumedBytes = 0;
+  /**
+   * With `waitsForFetch`, the value of `#consumedBytes` at which sending resumes. Partial frames do
+   * not count, because the follower cannot write them before it has the rest.
+   */
+  #nextFetchBytes = 0;
   /** Sessions whose partition may have new records or watermarks. */
   readonly #updated = new Set<OutboundSession>();
   /**
@@ -262,7 +272,7 @@ export class FollowerStream {
     this.#isScheduled = true;
     this.#dependencies.clock.afterPoll(() => {
       this.#isScheduled = false;
-      if (!this.#isBlocked()) this.#process();
+      if (!this.#isBlocked() && this.#consumedBytes >= this.#nextFetchBytes) this.#process();
     });
   }
 
@@ -456,11 +466,17 @@ export class FollowerStream {
       const { frame, release } = outbound.takeRecords(sizeBytes);
       frames.push(frame);
       if (release !== undefined) releases.push(release);
+      this.#awaitFetchAfter(frame);
       // The rest of a large batch goes to the back of the queue.
       if (frame.isPartial === true) this.#ready.add(outbound);
       else if (this.#maybeQueueRead(outbound)) this.#wake();
     }
     return releases;
+  }
+
+  #awaitFetchAfter({ records, isPartial }: Frame): void {
+    if (this.#dependencies.waitsForFetch !== true || isPartial === true) return;
+    this.#nextFetchBytes = Math.max(this.#nextFetchBytes, this.#consumedBytes) + records.length;
   }
 
   #nextFrameBytes({ readyBytes }: OutboundSession): number {

@@ -102,6 +102,7 @@ export class NodeReplication {
         partitions: replicas,
         throttle: this.#options.throttles.leader,
         watermarkLingerMs: this.#options.isFollowerFetchEnabled ? 0 : HIGH_WATERMARK_LINGER_MS,
+        waitsForFetch: this.#options.profile === "kafka",
       },
     );
     peers.serveReplication(this.#followers.service);

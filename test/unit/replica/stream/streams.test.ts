@@ -115,6 +115,22 @@ describe("replication streams", () => {
     expect(leader.wire.recordBytes).toBe(0);
   });
 
+  test("with waitsForFetch, no partition is sent more until the follower has written", async () => {
+    world = new StreamWorld();
+    leader = await world.leader(1, undefined, { waitsForFetch: true });
+    follower = world.follower(2);
+    const led = [lead(0), lead(1)];
+    const followed = [0, 1].map((topic) => follow(topic, { writeMs: Infinity }));
+    led[0]!.append();
+    await world.nodes.runFor(50);
+    led[0]!.append();
+    // The parts of a large batch must not wait for each other.
+    led[1]!.append({ sizeBytes: 4 * MIB });
+    await world.nodes.runFor(50);
+    expect(followed.map(({ log }) => log.logEndOffset)).toEqual([1, 0]);
+    await expectWritten(led, followed, 10);
+  });
+
   describe("a lingering high watermark update", () => {
     let led: TestLeaderPartition;
 

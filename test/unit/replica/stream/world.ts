@@ -141,8 +141,8 @@ export class StreamWorld {
     partitions = new TestLeaderPartitions(),
     {
       throttle,
-      watermarkLingerMs,
-    }: { throttle?: ThrottleOptions; watermarkLingerMs?: number } = {},
+      ...options
+    }: { throttle?: ThrottleOptions; watermarkLingerMs?: number; waitsForFetch?: boolean } = {},
   ): Promise<TestLeader> {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
@@ -151,7 +151,7 @@ export class StreamWorld {
       {
         hello: () => helloOf(id, id),
         partitions,
-        watermarkLingerMs,
+        ...options,
         ...throttleOf(clock, throttle),
       },
     );
