@@ -69,6 +69,7 @@ const ROTATING_TESTS = {
       "sim/rare-paths",
       "sim/regressions",
       "sim/second-quorum",
+      "sim/snapshot-transfers",
       "sim/stale-acls",
       "sim/vanishing-address",
     ].map((name) => `test/model/${name}.test.ts`),

@@ -159,7 +159,7 @@ export class SnapshotManager {
     const loaded = this.#loaded;
     if (loaded?.id.endOffset !== id.endOffset) return;
     this.#loaded = null;
-    await this.#dependencies.snapshots.keep(loaded);
+    await this.#dependencies.snapshots.keepFetched(loaded);
   }
 
   /**

@@ -115,13 +115,22 @@ export class SnapshotStore {
     await writeSnapshotFile(this.#ports, this.#partOf(snapshot.id), snapshot, records);
   }
 
-  /** Durably renames a complete, fsynced snapshot to its final name. Throws DiskError. */
-  async keep(snapshot: StoredSnapshot): Promise<void> {
+  /** Durably gives the snapshot from `write` its final name. Throws DiskError. */
+  keep(snapshot: StoredSnapshot): Promise<void> {
+    return this.#publish(this.#partOf(snapshot.id), snapshot);
+  }
+
+  /** Durably gives the snapshot from `receive` its final name. Throws DiskError. */
+  keepFetched(snapshot: StoredSnapshot): Promise<void> {
+    return this.#publish(this.#fetchedPath, snapshot);
+  }
+
+  async #publish(partPath: string, snapshot: StoredSnapshot): Promise<void> {
     const { disk } = this.#ports;
     const { id } = snapshot;
     // The contents are already fsynced, so a power loss cannot leave the final name on a partial
     // file.
-    await disk.rename(this.#partOf(id), this.#pathOf(id));
+    await disk.rename(partPath, this.#pathOf(id));
     await disk.syncDir(this.#directory);
     this.#all = [...this.#all.filter(({ endOffset }) => endOffset < id.endOffset), id];
     this.#newest = snapshot;
@@ -214,9 +223,8 @@ export class SnapshotStore {
     const transfer = this.#transferCount;
     return this.#transfers.run(async () => {
       if (transfer !== this.#transferCount) return null;
-      const path = this.#partOf(id);
       const options = { create: true, truncate: position === 0 };
-      const file = await this.#ports.disk.open(path, options);
+      const file = await this.#ports.disk.open(this.#fetchedPath, options);
       try {
         await file.writev([bytes], position);
         if (isLast) await file.datasync();
@@ -232,7 +240,7 @@ export class SnapshotStore {
 
   async #check(id: SnapshotId): Promise<ChunkResult> {
     try {
-      const head = await readSnapshotFile(this.#ports, this.#partOf(id), id, ignore);
+      const head = await readSnapshotFile(this.#ports, this.#fetchedPath, id, ignore);
       return { kind: "snapshotLoaded", id, head };
     } catch (error) {
       if (!(error instanceof SnapshotError)) throw error;
@@ -250,6 +258,11 @@ export class SnapshotStore {
 
   #pathOf(id: SnapshotId): string {
     return `${this.#directory}/${snapshotFileName(id)}`;
+  }
+
+  /** All transfers use one file, so that abandoned ones cannot fill the disk. */
+  get #fetchedPath(): string {
+    return `${this.#directory}/fetched${SNAPSHOT_SUFFIX}${PART_SUFFIX}`;
   }
 
   #partOf(id: SnapshotId): string {
