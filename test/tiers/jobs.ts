@@ -58,6 +58,7 @@ const ROTATING_TESTS = {
       "sim/deposed-coordinator",
       "sim/deposed-leader",
       "sim/determinism",
+      "sim/diverged-voters",
       "sim/elections",
       "sim/full-disk",
       "sim/large-requests",

@@ -112,6 +112,36 @@ describe("a node that has lost metadata files", { timeout: 60_000 }, () => {
     });
   });
 
+  test("removes the segments below a missing one that a snapshot covers", async () => {
+    const random = new SeededRandom("hole");
+    const config = { "metadata.log.max.snapshot.interval.ms": "5000" };
+    const world = await threeNodes(random, { config });
+    await runScript(world, random, async () => {
+      const node = world.node(1);
+      const { durable } = node.disk;
+      const segments = () => [...durable.files()].filter(([path]) => SEGMENTS.test(path));
+      const snapshotAfter = async (name: string) => {
+        const topic = { name, partitionCount: 1, replicationFactor: 1, config: {} };
+        await new TopicAdmin(world, name).create(topic, 0);
+        await world.sleep(6_000);
+      };
+      await until(world, () => node.durableLog.snapshotEnd() > 0, "a snapshot to roll the log");
+      const [path, bytes] = segments()[0]!;
+      const copy = Buffer.from(bytes);
+      for (const name of ["a", "b", "c"]) await snapshotAfter(name);
+
+      // As if the power loss had undone the deletion of the first segment, but not of the second.
+      node.powerOff();
+      expect(durable.contentOf(path)).toBeNull();
+      durable.openNow(path, { create: true }).writeNow([copy], 0);
+      await node.start();
+      expect(await node.disk.process().list(node.durableLog.directory)).not.toContain(
+        offsetFileName(0, ".log"),
+      );
+      await until(world, isInSync, "the cluster to recover");
+    });
+  });
+
   test.each([
     ["a broker", 2, /quorum-formation|__cluster_metadata-0\/(?!quorum-state)/],
     ["the only voter, and has its log", 1, /quorum-formation|__cluster_metadata-0\/recovery-point/],

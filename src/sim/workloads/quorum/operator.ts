@@ -88,7 +88,7 @@ export class Operator {
     const missing = controllers.find(
       (node) => node.isRunning && !this.#isVoter(node) && !this.#retired.has(node),
     );
-    if (missing !== undefined && !joinsAutomatically(missing)) await this.#add(missing);
+    if (missing !== undefined && !joinsAutomatically(missing)) await this.add(missing);
   }
 
   #shouldRemove({ nodeId, directoryId }: ReplicaKey): boolean {
@@ -110,7 +110,8 @@ export class Operator {
     if (errorCode === 0) this.#openRemovals.pop();
   }
 
-  async #add({ id, directoryId, machine }: ClusterNode): Promise<void> {
+  /** Tries once to make the controller a voter. Throws ConnectionLostError. */
+  async add({ id, directoryId, machine }: ClusterNode): Promise<void> {
     if (directoryId === null) return;
     await this.#client.request(await this.#client.any(), APIS.addRaftVoter, {
       version: 1,
