@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import { becomeFollower } from "./follower.ts";
 import { becomeLeader } from "./leader.ts";
 import type { EndQuorumEpoch, VoteResponse, VoteRequest } from "./messages.ts";
-import type { Candidate, Prospective } from "./roles.ts";
+import type { Candidate, Prospective, Role } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import { isSameReplica, type ReplicaKey, replicaKeyString } from "./voters.ts";
 
@@ -91,7 +91,11 @@ export function onVoteRequest(state: RaftState, from: ReplicaKey, request: VoteR
     state.vote(from);
     becomeUnattached(state);
   }
-  if (isForSelf && blocksElection(state, from, request)) state.isBlockingElection = true;
+  if (isForSelf && blocksElection(state, from, request)) {
+    state.isBlockingElection = true;
+    // The voters keep directing an observer to a leader that is silent, so it is rarely unattached.
+    if (state.role.kind === "follower") becomeProspective(state, state.role.leaderId);
+  }
   const { epoch, currentLeaderId: leaderId } = state;
   state.send(from.nodeId, { kind: "voteResponse", epoch, leaderId, isPreVote, isGranted });
 }
@@ -102,12 +106,14 @@ function isGrantable(state: RaftState, candidate: ReplicaKey, request: VoteReque
     request.lastEpoch > log.lastEpoch ||
     (request.lastEpoch === log.lastEpoch && request.endOffset >= log.endOffset);
   if (!isUpToDate) return false;
-  if (request.isPreVote) {
-    // Reject pre-votes while in contact with a leader, so that one isolated node cannot disrupt the
-    // quorum.
-    return role.kind !== "leader" && !(role.kind === "follower" && role.hasFetchedFromLeader);
-  }
+  // Reject pre-votes while in contact with a leader, so that one isolated node cannot disrupt the
+  // quorum.
+  if (request.isPreVote) return !hasLeaderContact(role);
   return state.leaderId === null && (voted === null || isSameReplica(voted, candidate));
+}
+
+function hasLeaderContact(role: Role): boolean {
+  return role.kind === "leader" || (role.kind === "follower" && role.hasFetchedFromLeader);
 }
 
 /**
@@ -120,7 +126,7 @@ function isGrantable(state: RaftState, candidate: ReplicaKey, request: VoteReque
  */
 function blocksElection(state: RaftState, candidate: ReplicaKey, request: VoteRequest): boolean {
   const { log, role, voters } = state;
-  if (state.isElectable || role.kind !== "unattached" || !voters.has(candidate)) return false;
+  if (state.isElectable || hasLeaderContact(role) || !voters.has(candidate)) return false;
   // A candidate whose log is a prefix of this one has only missed this node's removal.
   const hasDiverged = request.endOffset > log.endOffsetFor(request.lastEpoch).endOffset;
   return request.lastEpoch < log.lastEpoch && hasDiverged;
