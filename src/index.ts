@@ -49,6 +49,7 @@ export type {
   SavedTrial,
   Finding,
   Warning,
+  Assumption,
   Trace,
   TraceStep,
   Quote,

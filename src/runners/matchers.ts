@@ -1,5 +1,6 @@
 import type { AuditOptions } from "../harness/checks/types.ts";
 import type { AuditReport } from "../harness/report/types.ts";
+import { describeAssumptions, KAFKA_PROFILE } from "../harness/report/assumptions.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion on a value of type `Received`. */
@@ -7,6 +8,7 @@ export interface HoldfastMatchers<Received> {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
+   * A pass prints what it has assumed, once for each test file.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    */
@@ -38,6 +40,9 @@ interface Auditable {
   audit(options?: AuditOptions): Promise<AuditReport>;
 }
 
+/** The codes of the assumptions that have been printed. Vitest and Jest load this module again for each test file. */
+const printedCodes = new Set<string>();
+
 /** The matcher for Vitest and Jest. Register it with `expect.extend({ toHaveNoDataLoss })`. */
 export function toHaveNoDataLoss(
   this: { readonly isNot?: boolean | undefined },
@@ -62,11 +67,20 @@ export function toHaveNoDataLoss(
 }
 
 function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
+  if (!isNegated && report.ok) printAssumptions(report);
   if (!isNegated) return { pass: report.ok, message: () => formatSummary(report) };
   return {
     pass: report.verdict !== "failed",
     message: () => `Expected the audit to find an error.\n\n${formatSummary(report)}`,
   };
+}
+
+/** A runner shows no message of a matcher that passes. Jest would add a stack trace to the output of `console`. */
+function printAssumptions({ assumptions }: AuditReport): void {
+  const unprinted = assumptions.filter(({ code }) => !printedCodes.has(code));
+  for (const { code } of unprinted) printedCodes.add(code);
+  for (const line of describeAssumptions(unprinted, KAFKA_PROFILE.option))
+    process.stderr.write(`holdfast: ${line}\n`);
 }
 
 function isAuditable(value: unknown): value is Auditable {

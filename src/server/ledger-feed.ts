@@ -7,13 +7,14 @@ import type {
 } from "../intercept/ledger/metadata-changes.ts";
 import { RECOVERING } from "./controller/leader-election.ts";
 import {
+  type ConfigImage,
   EMPTY_IMAGE,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
   topicOverrides,
 } from "./metadata/image.ts";
-import { toLogConfig, type TopicConfig, type TopicConfigs } from "./metadata/topic-configs.ts";
+import { toLogConfig, type TopicConfigEntry, type TopicConfigs } from "./metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../protocol/topic-names.ts";
 
 /** Returns the ledger's feed of the changes between the images that `currentImage` returns. */
@@ -52,7 +53,7 @@ function metadataChangeOf(
     const partitions = topic.partitions
       .filter((partition, index) => partition !== before?.partitions[index])
       .map(changedPartitionOf);
-    topics.push({ topicId, name, config: durabilityOf(configs.effective(overrides)), partitions });
+    topics.push({ topicId, name, config: durabilityOf(configs, overrides), partitions });
   }
   const deletedTopicIds = [...previous.topicsById.keys()].filter((id) => !image.topicsById.has(id));
   const isFull = previous === EMPTY_IMAGE;
@@ -72,7 +73,8 @@ function changedPartitionOf(image: PartitionImage): ChangedPartition {
   };
 }
 
-function durabilityOf(config: TopicConfig): TopicDurability {
+function durabilityOf(configs: TopicConfigs, overrides: ConfigImage): TopicDurability {
+  const config = configs.effective(overrides);
   const { flushMessages, flushMs, cleanupPolicy } = toLogConfig(config);
   return {
     minInsyncReplicas: config["min.insync.replicas"],
@@ -80,5 +82,15 @@ function durabilityOf(config: TopicConfig): TopicDurability {
     flushMessages: flushMessages === Infinity ? null : flushMessages,
     flushMs: flushMs === Infinity ? null : flushMs,
     isCompacted: cleanupPolicy.compacts,
+    overridden: configs
+      .entries(overrides)
+      .filter(isOverridden)
+      .map(({ name }) => name),
   };
+}
+
+function isOverridden({ name, source }: TopicConfigEntry): boolean {
+  // A cluster-wide min ISR need not come from a client: the active controller publishes its static value there.
+  if (name === "min.insync.replicas") return source === "topic" || source === "dynamicBroker";
+  return name === "flush.messages" && source !== "staticBroker" && source !== "default";
 }

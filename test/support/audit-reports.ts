@@ -116,6 +116,7 @@ export function auditReport(changes: Partial<AuditReport> = {}): AuditReport {
     doubts,
     findings,
     warnings: [],
+    assumptions: [],
     target: { kind: "holdfast", name: "Holdfast" },
     profile: "durable",
     totals: {

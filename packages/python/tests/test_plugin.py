@@ -72,6 +72,17 @@ def test_a_block_can_neither_assert_nor_nest_before_its_faults(holdfast: Cluster
     holdfast.assert_no_data_loss()
 
 
+def test_a_pass_prints_its_assumptions(
+    holdfast: Cluster, capsys: pytest.CaptureFixture[str]
+) -> None:
+    produce()
+    holdfast.assert_no_data_loss()
+    assert capsys.readouterr().out == (
+        "holdfast: Assumed for orders: fsync of every write. "
+        """Kafka's default is none: try profile="kafka".\n"""
+    )
+
+
 def test_a_crash_that_would_kill_nothing_is_rejected(holdfast: Cluster) -> None:
     scenario = holdfast.scenario("application-crash")
     with pytest.raises(HoldfastError, match="holdfast run"), scenario:

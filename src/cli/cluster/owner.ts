@@ -1,7 +1,9 @@
 import { ClusterError } from "../../client/errors.ts";
+import type { CodedAssumption } from "../../harness/checks/types.ts";
 import type { NodeLogEntry } from "../../harness/control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../harness/control/api/types.ts";
 import { Supervisor } from "../../harness/control/client/supervisor.ts";
+import { describeAssumptions, KAFKA_PROFILE } from "../../harness/report/assumptions.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
 import { securityText } from "../common/security.ts";
@@ -37,7 +39,7 @@ export class ClusterOwner {
   async runDetached(spec: ClusterSpec): Promise<void> {
     await this.#start(spec);
     await this.#supervisor.request("detach");
-    this.#printStarted(`Stop the cluster with "${holdfastCommand()} cluster down".`);
+    this.#printStarted(spec, `Stop the cluster with "${holdfastCommand()} cluster down".`);
   }
 
   /**
@@ -52,6 +54,7 @@ export class ClusterOwner {
   ): Promise<void> {
     await this.#start(spec);
     this.#printStarted(
+      spec,
       'Type a command such as "status", "kill 2" or "help". Ctrl-C stops the cluster.',
     );
     if (stopsWithStdin) process.stdin.once("end", () => this.#stop());
@@ -85,7 +88,7 @@ export class ClusterOwner {
     void this.#supervisor.terminate();
   }
 
-  #printStarted(hint: string): void {
+  #printStarted(spec: ClusterSpec, hint: string): void {
     const { info } = this.#supervisor;
     const bootstrapServers = info.nodes.flatMap((node) => node.advertisedAddress ?? []).join(",");
     const warnings = [...this.#warnings];
@@ -111,6 +114,7 @@ export class ClusterOwner {
             ]),
         `Data and logs:     ${info.dataDir}`,
       ].join("\n"),
+      describeAssumptions(assumptionsOf(spec, info.nodes.length), KAFKA_PROFILE.flag).join("\n"),
       `The cluster is ready. ${hint}`,
     );
     const json = { event: "ready", bootstrapServers, ...info, warnings };
@@ -144,4 +148,17 @@ export class ClusterOwner {
     const json = { event: "state", node, state, reason };
     this.#prompt.interject(() => printResult({ json, text }, this.#isJson));
   }
+}
+
+/** Returns what a new cluster assumes for a topic without configs. */
+export function assumptionsOf(
+  { target, profile, config = {} }: ClusterSpec,
+  brokerCount: number,
+): CodedAssumption[] {
+  if (target === "kafka" || profile === "kafka") return [];
+  const codes: CodedAssumption["code"][] = [];
+  if (brokerCount >= 3 && !("min.insync.replicas" in config)) codes.push("min-isr");
+  if (!("log.flush.interval.messages" in config)) codes.push("fsync");
+  if (brokerCount > 1) codes.push("failover");
+  return codes.map((code) => ({ code, topics: [] }));
 }

@@ -1,6 +1,7 @@
 import { loadCodec } from "../../protocol/records/compression.ts";
 import { Decoder } from "../codecs/decoder.ts";
 import type { AuditSource } from "../timeline/source.ts";
+import { findAssumptions } from "./assumptions.ts";
 import { countUnresolved } from "./findings/abandoned.ts";
 import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
@@ -70,6 +71,7 @@ export async function runChecks(
       ...(run ? [...run.acceptance.warnings(findings), ...run.warnings] : []),
       ...findWarnings(evidence, results),
     ],
+    assumptions: findAssumptions(evidence),
     clients: clientUsesOf(evidence),
     target: source.target,
     profile: source.profile,

@@ -15,6 +15,7 @@ export function emptyReportOf(config: RunConfig): RunReport {
     findings: [],
     doubts: [],
     warnings: [],
+    assumptions: [],
     target,
     profile: config.situation.profile,
     totals: { clientIds: [], sent: 0, acknowledged: 0, stored: 0, delivered: 0 },

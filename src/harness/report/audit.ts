@@ -2,6 +2,7 @@ import { type AuditLimits, runChecks } from "../checks/audit.ts";
 import type { AuditOptions } from "../checks/types.ts";
 import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
+import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
 import { knownBugOf } from "./known-bugs.ts";
@@ -43,11 +44,13 @@ export async function auditCluster(
     const quotes = quotesByOwner.get(owner) ?? [];
     return quotes.length === 0 ? owner : { ...owner, quotes };
   };
+  const remedy = results.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.option;
   return {
     ...results,
     doubts: doubts.map(withQuotes),
     findings: findings.map(withQuotes),
     warnings,
+    assumptions: results.assumptions.map((each) => describeAssumption(each, remedy)),
   };
 }
 

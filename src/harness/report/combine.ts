@@ -5,11 +5,12 @@ import type { FaultCoverage } from "../checks/coverage.ts";
 import { type DependencyScope, withMissed } from "../checks/dependency-use.ts";
 import { distinctUses } from "../checks/evidence/clients.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
-import type { AuditTotals } from "../checks/types.ts";
+import { ASSUMPTION_CODES, type AuditTotals } from "../checks/types.ts";
 import { type Results, verdictOf } from "../checks/verdict.ts";
+import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
 import type { Shard } from "./reporter.ts";
 import { formatList } from "./text.ts";
-import type { AuditReport, Doubt, Warning } from "./types.ts";
+import type { Assumption, AuditReport, Doubt, Warning } from "./types.ts";
 import { describeWarning } from "./warnings.ts";
 
 /** The warning of every call with more than one job. */
@@ -36,6 +37,7 @@ export function combine(reports: readonly AuditReport[]): AuditReport {
     dependencies: combineDependencies(reports.flatMap(({ dependencies }) => dependencies ?? [])),
     findings: reports.flatMap(({ findings }) => findings).sort(compareFindings),
     warnings: combineWarnings(reports),
+    assumptions: combineAssumptions(reports.flatMap(({ assumptions }) => assumptions)),
     clients: distinctUses(reports.flatMap(({ clients = [] }) => clients)),
     target,
     profile,
@@ -113,6 +115,14 @@ function combineWarnings(reports: readonly AuditReport[]): Warning[] {
     const count = same.reduce((sum, each) => sum + (each.count ?? 0), 0);
     const fix = same.find((each) => each.fix !== undefined)?.fix ?? null;
     return describeWarning({ code: "redelivery", count, fix, ...names });
+  });
+}
+
+function combineAssumptions(all: readonly Assumption[]): Assumption[] {
+  return ASSUMPTION_CODES.flatMap((code) => {
+    const same = all.filter((each) => each.code === code);
+    const topics = namesIn(same, "topics").sort();
+    return same.length === 0 ? [] : describeAssumption({ code, topics }, KAFKA_PROFILE.flag);
   });
 }
 

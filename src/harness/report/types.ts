@@ -1,5 +1,11 @@
 import type { Cause, Fix } from "../checks/cause.ts";
-import type { AuditTotals, ClientUse, Timeline, Verdict } from "../checks/types.ts";
+import type {
+  AuditTotals,
+  ClientUse,
+  CodedAssumption,
+  Timeline,
+  Verdict,
+} from "../checks/types.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { FaultCoverage } from "../checks/coverage.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
@@ -32,6 +38,8 @@ export interface AuditReport {
   readonly findings: readonly Finding[];
   /** Whatever else is worth knowing. Warnings do not change the verdict. */
   readonly warnings: readonly Warning[];
+  /** The defaults of Holdfast on which the result rests. Empty with the `kafka` profile and on Apache Kafka. */
+  readonly assumptions: readonly Assumption[];
   /** The application's client libraries. */
   readonly clients?: readonly ClientUse[] | undefined;
   /** The brokers on which the application ran. */
@@ -151,6 +159,12 @@ export interface Warning {
   readonly fix?: Advice | undefined;
   /** For `redelivery`, the number of records. */
   readonly count?: number | undefined;
+}
+
+/** A default of Holdfast on which a result rests. A value that the user has set is no assumption. */
+export interface Assumption extends CodedAssumption {
+  /** What was assumed, what Kafka does, and how to test without it. */
+  readonly message: string;
 }
 
 /** One of several trials behind a report. It is a saved run, with a report of its own. */

@@ -1,6 +1,7 @@
 import { groupBy } from "../../base/group-by.ts";
 import { type AuditTotals, FINDING_KINDS, SEVERITIES, type Verdict } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
+import { describeAssumptions, KAFKA_PROFILE } from "./assumptions.ts";
 import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
@@ -58,13 +59,19 @@ export function conclusionOf(report: Report): Conclusion {
   const { verdict } = report;
   const notes = notesOf(report);
   const [breakdown] = breakdownsIn(report);
+  // Outside a run, the profile is a flag of another command.
+  const remedy = report.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.command;
   const common = { verdict, label: verdict, notes };
   if (verdict === "passed")
     return {
       ...common,
       headline:
         (report.run?.isLastFailed ? "(last failed steps only) " : "") + passingHeadline(report),
-      notes: [...notes, ...describeScope(report)],
+      notes: [
+        ...notes,
+        ...describeScope(report),
+        ...describeAssumptions(report.assumptions, remedy),
+      ],
     };
   if (verdict === "failed")
     return {

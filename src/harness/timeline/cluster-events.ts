@@ -11,6 +11,8 @@ export type ClusterEvent = ClusterFact & { readonly timeMs: number };
 export type ClusterFact =
   | ({ readonly kind: "cluster-start" } & Pick<AuditSource, "target" | "profile">)
   | { readonly kind: "node-add"; readonly nodeId: number }
+  /** A node starts with one of `AuditSource.userConfigs`. */
+  | { readonly kind: "user-config"; readonly config: string }
   /** A broker process has got its files, and is about to start. */
   | ({ readonly kind: "broker-start" } & ProcessId)
   /** The files of a process have been measured. A shorter file has been truncated. */
@@ -46,6 +48,7 @@ export interface LedgerProcess extends ProcessId, MeasuredSizes {
 /** A fold over the supervisor's events. The supervisor keeps one, and each reader of its file builds another. */
 export class ClusterState {
   readonly nodeIds: number[] = [];
+  readonly userConfigs = new Set<string>();
   hasEnded = false;
   readonly #endMs: number;
   readonly #processes = new Map<number, LedgerProcess>();
@@ -78,6 +81,7 @@ export class ClusterState {
       this.#processes.set(event.processId, this.#processAfter(event));
     else if (event.kind === "cluster-start") this.#start = event;
     else if (event.kind === "node-add") this.nodeIds.push(event.nodeId);
+    else if (event.kind === "user-config") this.userConfigs.add(event.config);
     else this.hasEnded = true;
   }
 

@@ -32,6 +32,8 @@ export interface TopicDurability {
   readonly flushMs: number | null;
   /** Whether `cleanup.policy` includes `compact`. */
   readonly isCompacted: boolean;
+  /** Those of `min.insync.replicas` and `flush.messages` that a client has set. The proxy does not record it. */
+  readonly overridden?: readonly string[];
 }
 
 /** The new state of a partition. */

@@ -13,6 +13,18 @@ test("passes for a report that has only warnings", () => {
   );
 });
 
+test("prints each assumption of a pass once", ({ onTestFinished }) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  for (const topic of ["orders", "invoices"])
+    expect(
+      auditReport({ assumptions: [{ code: "fsync", topics: [topic], message: "" }] }),
+    ).toHaveNoDataLoss();
+  expect(write).toHaveBeenCalledExactlyOnceWith(
+    `holdfast: Assumed for orders: fsync of every write. Kafka's default is none: try profile: "kafka".\n`,
+  );
+});
+
 test("fails at once for a report with an error, with the summary as its message", () => {
   const report = auditReport({ findings: [LOST] });
   expect(() => expect(report).toHaveNoDataLoss()).toThrow(formatSummary(report));

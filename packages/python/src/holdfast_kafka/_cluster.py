@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
@@ -140,6 +141,8 @@ class Cluster:
     ) -> None:
         """Asserts that an audit passes. An inconclusive audit does not.
 
+        A pass prints which defaults of Holdfast it has assumed.
+
         Args:
             guarantee: What the application promises. The default is at-least-once.
             fail_on: The kinds of finding to treat as errors.
@@ -169,6 +172,8 @@ class Cluster:
             raise HoldfastError("INVALID_ARGUMENT", output)
         if audit.returncode != 0:
             raise HoldfastError("INTERNAL", f"The audit exited with {audit.returncode}: {output}")
+        for assumed in re.findall(r"Assumed for .*?: try ", " ".join(output.split())):
+            print(f'holdfast: {assumed}profile="kafka".')
 
     def audit(
         self,

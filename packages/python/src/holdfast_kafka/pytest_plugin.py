@@ -17,6 +17,14 @@ def pytest_configure(config: pytest.Config) -> None:
     )
 
 
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Shows what the audits have assumed, because pytest hides the output of a test that passes."""
+    reports = terminalreporter.getreports("passed")
+    for line in dict.fromkeys(line for each in reports for line in each.capstdout.splitlines()):
+        if line.startswith("holdfast: Assumed "):
+            terminalreporter.write_line(line)
+
+
 @pytest.fixture
 def holdfast(request: pytest.FixtureRequest) -> Iterator[Cluster]:
     """A Kafka cluster for this test alone, configured by `@pytest.mark.holdfast(...)`.

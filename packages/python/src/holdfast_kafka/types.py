@@ -154,7 +154,14 @@ class Doubt(TypedDict):
     remedy: str
 
 
+class Assumption(TypedDict):
+    code: Literal["min-isr", "fsync", "failover"]
+    topics: list[str]
+    message: str
+
+
 class AuditReport(TypedDict):
     verdict: Literal["passed", "failed", "inconclusive"]
     findings: list[Finding]
     doubts: list[Doubt]
+    assumptions: list[Assumption]

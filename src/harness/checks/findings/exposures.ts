@@ -7,7 +7,7 @@ import type { Fix } from "../cause.ts";
 import { groupBy } from "../../../base/group-by.ts";
 
 /** A producer, and the configuration of its topic while it produced. */
-interface Usage extends ProducerActivity {
+export interface Usage extends ProducerActivity {
   readonly configs: readonly TopicDurability[];
   readonly replicationFactor: number;
 }
@@ -33,7 +33,7 @@ const RULES = {
 
 /** Returns what could lose or duplicate records, whether or not it did in this run. */
 export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
-  const usages = evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
+  const usages = usagesOf(evidence);
   // The keys of an object literal are the ones that its type lists.
   const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
     const affected = usages.flatMap((usage) => {
@@ -47,6 +47,11 @@ export function findExposures(evidence: Evidence, areSinksUnique: boolean): Code
     });
   });
   return [...warnings, ...findRedelivery(evidence, areSinksUnique)];
+}
+
+/** Returns a usage for each producer of the application and each topic to which it has written. */
+export function usagesOf(evidence: Evidence): Usage[] {
+  return evidence.producers.all().flatMap((activity) => usageOf(evidence, activity));
 }
 
 function usageOf({ source, cluster }: Evidence, activity: ProducerActivity): Usage[] {

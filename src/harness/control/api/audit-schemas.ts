@@ -1,5 +1,5 @@
 import * as z from "zod";
-import { FINDING_KINDS, SEVERITIES, VERDICTS } from "../../checks/types.ts";
+import { ASSUMPTION_CODES, FINDING_KINDS, SEVERITIES, VERDICTS } from "../../checks/types.ts";
 import {
   type Advice,
   type AuditReport,
@@ -146,6 +146,9 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     .optional(),
   findings: z.array(finding),
   warnings: z.array(warning).describe("What else is worth knowing. It does not change the verdict"),
+  assumptions: z
+    .array(z.object({ code: z.enum(ASSUMPTION_CODES), topics: texts, message: z.string() }))
+    .describe("The defaults of Holdfast on which the result rests, and which Apache Kafka lacks"),
   target: z.object({ kind: z.enum(TARGET_KINDS), name: z.string() }),
   profile: z.enum(["durable", "kafka"]),
   totals: z.object({

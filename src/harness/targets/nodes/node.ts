@@ -198,6 +198,11 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   /** Returns the high watermarks of partitions that the node leads. It is for a node without `/metrics`. */
   highWatermarks?(ids: readonly NodeCallInput<"replica">[]): Promise<readonly PartitionOffset[]>;
 
+  /** The configs that the user has given to the cluster or to this node. */
+  get userConfig(): Config {
+    return this.settings.config;
+  }
+
   /** Throws INVALID_CONFIG if the node could not start after this change. */
   abstract validate(change: Partial<NodeSettings>): void;
 

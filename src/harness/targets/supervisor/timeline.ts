@@ -19,6 +19,8 @@ import type { SupervisedNode } from "../nodes/node.ts";
 const DEFAULT_MAX_BYTES = 4 * 1024 ** 3;
 /** How long a node may take to report the sizes of its files. After that it is treated like a paused one. */
 const SIZES_TIMEOUT_MS = 2_000;
+/** The broker configs of which an audit must know who has set them. Others may hold secrets, and are not recorded. */
+const ASSUMED_KEYS = ["min.insync.replicas", "log.flush.interval.messages"];
 
 /** The location and the lifetime of a cluster's timeline. */
 export interface TimelineHost {
@@ -64,8 +66,12 @@ export class ClusterTimeline {
     return machineTimeMs() + this.#files.clockOffsetMs;
   }
 
-  /** Returns the ledger for a node's new process, or null if it writes none. */
+  /** Records a node's new process. Returns its ledger, or null if it writes none. */
   add(node: SupervisedNode): LedgerOptions | null {
+    for (const [key, value] of Object.entries(node.userConfig)) {
+      if (ASSUMED_KEYS.includes(key))
+        this.writer.append({ kind: "user-config", config: `${key}=${Number(value)}` });
+    }
     if (this.#maxBytes === null || !node.isBroker) return null;
     const ledger = this.writer.addProcess(node.id, this.#maxBytes);
     this.#running.set(node, { nodeId: node.id, processId: ledger.processId });

@@ -1,0 +1,55 @@
+// The words for the assumptions of a pass. The pytest and JUnit packages find each line by its first and last words.
+import type { CodedAssumption } from "../checks/types.ts";
+import { agree, formatList, list } from "./text.ts";
+import type { Assumption } from "./types.ts";
+
+/** How each entry point selects the profile that assumes nothing. */
+export const KAFKA_PROFILE = {
+  flag: "--profile kafka",
+  command: "cluster up --profile kafka",
+  option: 'profile: "kafka"',
+} as const;
+
+const CONFIGS = {
+  "min-isr": { ours: "min.insync.replicas=2", kafkas: "1" },
+  fsync: { ours: "fsync of every write", kafkas: "none" },
+} as const;
+const MAX_LISTED_TOPICS = 3;
+
+/**
+ * Returns at most two lines: one for the configs, and one for the failover. `remedy` is one of `KAFKA_PROFILE`. An
+ * assumption without topics is about the whole cluster.
+ */
+export function describeAssumptions(all: readonly CodedAssumption[], remedy: string): string[] {
+  const failovers = all
+    .filter(({ code }) => code === "failover")
+    .map(
+      ({ topics }) =>
+        `Assumed${forTopics(topics)}: Holdfast's safer failover. With acks=0 or 1, Kafka can lose records that survive here`,
+    );
+  return [...describeConfigs(all), ...failovers].map((text) => `${text}: try ${remedy}.`);
+}
+
+/** Puts one assumption into words. */
+export function describeAssumption(assumption: CodedAssumption, remedy: string): Assumption {
+  return { ...assumption, message: describeAssumptions([assumption], remedy).join(" ") };
+}
+
+function describeConfigs(all: readonly CodedAssumption[]): string[] {
+  const configs = all.flatMap(({ code, topics }) =>
+    code === "failover" ? [] : { where: forTopics(topics), ...CONFIGS[code] },
+  );
+  const [first] = configs;
+  if (first === undefined) return [];
+  const assumed = configs.every(({ where }) => where === first.where)
+    ? `${first.where}: ${configs.map(({ ours }) => ours).join(", ")}`
+    : configs.map(({ where, ours }) => `${where}: ${ours}`).join(";");
+  const defaults = list(configs.map(({ kafkas }) => kafkas));
+  return [
+    `Assumed${assumed}. Kafka's ${agree(configs.length, "default is", "defaults are")} ${defaults}`,
+  ];
+}
+
+function forTopics(topics: readonly string[]): string {
+  return topics.length === 0 ? "" : ` for ${formatList(topics, MAX_LISTED_TOPICS)}`;
+}
