@@ -10,5 +10,5 @@ if [ -z "${HOLDFAST_CONTROL_TOKEN-}" ]; then
 fi
 
 # As process 1, Node would not reap orphaned processes. With -s, tini also works under `docker run --init`.
-exec tini -s -- holdfast cluster up --data-dir /var/lib/kafka/data \
+exec tini -s -- holdfast cluster up --data-dir /var/lib/kafka/data --profile "${KAFKA_HOLDFAST_PROFILE:-durable}" \
   --host 0.0.0.0 --base-port 9092 --control-host 0.0.0.0 --control-port 9090 "$@"

@@ -5,6 +5,10 @@
 # Clients on the host connect to 127.0.0.1:9092, :9192 or :9292. Containers on the `holdfast` network connect to
 # node-1:19092, node-2:19092 or node-3:19092.
 #
+# The nodes fsync every write and have min.insync.replicas=2. For Apache Kafka's defaults and failure handling, put
+# KAFKA_HOLDFAST_PROFILE=kafka before the command. Each profile has its own volumes, because a cluster keeps the
+# min.insync.replicas of its first start.
+#
 # Add `--profile monitoring` before `up` to also start Prometheus (127.0.0.1:9090) and Grafana (127.0.0.1:3000).
 #
 # The controller port is PLAINTEXT, so any process that can reach it can pose as a node. It is therefore bound only on the
@@ -15,6 +19,7 @@ name: holdfast
 x-node: &node
   image: holdfast
   pull_policy: never
+  env_file: ${KAFKA_HOLDFAST_PROFILE:-durable}.env
   # A clean shutdown fsyncs every log, which can take longer than Docker's default of 10 seconds.
   stop_grace_period: 2m
 
@@ -27,14 +32,9 @@ x-config: &config
   KAFKA_INTER_BROKER_LISTENER_NAME: INSIDE
   # A node that has lost its volume rejoins the quorum as a voter automatically.
   KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE: "true"
-  # Keep three replicas, and reject acks=all writes unless at least two are in sync.
   KAFKA_DEFAULT_REPLICATION_FACTOR: 3
-  KAFKA_MIN_INSYNC_REPLICAS: 2
-  # Fsync before acknowledging. With Kafka's default, a power loss on all nodes can lose acknowledged records.
-  KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: 1
   # Uncomment to make `docker kill` simulate a power loss. By default it is a process crash.
   # KAFKA_HOLDFAST_DISK_PAGE_CACHE: process
-  KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS: 0
 
 services:
   node-1:
@@ -106,5 +106,8 @@ networks:
 
 volumes:
   node-1:
+    name: ${COMPOSE_PROJECT_NAME}_${KAFKA_HOLDFAST_PROFILE:-durable}-1
   node-2:
+    name: ${COMPOSE_PROJECT_NAME}_${KAFKA_HOLDFAST_PROFILE:-durable}-2
   node-3:
+    name: ${COMPOSE_PROJECT_NAME}_${KAFKA_HOLDFAST_PROFILE:-durable}-3

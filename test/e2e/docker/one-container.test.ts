@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from "vitest";
 import { type Cluster, connectCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, valuesOf } from "../../support/console-client.ts";
 import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
@@ -55,8 +55,8 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
     return (await docker("inspect", "--format", format, container)).trim();
   }
 
-  async function logs(): Promise<string> {
-    const { stdout, stderr } = await runProgram("docker", ["logs", container]);
+  async function logs(id = container): Promise<string> {
+    const { stdout, stderr } = await runProgram("docker", ["logs", id]);
     return stdout + stderr;
   }
 
@@ -115,5 +115,15 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
     expect(await readTopic(kafkaClient(...cluster.brokers), TOPIC)).toMatchObject([
       { value: "kept" },
     ]);
+  });
+
+  test("takes its profile from KAFKA_HOLDFAST_PROFILE", async () => {
+    const command = ["--env=KAFKA_HOLDFAST_PROFILE=kafka", "holdfast", "cluster", "--nodes=1"];
+    const other = (await docker("run", "--detach", ...command)).trim();
+    onTestFinished(async () => {
+      await docker("rm", "--force", "--volumes", other);
+    });
+    await until(async () => (await logs(other)).includes("Profile:"), "the cluster is ready");
+    expect(await logs(other)).toMatch(/^Profile: +kafka\b/m);
   });
 });

@@ -1,0 +1,62 @@
+import { readFileSync } from "node:fs";
+import { parseEnv } from "node:util";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { overridesOf, resolveOverrides } from "../../src/harness/targets/nodes/node-config.ts";
+import { resolveConfig } from "../../src/server/config/config.ts";
+import { configFromEnvironment } from "../../src/server/config/environment.ts";
+import { allKeys, type BrokerConfig } from "../../src/server/config/keys.ts";
+
+/** The configs that say where a node listens and stores its data. A container uses the host's page cache. */
+const PLACEMENT = /listener|\.(address|voters|cluster\.id|dirs?|page\.cache)$/;
+const NODE_IDS = [1, 2, 3];
+
+test.for(NODE_IDS)(
+  "KAFKA_HOLDFAST_PROFILE=kafka configures container %i like --profile kafka",
+  (id) => {
+    expect(behaviorOf(containerConfigOf(id, { KAFKA_HOLDFAST_PROFILE: "kafka" }))).toEqual(
+      behaviorOf(kafkaProfileConfigOf(id)),
+    );
+  },
+);
+
+test("a container has the durable configuration by default", () => {
+  expect(containerConfigOf(1, {})).toMatchObject({
+    "min.insync.replicas": 2,
+    "log.flush.interval.messages": { value: 1 },
+  });
+});
+
+function containerConfigOf(nodeId: number, variables: Record<string, string>): BrokerConfig {
+  const text = readFileSync("docker/compose.yaml", "utf8").replace(
+    /\$\{(\w+):-(\w+)\}/g,
+    (_, name: string, fallback: string) => variables[name] ?? fallback,
+  );
+  // The failsafe schema reads every value as a string.
+  const { services } = parse(text, { merge: true, schema: "failsafe" }) as {
+    services: Record<string, { env_file: string; environment: Record<string, string> }>;
+  };
+  const { env_file: file, environment } = services[`node-${nodeId}`]!;
+  const defaults = parseEnv(readFileSync(`docker/${file}`, "utf8"));
+  return resolveConfig(configFromEnvironment({ ...defaults, ...environment })).config;
+}
+
+function kafkaProfileConfigOf(nodeId: number): BrokerConfig {
+  const nodes = NODE_IDS.map((id) => ({
+    id,
+    roles: ["broker", "controller"] as const,
+    ports: { client: 9000 + id, controller: 9100 + id, admin: 9200 + id },
+    options: {},
+  }));
+  const placement = { clusterId: "5L6g3nShT-eMCtK--X86sw", dataDir: "/data", host: "127.0.0.1" };
+  const cluster = { ...placement, profile: "kafka", nodes, security: null } as const;
+  const settings = { config: {}, advertisedAddress: "127.0.0.1:9092" };
+  return resolveOverrides(nodeId, overridesOf(cluster, nodes[nodeId - 1]!, settings));
+}
+
+function behaviorOf(config: BrokerConfig): object {
+  const keys = new Set<string>([...allKeys()].map(([key]) => key));
+  return Object.fromEntries(
+    Object.entries(config).filter(([key]) => keys.has(key) && !PLACEMENT.test(key)),
+  );
+}
