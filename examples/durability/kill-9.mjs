@@ -1,7 +1,11 @@
-// Writes orders to the cluster of docker/compose.yaml, kills the partition's leader halfway, and reads
-// the orders back from the other two nodes.
+// Two producers write to one partition of the cluster in docker/compose.yaml, with acks=all and acks=1.
+// The partition's leader loses its link to the other nodes, and is then killed.
+//
+// Start the cluster with KAFKA_HOLDFAST_PROFILE=kafka. Otherwise an isolated leader stops acknowledging
+// after a few seconds, which Kafka's does not.
 import { execFileSync } from "node:child_process";
-import { clientOf, countOrders, writeOrders } from "./orders.mjs";
+import { setTimeout } from "node:timers/promises";
+import { clientOf, connectWriter, readOrders } from "./orders.mjs";
 
 const {
   COMPOSE_PROJECT_NAME = "holdfast",
@@ -11,28 +15,53 @@ const {
 const kafka = clientOf(KAFKA_BOOTSTRAP_SERVERS.split(","));
 // The brokers create the topic, with three replicas.
 const topic = `orders-${Date.now()}`;
+const acksAll = await connectWriter(kafka, topic, { acks: -1 });
+const acksOne = await connectWriter(kafka, topic, { acks: 1 });
 
-const acknowledged = [];
-let container;
-for await (const order of writeOrders(kafka, topic)) {
-  acknowledged.push(order);
-  if (acknowledged.length === 500) {
-    container = `${COMPOSE_PROJECT_NAME}-node-${await showLeader()}-1`;
-    console.log(`docker kill --signal KILL ${container}`);
-    execFileSync("docker", ["kill", "--signal", "KILL", container]);
-  }
+// acks=all writes last, so the followers have all of these orders.
+await acksOne.write(100);
+await acksAll.write(100);
+
+const { leader } = await describePartition();
+const container = `${COMPOSE_PROJECT_NAME}-node-${leader}-1`;
+// The nodes replicate over this network. Clients use another one, and still reach the leader.
+const network = `${COMPOSE_PROJECT_NAME}_controllers`;
+showProgress(`Node ${leader} is the leader.`);
+
+docker("network", "disconnect", network, container);
+const waitingForFollowers = acksAll.write(100);
+await acksOne.write(100);
+showProgress(`Node ${leader} is isolated.`);
+
+docker("kill", "--signal", "KILL", container);
+await waitingForFollowers; // kafkajs retries until there is a new leader.
+const { leader: successor } = await describePartition();
+showProgress(`Node ${leader} is killed, node ${successor} leads.`);
+await Promise.all([acksAll.disconnect(), acksOne.disconnect()]);
+
+// The old leader's disk does not help: to rejoin, it truncates the orders that its successor lacks.
+docker("network", "connect", "--alias", `controller-${leader}`, network, container);
+docker("start", container);
+while (!(await describePartition()).isr.includes(leader)) await setTimeout(500);
+console.log(`Node ${leader} is back in sync.\n`);
+
+const stored = await readOrders(kafka, topic);
+console.log(`acks=all:  ${acksAll.compareWith(stored)}`);
+console.log(`acks=1:    ${acksOne.compareWith(stored)}`);
+
+function docker(...args) {
+  execFileSync("docker", args);
 }
-await showLeader();
-console.log(await countOrders(kafka, topic, acknowledged));
-execFileSync("docker", ["start", container]);
 
-/** Prints the partition's leader and in-sync replicas, and returns the leader's node id. */
-async function showLeader() {
+function showProgress(event) {
+  const counts = `${acksAll.acknowledged.length} with acks=all, ${acksOne.acknowledged.length} with acks=1`;
+  console.log(`${event.padEnd(32)} Acknowledged: ${counts}`);
+}
+
+async function describePartition() {
   const admin = kafka.admin();
   await admin.connect();
   const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });
   await admin.disconnect();
-  const { leader, isr } = topics[0].partitions.find(({ partitionId }) => partitionId === 0);
-  console.log(`After ${acknowledged.length} writes: leader ${leader}, ISR [${isr.join(", ")}]`);
-  return leader;
+  return topics[0].partitions.find(({ partitionId }) => partitionId === 0);
 }

@@ -1,9 +1,8 @@
 // The writes and the count that kill-9.mjs and power-loss.mjs share. They use nothing but kafkajs.
+import { randomUUID } from "node:crypto";
 import kafkajs from "kafkajs";
 
 const { Kafka, logLevel, Partitioners } = kafkajs;
-
-const ORDER_COUNT = 1000;
 
 /** A client that keeps retrying while the cluster elects a leader. */
 export function clientOf(brokers) {
@@ -11,20 +10,30 @@ export function clientOf(brokers) {
   return new Kafka({ brokers, retry, logLevel: logLevel.NOTHING });
 }
 
-/** Writes orders to partition 0, one by one with acks=all, and yields each once it is acknowledged. */
-export async function* writeOrders(kafka, topic) {
+/** Connects a producer that writes orders to partition 0, one by one, and remembers the acknowledged ones. */
+export async function connectWriter(kafka, topic, { acks }) {
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
-  for (let number = 1; number <= ORDER_COUNT; number += 1) {
-    const value = `order-${number}`;
-    await producer.send({ topic, acks: -1, messages: [{ partition: 0, value }] });
-    yield value;
-  }
-  await producer.disconnect();
+  const acknowledged = [];
+  return {
+    acknowledged,
+    async write(count) {
+      for (let written = 0; written < count; written += 1) {
+        const value = `order-${randomUUID()}`;
+        await producer.send({ topic, acks, messages: [{ partition: 0, value }] });
+        acknowledged.push(value);
+      }
+    },
+    compareWith(stored) {
+      const found = acknowledged.filter((order) => stored.has(order)).length;
+      return `${acknowledged.length} acknowledged, ${found} read back, ${acknowledged.length - found} lost`;
+    },
+    disconnect: () => producer.disconnect(),
+  };
 }
 
-/** Reads partition 0 to its end, and returns a line that counts the acknowledged orders in it. */
-export async function countOrders(kafka, topic, acknowledged) {
+/** Reads partition 0 to its end, and returns the set of its values. */
+export async function readOrders(kafka, topic) {
   // A last record shows the consumer where to stop, even if all the others are gone.
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });
   await producer.connect();
@@ -43,7 +52,5 @@ export async function countOrders(kafka, topic, acknowledged) {
     consumer.run({ eachMessage }).catch(reject);
   });
   await consumer.disconnect();
-
-  const found = acknowledged.filter((order) => stored.has(order)).length;
-  return `${acknowledged.length} acknowledged, ${found} read back, ${acknowledged.length - found} lost`;
+  return stored;
 }

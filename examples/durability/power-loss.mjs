@@ -1,7 +1,7 @@
-// Writes the same orders to two clusters that differ in one config. All three nodes of each then lose
+// Writes 1,000 orders to two clusters that differ in one config. All three nodes of each then lose
 // power at once, which discards every write that was not fsynced.
 import { startCluster } from "holdfast-kafka";
-import { clientOf, countOrders, writeOrders } from "./orders.mjs";
+import { clientOf, connectWriter, readOrders } from "./orders.mjs";
 
 /** Kafka's default for `log.flush.interval.messages`, which leaves flushing to the operating system. */
 const NEVER = "9223372036854775807";
@@ -17,14 +17,15 @@ async function countAfterPowerLoss(flushInterval) {
   });
   try {
     const kafka = clientOf(cluster.brokers);
-    const acknowledged = [];
-    for await (const order of writeOrders(kafka, "orders")) acknowledged.push(order);
+    const writer = await connectWriter(kafka, "orders", { acks: -1 });
+    await writer.write(1000);
+    await writer.disconnect();
 
     await cluster.powerOff();
     await cluster.start();
     await cluster.waitUntilHealthy();
 
-    return await countOrders(kafka, "orders", acknowledged);
+    return writer.compareWith(await readOrders(kafka, "orders"));
   } finally {
     await cluster.close();
   }

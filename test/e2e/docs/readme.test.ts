@@ -13,8 +13,8 @@ import { follow } from "./follow.ts";
 
 const blocks = codeBlocksOf("README.md");
 const blocksIn = (name: string) => blocks.filter(({ language }) => language === name);
-const [start, fail, fix, kill, powerLoss] = blocksIn("sh");
-const [failOutput, fixOutput, killOutput, powerLossOutput] = blocksIn("text");
+const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
+const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
 /** Two default runs of a service, of which one waits for records that never arrive. */
@@ -38,7 +38,7 @@ afterAll(() => rm(checkout, { recursive: true, force: true }));
 
 test("the README has no other commands than those below", () => {
   const languages = blocks.map(({ language }) => language).join(" ");
-  expect(languages).toBe("sh js sh text sh text sh text sh text");
+  expect(languages).toBe("sh sh text sh text js sh text sh text");
   expect(otherCommands).toEqual([]);
 });
 
@@ -51,7 +51,7 @@ test("one command installs and passes npm test", async () => {
   expect(await follow([{ ...start!, text: testCommand! }], checkout)).toMatch(/Tests +\d+ passed/);
 });
 
-test.runIf(inject("dockerProblem") === "")("kafkajs survives kill -9 in Docker", async () => {
+test.runIf(inject("dockerProblem") === "")("kill -9 loses only acks=1 records", async () => {
   const ports = await freePorts(3);
   const name = `holdfast-readme-${ports[0]!}`;
   const file = join(checkout, "docker/compose.yaml");
@@ -60,17 +60,16 @@ test.runIf(inject("dockerProblem") === "")("kafkajs survives kill -9 in Docker",
     .replaceAll("name: holdfast", `name: ${name}`);
   await writeFile(file, compose);
   onTestFinished(async () => {
-    await outputOf("docker", ["compose", "-f", file, "down", "--volumes"]);
+    await follow([{ ...kill!, text: kill!.text.trimEnd().split("\n").at(-1)! }], checkout);
   });
   const output = await follow([kill!], checkout, {
     COMPOSE_PROJECT_NAME: name,
     KAFKA_BOOTSTRAP_SERVERS: ports.map((port) => `127.0.0.1:${port}`).join(),
   });
 
-  expectExcerpts(output.replaceAll(name, "holdfast"), killOutput!);
-  const counts = killOutput!.text.trimEnd().split("\n").at(-1);
-  expect(output.split("\n")).toContain(counts);
-  expect(new Set(output.match(/leader \d/g)).size).toBe(2);
+  // Every count is exact. Only the choice of leaders differs between runs.
+  const withoutNodeIds = (text: string) => text.replace(/node \d/gi, "node");
+  expect(withoutNodeIds(output)).toContain(withoutNodeIds(killOutput!.text));
 });
 
 test("a power loss leaves exactly the counts shown", async () => {
