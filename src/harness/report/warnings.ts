@@ -18,7 +18,7 @@ import { formatSignature } from "./accept.ts";
 /** The words for each warning. A code without them does not compile. */
 const WORDS: WordsByCode<CodedWarning, string> = {
   "acks-below-all": ({ acks }) =>
-    `With ${list(acks.map(acksConfig))}, Kafka can lose records when a leader fails before its followers have them, even if none was lost here.`,
+    `With ${list(acks.map(acksConfig))}, Kafka can lose unreplicated records when a leader fails, whether or not any were lost here.`,
   "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
   "single-replica": () =>
     "With replication factor 1, the loss of one disk loses all records of a partition.",
