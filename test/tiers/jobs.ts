@@ -61,6 +61,7 @@ const ROTATING_TESTS = {
       "sim/diverged-voters",
       "sim/elections",
       "sim/full-disk",
+      "sim/kafka-profile",
       "sim/large-requests",
       "sim/local-loss",
       "sim/log-crash",

@@ -136,9 +136,11 @@ function withoutLeader(state: State, { losesUnsynced, isIsolated }: LeaderLoss):
 }
 
 /**
- * Predicts the outcome when the leader resigns but stays up. This never causes an unclean election.
+ * Predicts the outcome when the leader resigns but stays up. Only with the kafka profile can this
+ * cause an unclean election.
  */
 function afterResignation(state: State): Expectation {
+  if (state.profile === "kafka") return withoutLeader(state, CLEAN_STOP);
   const config = { ...state.config, isUncleanElectionEnabled: false };
   return withoutLeader({ ...state, config }, CLEAN_STOP);
 }

@@ -31,9 +31,6 @@ function notesOf({ broker, profile, config, underReplicatedPartitions }: LiveTop
       "Kafka applies flush.ms only once per log.flush.scheduler.interval.ms, which by default is never.",
     broker === "kafka" &&
       "The outcome of a corrupted batch assumes that an operator restores it from another replica. Kafka does not repair it.",
-    broker === "kafka" &&
-      config.isUncleanElectionEnabled &&
-      "A full disk takes a Kafka broker's log directory offline, so it can also cause an unclean election.",
   ];
   return notes.filter((note) => note !== false);
 }

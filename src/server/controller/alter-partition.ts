@@ -145,7 +145,7 @@ function isResignation(
 
 /**
  * Returns the record that takes the partition from a resigning leader, or null if no other replica
- * with all committed records can lead.
+ * can be elected.
  */
 function resignationRecord(
   image: MetadataImage,

@@ -167,6 +167,9 @@ export function changePartition(
 /**
  * Computes the change that moves leadership to another replica with all committed records, and sets
  * the ISR to `isr`. If that is empty, an ELR member is elected. Returns null if there is no successor.
+ *
+ * With the kafka profile, the election is unclean if the topic allows that. Kafka takes a log
+ * directory offline on any I/O error, even a full disk, and replaces its leaders as after a crash.
  */
 export function handOverLeadership(
   image: MetadataImage,
@@ -174,7 +177,10 @@ export function handOverLeadership(
   rules: PartitionRules,
   { isr, lagging = [] }: Pick<PartitionImage, "isr"> & Pick<BrokerOverrides, "lagging">,
 ): PartitionChange | null {
-  const target = { isr, election: { kind: "clean" } } as const;
+  const target = {
+    isr,
+    election: { kind: rules.profile === "kafka" ? "online" : "clean" },
+  } as const;
   const overrides = { leaving: partition.leader, lagging };
   const change = changePartition(image, partition, rules, target, overrides);
   return change?.leader === undefined || change.leader === NO_LEADER ? null : change;

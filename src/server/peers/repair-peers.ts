@@ -6,9 +6,10 @@ import type { MissingBatchesRequest } from "../../replica/missing-batches.ts";
 import type { RepairPeers } from "../../replica/repairs.ts";
 import type { Profile } from "../config/profiles.ts";
 import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
-import { LOST_DIRECTORY, type PartitionImage } from "../metadata/image.ts";
+import { LOST_DIRECTORY, type MetadataImage, type PartitionImage } from "../metadata/image.ts";
 import { activeBrokers, findPartition } from "../metadata/image-queries.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
+import { canLeadIn } from "../controller/partition-change.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { NodePeers } from "./node-peers.ts";
 
@@ -60,6 +61,8 @@ export function repairPeersOf(
       const partition = findPartition(metadata.image, id);
       const { brokerEpoch } = lifecycle;
       if (partition?.leader !== nodeId || brokerEpoch === null) return false;
+      // The kafka profile could elect uncleanly, which Kafka does not do for a corrupt batch.
+      if (profile === "kafka" && !hasCleanSuccessor(metadata.image, partition)) return false;
       const request = resignation({ nodeId, brokerEpoch }, id, partition);
       try {
         const response = await metadata.submit(ALTER_PARTITION, request, RESIGN_TIMEOUT_MS);
@@ -83,6 +86,11 @@ export function repairPeersOf(
       }
     },
   };
+}
+
+function hasCleanSuccessor(image: MetadataImage, partition: PartitionImage): boolean {
+  const { leader, isr, eligibleLeaderReplicas } = partition;
+  return [...isr, ...eligibleLeaderReplicas].some(canLeadIn(image, partition, { leaving: leader }));
 }
 
 /**

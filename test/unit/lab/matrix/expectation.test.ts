@@ -81,6 +81,11 @@ describe("the kafka profile", () => {
       "no loss, writes stop",
       "loses records not fsynced",
     ],
+    [
+      "min-isr=1,flush=never,only-leader-in-sync,unclean-election/full-disk",
+      "no loss, writes stop",
+      "loses records dropped by an unclean election",
+    ],
   ])("has a worse outcome for %s", (name, durable, kafka) => {
     const [cell] = selectCells([name]);
     expect(cellText(cell!, "durable")).toMatch(durable);
