@@ -5,6 +5,7 @@ import { Activity } from "./activity.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
+import { Compaction } from "./compaction.ts";
 import { Consumers } from "./consumers.ts";
 import { Fetches } from "./fetches.ts";
 import type { IdentifiedBatch } from "./identity.ts";
@@ -39,6 +40,7 @@ export class Evidence {
   readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
   /** For a sampled history, the arrival of the first stored send of each leader epoch. */
   readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
+  readonly #compaction = new Compaction(this);
   readonly #sends: SendReader;
   #activity: Activity | undefined;
   #fetches: Fetches | undefined;
@@ -52,6 +54,7 @@ export class Evidence {
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
+    for (const identity of this.#compaction.findLost()) this.suspects.add(identity);
   }
 
   /** It takes a pass over the run's events, which an audit without findings never makes. */
@@ -88,8 +91,8 @@ export class Evidence {
     const log = this.logs.of(send);
     const offset = send.baseOffset + index;
     if (log === undefined || send.baseOffset < 0 || offset < log.retainedFrom()) return false;
+    if (log.isCompacted && log.isGap(offset)) return this.#compaction.isLost(log, offset, identity);
     const slot = log.slotAt(offset);
-    if (slot === "absent" && log.isCompacted && offset < log.endOffset) return false;
     return slot === "aborted" || this.isDisplaced(log, send, offset, identity);
   }
 

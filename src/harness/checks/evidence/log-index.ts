@@ -55,7 +55,7 @@ export class LogIndex {
   /** The log start offset. */
   readonly startOffset: number;
   readonly endOffset: number;
-  /** Whether the topic has ever been compacted, so that an absent record proves nothing. */
+  /** Whether the topic has ever been compacted, so that its log may have gaps. */
   readonly isCompacted: boolean;
   /** The identity of the record at `startOffset + index`, or 0 where there is none. */
   readonly identities: Float64Array;
@@ -79,8 +79,7 @@ export class LogIndex {
     this.identities = new Float64Array(length);
     this.#slots = new Uint8Array(length);
     for (const batch of log.batches()) this.#add(batch);
-    this.isCompacted =
-      compaction === "configured" || (compaction === "if-gaps" && this.#slots.includes(0));
+    this.isCompacted = compaction === "configured" || (compaction === "if-gaps" && this.hasGaps());
   }
 
   /** Whether the marker of another producer lies between a record and the end of its transaction. It reads the log again. */
@@ -106,6 +105,11 @@ export class LogIndex {
     this.#deletedEndOffset = Math.max(this.#deletedEndOffset, offset);
   }
 
+  /** Returns the highest offset that `noteDeletion` has been given so far. */
+  deletedEndOffset(): number {
+    return this.#deletedEndOffset;
+  }
+
   /** Returns the offset below which retention or DeleteRecords explains any missing record. */
   retainedFrom(): number {
     return Math.max(this.#log.logStartOffset, this.#deletedEndOffset);
@@ -114,6 +118,15 @@ export class LogIndex {
   /** Whether the log still has every record of the run that was committed to it and not lost. */
   isWhole(): boolean {
     return this.retainedFrom() === 0 && !this.isCompacted;
+  }
+
+  hasGaps(): boolean {
+    return this.#slots.includes(0);
+  }
+
+  /** Whether an offset lies within the log, but holds no record. */
+  isGap(offset: number): boolean {
+    return this.#slots[offset - this.startOffset] === 0;
   }
 
   slotAt(offset: number): Slot {
@@ -162,6 +175,18 @@ export class LogIndex {
       next = end;
     }
     return keys;
+  }
+
+  /** Reads the log again to find, for the hash of each key, the offset of its last record that is not aborted. */
+  readLastOffsetsByKey(): Map<number, number> {
+    const offsets = new Map<number, number>();
+    for (const { batch, transaction } of this.#log.batches()) {
+      if (isControl(batch) || transaction === "aborted") continue;
+      const records = identifyRecords(this.topic, batch);
+      for (const [index, delta] of records.offsetDeltas.entries())
+        offsets.set(records.keyHashAt(index), batchBaseOffset(batch) + delta);
+    }
+    return offsets;
   }
 
   #add({ batch, transaction }: FinalBatch): void {

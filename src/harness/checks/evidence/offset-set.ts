@@ -7,6 +7,11 @@ export class OffsetSet {
   #firsts: number[] = [];
   #lasts: number[] = [];
   #mergedCount = 0;
+  readonly #repeated: OffsetSet | undefined;
+
+  constructor({ tracksRepeats = false } = {}) {
+    this.#repeated = tracksRepeats ? new OffsetSet() : undefined;
+  }
 
   /** Adds the offsets from `first` to `last`, both included. */
   add(first: number, last = first): void {
@@ -49,6 +54,12 @@ export class OffsetSet {
     return parts;
   }
 
+  /** Returns the parts of `range` that were added more than once. It needs the option `tracksRepeats`. */
+  repeatedWithin(range: OffsetRange): OffsetRange[] {
+    this.#merge();
+    return this.#repeated?.within(range) ?? [];
+  }
+
   /** Returns the parts of `range` that are not in the set. */
   missingFrom(range: OffsetRange): OffsetRange[] {
     const gaps: OffsetRange[] = [];
@@ -69,7 +80,9 @@ export class OffsetSet {
     this.#firsts = [];
     this.#lasts = [];
     for (const [index, first] of firsts.entries()) {
-      if (first <= (this.#lasts.at(-1) ?? -Infinity) + 1) this.#lasts.pop();
+      const previousLast = this.#lasts.at(-1) ?? -Infinity;
+      this.#repeated?.add(first, previousLast);
+      if (first <= previousLast + 1) this.#lasts.pop();
       else this.#firsts.push(first);
       this.#lasts.push(lasts[index] ?? first);
     }

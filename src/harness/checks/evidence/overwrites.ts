@@ -1,3 +1,5 @@
+import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
+import type { OffsetRange } from "../types.ts";
 import type { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import type { LogIndex } from "./log-index.ts";
@@ -9,6 +11,8 @@ interface Writes {
   readonly epochs: Map<number, OffsetSet>;
   /** The max sequence number that each producer id and epoch has sent. */
   readonly sequences: Map<string, number>;
+  /** The offsets that were acknowledged to the application, without idempotent retries. */
+  readonly appended: OffsetSet;
 }
 
 /**
@@ -24,18 +28,29 @@ export class Overwrites {
   }
 
   read(log: LogIndex, send: Send, recordCount: number): void {
-    const { epochs, sequences } = getOrCreate(this.#writes, log, () => ({
+    const writes = getOrCreate(this.#writes, log, () => ({
       epochs: new Map<number, OffsetSet>(),
       sequences: new Map<string, number>(),
+      appended: new OffsetSet({ tracksRepeats: true }),
     }));
-    const isRetry = noteSequence(sequences, send);
+    const isRetry = noteSequence(writes.sequences, send);
     if (send.outcome !== "acknowledged") return;
+    if (!isRetry) noteAppend(writes, log, send, recordCount);
     const state = this.#cluster.stateAt(log, send.resultMs);
     const epoch = this.#cluster.startOfEpoch(log, state?.leaderEpoch ?? null);
     if (epoch?.leader !== send.nodeId || send.arrivalMs < epoch.timeMs) return;
     // An append shows where the log ended. An idempotent retry may get the offset of its original.
     const last = isRetry ? send.baseOffset + recordCount - 1 : Infinity;
-    getOrCreate(epochs, epoch.timeMs, () => new OffsetSet()).add(send.baseOffset, last);
+    getOrCreate(writes.epochs, epoch.timeMs, () => new OffsetSet()).add(send.baseOffset, last);
+  }
+
+  /** Returns the offsets within `range` that were acknowledged for two writes, of which the log has lost one. */
+  reusedWithin(log: LogIndex, range: OffsetRange): OffsetRange[] {
+    return this.#writes.get(log)?.appended.repeatedWithin(range) ?? [];
+  }
+
+  isReused(log: LogIndex, offset: number): boolean {
+    return this.reusedWithin(log, { first: offset, last: offset }).length > 0;
   }
 
   /** Returns the start of the first leader epoch after `timeMs` that lacked the record at `offset`. */
@@ -47,6 +62,15 @@ export class Overwrites {
     }
     return firstMs;
   }
+}
+
+function noteAppend({ appended }: Writes, log: LogIndex, send: Send, recordCount: number): void {
+  if (send.baseOffset < 0 || send.clientId === FEED_CLIENT_ID) return;
+  // A leader that was behind may use the offset of a deleted record again, which loses nothing.
+  appended.add(
+    Math.max(send.baseOffset, log.deletedEndOffset()),
+    send.baseOffset + recordCount - 1,
+  );
 }
 
 /** Notes the sequence number of a send, and returns whether its producer may have sent it before. */

@@ -90,6 +90,7 @@ describe("skipped", () => {
       "records that retention or compaction removed",
       (script) => {
         script.trim(8);
+        script.send(["8", "9"].map((key) => ({ key: Buffer.from(key), value: null })));
         script.compactAway(8, 9);
         script.commit(10);
       },

@@ -176,7 +176,8 @@ describe("an id in a stored record", () => {
 
   test("an output that only compaction has removed has arrived, but one never written has not", async () => {
     const script = new Script({ isCompacted: true });
-    script.send(["101", "102", "other", "104"]);
+    const key = Buffer.from("total");
+    script.send(["101", "102", "other", "104"].map((id) => ({ key, value: Buffer.from(id) })));
     script.compactAway(0, 1);
     const report = await script.audit(delivered([3], { sink }));
     expect(resultOf(report)).toEqual(["failed", "missing 103"]);

@@ -251,7 +251,7 @@ describe("lost", () => {
     const script = new Script({ isCompacted: true });
     script.send(["a", "b", "c"], { acks: 1 });
     script.elect(2, { keep: 1 });
-    script.send(["d"], { acks: 1 });
+    script.send([{ key: Buffer.from("a"), value: Buffer.from("new") }], { acks: 1 });
     script.compactAway(0);
     expect(await script.findings()).toEqual(["error lost orders-0 2 at 1-2"]);
   });

@@ -105,7 +105,7 @@ describe("a sampled history", () => {
     script.send(["a"]);
     script.send(["b"], { acks: 1 });
     remove(script);
-    script.send(["c"]);
+    script.send([{ key: Buffer.from("b"), value: Buffer.from("new") }]);
     script.sample = ({ topics }) => ({
       topics: topics.map((topic) => ({ ...topic, configs: [] })),
     });

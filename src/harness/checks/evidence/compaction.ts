@@ -1,0 +1,103 @@
+import type { AuditSource } from "../../timeline/source.ts";
+import { getOrCreate } from "./collections.ts";
+import type { IdentifiedBatch } from "./identity.ts";
+import type { LogIndex, LogIndexes } from "./log-index.ts";
+import type { Overwrites } from "./overwrites.ts";
+import { readSends, type Send } from "./sends.ts";
+import type { Transactions } from "./transactions.ts";
+
+/** The evidence of a complete pass over the ledger. */
+interface Facts {
+  readonly source: AuditSource;
+  readonly logs: LogIndexes;
+  readonly transactions: Transactions;
+  readonly overwrites: Overwrites;
+}
+
+/** For each key hash of a log, the offset of its last record. */
+interface LastOffsets {
+  /** Among the records of the final log. */
+  readonly stored: ReadonlyMap<number, number>;
+  /** Among those that it need not have: tombstones, and writes during the audit. Infinity is an unknown offset. */
+  readonly unseen: Map<number, number>;
+}
+
+/** Tells the acknowledged records that the log cleaner has removed from those that were lost before it ran. */
+export class Compaction {
+  readonly #facts: Facts;
+  readonly #lostOffsets = new Map<LogIndex, Map<number, Set<number>>>();
+
+  constructor(facts: Facts) {
+    this.#facts = facts;
+  }
+
+  /** Finds the lost records, and returns their identities. If a log has gaps, it reads the ledger twice. */
+  findLost(): number[] {
+    const { source, logs } = this.#facts;
+    const cleaned = logs.all.filter((log) => log.isCompacted && log.hasGaps());
+    // A missing event may be the tombstone that explains a gap.
+    if (cleaned.length === 0 || source.hasMissingEvents) return [];
+    const byLog = new Map<LogIndex, LastOffsets>(
+      cleaned.map((log) => [log, { stored: log.readLastOffsetsByKey(), unseen: new Map() }]),
+    );
+    const forEachSend = (visit: typeof noteUnseen): void =>
+      readSends(source, (send, records) => {
+        const log = logs.of(send);
+        const last = log && byLog.get(log);
+        if (log && last) visit(log, last, send, records);
+      });
+    forEachSend(noteUnseen);
+    forEachSend((...sent) => this.#check(...sent));
+    return [...this.#lostOffsets.values()].flatMap((byIdentity) => [...byIdentity.keys()]);
+  }
+
+  /** Whether `findLost` has found this record. */
+  isLost(log: LogIndex, offset: number, identity: number): boolean {
+    return this.#lostOffsets.get(log)?.get(identity)?.has(offset) === true;
+  }
+
+  #check(log: LogIndex, last: LastOffsets, send: Send, records: IdentifiedBatch): void {
+    if (!this.#isCommitted(send)) return;
+    for (const [index, identity] of records.identities.entries()) {
+      const offset = send.baseOffset + index;
+      if (!log.isGap(offset)) continue;
+      const keyHash = records.keyHashAt(index);
+      if (isSuperseded(last, keyHash, offset)) continue;
+      const [key, value] = records.fieldsAt(index);
+      // The cleaner drops the records without a key, which are from before the topic was compacted.
+      if (key === null) continue;
+      // It also drops a tombstone, after the older records of its key. The copy of the log may have read one of those
+      // just before, so that alone proves nothing.
+      const isUndone = last.stored.has(keyHash) && this.#facts.overwrites.isReused(log, offset);
+      if (value === null && !isUndone) continue;
+      const byIdentity = getOrCreate(this.#lostOffsets, log, () => new Map<number, Set<number>>());
+      getOrCreate(byIdentity, identity, () => new Set<number>()).add(offset);
+    }
+  }
+
+  /** The cleaner drops the records of an aborted transaction, whatever their keys. */
+  #isCommitted(send: Send): boolean {
+    if (send.baseOffset < 0) return false;
+    if (send.transactionalId === null) return true;
+    return this.#facts.transactions.commitTimeOf(send, send.arrivalMs, send.resultMs) !== null;
+  }
+}
+
+function isSuperseded({ stored, unseen }: LastOffsets, keyHash: number, offset: number): boolean {
+  return offset < Math.max(stored.get(keyHash) ?? -1, unseen.get(keyHash) ?? -1);
+}
+
+function noteUnseen(
+  log: LogIndex,
+  { unseen }: LastOffsets,
+  send: Send,
+  records: IdentifiedBatch,
+): void {
+  for (const index of records.identities.keys()) {
+    const offset = send.baseOffset < 0 ? Infinity : send.baseOffset + index;
+    if (offset < Infinity && !log.isGap(offset)) continue;
+    if (send.outcome !== "pending" && records.fieldsAt(index)[1] !== null) continue;
+    const keyHash = records.keyHashAt(index);
+    unseen.set(keyHash, Math.max(offset, unseen.get(keyHash) ?? -1));
+  }
+}

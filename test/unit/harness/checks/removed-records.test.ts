@@ -1,0 +1,83 @@
+import { describe, expect, test } from "vitest";
+import { Script } from "./support/script.ts";
+
+const record = (key: string | null, value: string | null) => ({
+  key: key === null ? null : Buffer.from(key),
+  value: value === null ? null : Buffer.from(value),
+});
+const [FIRST, SECOND, TOMBSTONE] = [record("a", "1"), record("a", "2"), record("a", null)];
+
+type Steps = (script: Script) => void;
+
+describe("a gap in a compacted log", () => {
+  test.each<[string, Steps]>([
+    ["no later record", () => {}],
+    [
+      "a later record only in another partition",
+      (script) => script.send([SECOND], { partition: 1 }),
+    ],
+    [
+      "a later record that was rejected",
+      (script) => script.send([SECOND], { result: "NOT_ENOUGH_REPLICAS" }),
+    ],
+    [
+      "later records that were aborted",
+      (script) => {
+        script.send([SECOND, TOMBSTONE], { isTransactional: true });
+        script.endTransaction("aborted");
+      },
+    ],
+  ])("is a loss if the key has %s", async (_name, steps) => {
+    const script = new Script({ isCompacted: true });
+    script.send([FIRST], { acks: 1 });
+    script.elect(2, { keep: 0 });
+    script.send([record("b", "1"), record("b", "2")]);
+    script.compactAway(0);
+    steps(script);
+    expect(await script.findings()).toEqual(["error lost orders-0 1 at 0"]);
+  });
+
+  test.each(["holdfast", "kafka"] as const)(
+    "is a loss if the later record is lost too, on %s",
+    async (target) => {
+      const script = Object.assign(new Script({ isCompacted: true }), { target });
+      script.send([FIRST, SECOND], { acks: 1 });
+      script.elect(2, { keep: 0 });
+      for (const value of "123") script.send([record("b", value)]);
+      script.compactAway(0, 1);
+      expect(await script.findings()).toEqual(["error lost orders-0 2 at 0-1"]);
+    },
+  );
+
+  test("is the loss of a tombstone if the key still has its value", async () => {
+    const script = new Script({ isCompacted: true });
+    script.send([FIRST, TOMBSTONE], { acks: 1 });
+    script.elect(2, { keep: 1 });
+    script.send([record("b", "1"), record("b", "2")]);
+    script.compactAway(1);
+    expect(await script.findings()).toEqual(["error lost orders-0 1 at 1"]);
+  });
+
+  const unanswered = { result: "no-response", isStored: true } as const;
+  test.each<[string, Steps, number[]]>([
+    ["a later record", (script) => script.send([SECOND]), [0]],
+    ["a later record without a response", (script) => script.send([SECOND], unanswered), [0]],
+    ["a write during the audit", (script) => script.send([SECOND], { result: "pending" }), [0]],
+    ["a removed tombstone", (script) => script.send([SECOND, TOMBSTONE]), [0, 1, 2]],
+    [
+      "a removed tombstone without a response",
+      (script) => script.send([TOMBSTONE], unanswered),
+      [0, 1],
+    ],
+    ["a tombstone that was removed during the copy", (script) => script.send([TOMBSTONE]), [1]],
+    ["the lack of a key", (script) => script.send([record(null, "1")]), [1]],
+    ["a missing event", (script) => script.incomplete.push("The ledger is full."), [0]],
+  ])("is explained by %s", async (_name, steps, removed) => {
+    const script = new Script({ isCompacted: true });
+    script.send([FIRST]);
+    steps(script);
+    script.send(["b"]);
+    script.compactAway(...removed);
+    expect(await script.findings()).toEqual([]);
+  });
+});
