@@ -6,6 +6,7 @@ import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { formatScreen } from "../../harness/report/layout.ts";
 import { summaryOf } from "../../harness/report/summary.ts";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { names } from "../../harness/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags } from "../common/flags.ts";
 import { hasColor, print, printResult, withProgress } from "../common/output.ts";
@@ -13,6 +14,7 @@ import { addLocationOptions, type ClusterLocation, connect } from "./discovery.t
 
 interface Options extends ClusterLocation {
   readonly from?: string;
+  readonly topic?: readonly string[];
   readonly failOn?: readonly FindingKind[];
   readonly guarantee?: readonly Guarantee[];
   readonly report?: string;
@@ -33,10 +35,15 @@ export function auditCommand(): Command {
     new Option(
       "--from <directory>",
       "Audit the evidence that a run has saved in this directory, without a cluster",
-    ).conflicts(["url", "dataDir"]),
+    ).conflicts(["url", "dataDir", "topic"]),
   );
   const { guarantee, failOn } = RUN_OPTIONS;
   return addFlags(command, { guarantee, failOn })
+    .option(
+      "--topic <names>",
+      "Audit only these topics, each of which must have a record; comma-separated or repeated",
+      names.parse,
+    )
     .option(
       "--report <directory>",
       "Write report.html, report.json, report.md and junit.xml to this directory",
@@ -46,7 +53,7 @@ export function auditCommand(): Command {
 }
 
 async function audit(options: Options): Promise<void> {
-  const given = { failOn: options.failOn, guarantee: options.guarantee };
+  const given = { topics: options.topic, failOn: options.failOn, guarantee: options.guarantee };
   const report =
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))

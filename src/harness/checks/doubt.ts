@@ -17,6 +17,10 @@ export type CodedDoubt =
       "no-fault-hit": { dependency?: MissedDependency };
       /** `hasFetched` is whether the consumers of a run have waited for records. */
       "no-traffic": { hasFetched: boolean };
+      /** `topics` are those of the option `topics` that have no checked record. It is empty without that option. */
+      "nothing-checked": { topics: readonly string[] };
+      /** The first offset that was acknowledged for two writes, and lies below the log start offset. */
+      "loss-removed": { topic: string; partition: number; offset: number };
       "ended-by-accepted": object;
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */

@@ -45,6 +45,11 @@ export const GUARANTEES = [
 
 /** The options of an audit. */
 export interface AuditOptions {
+  /**
+   * Audits only these topics, as a test on a shared cluster should. The audit is inconclusive unless it has checked a
+   * record of each. Default: all topics.
+   */
+  readonly topics?: readonly string[] | undefined;
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
   /** Default: `["at-least-once"]`. */

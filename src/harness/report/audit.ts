@@ -3,6 +3,7 @@ import type { AuditOptions } from "../checks/types.ts";
 import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
+import { filterTopics } from "../timeline/topic-filter.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
 import { knownBugOf } from "./known-bugs.ts";
@@ -12,10 +13,11 @@ import { traceFindings } from "./trace/traces.ts";
 
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */
 export async function auditCluster(
-  source: AuditSource,
+  whole: AuditSource,
   request: AuditOptions = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
+  const source = request.topics === undefined ? whole : filterTopics(whole, request.topics);
   const { evidence, arrivals, ...results } = await runChecks(source, request, limits);
   const originMs = results.timeline.startMs;
   const focuses = new Map<Finding | Doubt, Focus>();

@@ -74,6 +74,16 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
       ? "Supply input with --feed topic:NAME, and say with --expect where it must arrive."
       : "Check that the application uses this cluster's bootstrap servers, and audit after it has worked.",
   }),
+  "nothing-checked": ({ topics }) => ({
+    reason: `No record ${topics.length === 0 ? "" : `of ${topics.join(", ")} `}was checked: none was acknowledged or consumed in a topic that still exists.`,
+    remedy:
+      "Check the topic names and the errors of the producers, and audit before you delete the topics.",
+  }),
+  "loss-removed": ({ topic, partition, offset }) => ({
+    reason: `Partition ${topic}-${partition} acknowledged two writes at offset ${offset}, so it lost one. Retention or DeleteRecords has since removed the evidence.`,
+    remedy:
+      "To see which records were lost, audit before you delete records, or raise the topic's retention.",
+  }),
   "incomplete-evidence": ({ problem }) => ({
     reason: problem,
     remedy: "Remove that cause and try again: incomplete evidence cannot rule out data loss.",

@@ -22,7 +22,7 @@ process.on("disconnect", () => process.exit(0));
 process.once("message", (job) => void run(job as AuditMessage));
 
 async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
-  const copied = await copyLogs(job);
+  const copied = await copyLogs({ topics: request.topics, ...job });
   const timeline = new TimelineReader(job.timeline);
   const source = sourceOf(timeline, copied);
   const report = await auditCluster(source, request);

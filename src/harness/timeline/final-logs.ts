@@ -55,7 +55,9 @@ export async function copyUntilFinal(
   const deadlineMs = clock.nowMs() + job.timeoutMs;
   const copier = new Copier(job);
   let attempts = await nextRound(copier);
-  const wanted = new Set(attempts.map(keyOf));
+  const wanted = new Set(
+    attempts.filter(({ topic }) => job.topics?.includes(topic) ?? true).map(keyOf),
+  );
   const logs: FinalLog[] = [];
   const unreadable: string[] = [];
   for (;;) {

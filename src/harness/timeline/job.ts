@@ -16,6 +16,8 @@ export interface AuditJob {
   readonly timeline: TimelineRange;
   /** The brokers' own addresses, never those of the proxy. */
   readonly brokers: readonly BrokerAddress[];
+  /** The topics whose logs to copy. Default: all. */
+  readonly topics?: readonly string[] | undefined;
   /** An empty directory for the copies of the logs. */
   readonly copyDirectory: string;
   /** How long to wait for the partitions whose logs are not final yet. */

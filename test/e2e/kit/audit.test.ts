@@ -33,6 +33,9 @@ test("reports what a power loss took, but nothing while the leader is down", asy
     "Partition orders-0 was not audited: its leader, node 1, does not respond.",
   );
 
+  const ofOtherTopic = await cluster.audit({ topics: ["invoices"], timeoutMs: 0 });
+  expect(ofOtherTopic.doubts).toMatchObject([{ code: "nothing-checked" }]);
+
   // An audit that waits lets other operations run.
   const auditing = (await connectCluster(cluster.controlUrl)).audit(WAIT);
   await startNodes(cluster.nodes);

@@ -3,6 +3,7 @@ import type { AuditOptions, FindingKind } from "../types.ts";
 import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
 import { doubtOrder } from "./reordered.ts";
 import { stallsOf } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
@@ -47,7 +48,8 @@ export function findDoubts(
   const { source } = evidence;
   const { arrivals } = results;
   const doubts = [
-    ...doubtTraffic(evidence, run, arrivals),
+    ...(options.topics === undefined ? doubtTraffic(evidence, run, arrivals) : []),
+    ...doubtRemoved(evidence),
     // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
     ...(run === undefined ? doubtUnresolved(results.unresolvedCount) : []),
     ...source.incomplete.map((problem) => ({ code: "incomplete-evidence", problem }) as const),
@@ -64,7 +66,8 @@ export function findDoubts(
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),
     ...doubtCommits(options, results.uncheckedGroups),
   ];
-  if (run === undefined) return doubts;
+  // Any other doubt says more precisely why nothing was checked.
+  if (run === undefined) return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options);
   return [...withoutEffectsOfExit(doubts, run.deliveries), ...doubtAccepted(results.findings, run)];
 }
 
@@ -94,6 +97,35 @@ function doubtTraffic(
   return producers.sentCount === 0 && source.incomplete.length === 0
     ? [{ code: "no-traffic", hasFetched: false }]
     : [];
+}
+
+/** A pass needs a record that was checked, in each topic that the options name. */
+function doubtUnchecked(evidence: Evidence, { topics: named = [] }: AuditOptions): CodedDoubt[] {
+  const { logs, firstAcknowledgedOffsets, producers, consumers } = evidence;
+  // A proxy sees no acknowledgement under acks=0.
+  const unacknowledged = producers.all().filter(({ acks }) => acks.has(0));
+  const isUsed = (log: LogIndex): boolean =>
+    consumers.readersOf(log).length > 0 ||
+    unacknowledged.some(({ topicId }) => topicId === log.topicId);
+  const checked = logs.all.filter(
+    (log) => firstAcknowledgedOffsets.has(log) || (log.recordCount() > 0 && isUsed(log)),
+  );
+  const topics = named.filter((name) => checked.every(({ topic }) => topic !== name));
+  return checked.length > 0 && topics.length === 0 ? [] : [{ code: "nothing-checked", topics }];
+}
+
+/** This is no finding, because only the log could show which of the two records is lost, and that it has no copy. */
+function doubtRemoved({ logs, overwrites }: Evidence): CodedDoubt[] {
+  return logs.all.flatMap((log) => {
+    const [reused] = overwrites.reusedWithin(log, { first: 0, last: log.retainedFrom() - 1 });
+    if (reused === undefined) return [];
+    return {
+      code: "loss-removed",
+      topic: log.topic,
+      partition: log.partition,
+      offset: reused.first,
+    };
+  });
 }
 
 /** `observed` has the run's own doubts, which are more specific than these. */

@@ -139,6 +139,11 @@ const TABLE = {
     kind: "query",
     summary: "Report which records of the application were lost, duplicated, abandoned or skipped",
     input: input({
+      topics: z
+        .array(name)
+        .min(1)
+        .optional()
+        .describe("Audit only these topics, each of which must have a record; default all"),
       failOn: z
         .array(oneOf("kind of finding", FINDING_KINDS))
         .optional()

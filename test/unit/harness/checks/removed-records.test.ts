@@ -81,3 +81,29 @@ describe("a gap in a compacted log", () => {
     expect(await script.findings()).toEqual([]);
   });
 });
+
+describe("offsets below the log start offset", () => {
+  test.each<[string, Steps]>([
+    ["retention", (script) => script.trim(3)],
+    ["DeleteRecords", (script) => script.deleteRecords(3)],
+  ])("are a doubt if they were acknowledged twice before %s", async (_name, remove) => {
+    const script = new Script();
+    script.send(["a", "b", "c"], { acks: 1 });
+    script.elect(2, { keep: 1 });
+    script.send(["d", "e", "f"]);
+    remove(script);
+    const { verdict, doubts } = await script.audit();
+    expect([verdict, doubts[0]?.code]).toEqual(["inconclusive", "loss-removed"]);
+    expect(doubts[0]?.reason).toContain("orders-0 acknowledged two writes at offset 1");
+  });
+
+  test("are no doubt after an idempotent retry, or if their records were deleted first", async () => {
+    const script = new Script();
+    script.send(["a"], { sequence: 0 });
+    script.send(["a"], { sequence: 0, ackAt: 0 });
+    script.deleteRecords(1);
+    script.elect(2, { keep: 0, isUnclean: true });
+    script.send(["b", "c"]);
+    expect((await script.audit()).verdict).toBe("passed");
+  });
+});

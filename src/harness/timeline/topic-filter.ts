@@ -1,0 +1,42 @@
+import type { LedgerEvent, PartitionRef } from "./events.ts";
+import type { AuditSource } from "./source.ts";
+
+const NO_BATCH = Buffer.alloc(0);
+
+/** Returns the part of a source that concerns the named topics. Faults and transactions concern all topics. */
+export function filterTopics(source: AuditSource, names: readonly string[]): AuditSource {
+  const topics = source.topics.filter(({ name }) => names.includes(name));
+  const ids = new Set<string | null>(topics.map(({ topicId }) => topicId));
+  const isNamed = ({ topic, topicId }: PartitionRef) => ids.has(topicId) || names.includes(topic);
+  return {
+    ...source,
+    topics,
+    partitionStates: source.partitionStates.filter(isNamed),
+    finalLogs: source.finalLogs.filter(isNamed),
+    get incomplete() {
+      return source.incomplete;
+    },
+    get hasMissingEvents() {
+      return source.hasMissingEvents;
+    },
+    *events() {
+      for (const event of source.events()) yield* filterEvent(event, isNamed);
+    },
+  };
+}
+
+function filterEvent(event: LedgerEvent, isNamed: (ref: PartitionRef) => boolean): LedgerEvent[] {
+  if (!("partitions" in event) || event.kind === "produce-result") return [event];
+  if (event.kind === "produce") {
+    // Only the records are left out, because an error for another topic explains why a request was sent again.
+    const partitions = event.partitions.map((each) =>
+      isNamed(each) ? each : { ...each, batch: NO_BATCH },
+    );
+    return [{ ...event, partitions }];
+  }
+  const partitions = event.partitions.filter(isNamed);
+  // An empty assignment revokes the previous one.
+  if (partitions.length === 0 && event.kind !== "assignment") return [];
+  // Each element has kept its type.
+  return [{ ...event, partitions } as LedgerEvent];
+}
