@@ -57,7 +57,7 @@ def test_the_error_codes_and_profiles_agree_with_the_document(document: Schema) 
     ("name", "before", "after"),
     [
         ("power_off", '"/v1/power-off"', '"/v1/unplug"'),
-        ("create_topic", '"replicationFactor"', '"replicas"'),
+        ("create_topic", '"replicationFactor"', '"copies"'),
         ("create_topic", '"required": ["topic"]', '"required": ["topic", "owner"]'),
         ("scenario", '"lost-ack", ', ""),
         ("scenario", '"lost-ack"', '"lost-ack", "new-scenario"'),

@@ -39,6 +39,22 @@ def test_a_marker_alone_starts_a_cluster() -> None:
     assert cluster.schema_registry_url == os.environ["SCHEMA_REGISTRY_URL"]
 
 
+@pytest.mark.holdfast(nodes=3)
+def test_the_waits_follow_a_failover(holdfast: Cluster) -> None:
+    holdfast.create_topic("pair", replicas=[3, 1])
+    assert holdfast.wait_for_isr("pair", 0, size=2)["leader"] == 3
+    holdfast.kill(3)
+    assert holdfast.wait_for_leader_change("pair", 0, from_=3)["leader"] == 1
+    assert holdfast.wait_for_isr("pair", 0, size=1)["isr"] == [1]
+
+
+def test_an_audit_needs_a_record_of_each_named_topic(holdfast: Cluster) -> None:
+    produce()
+    assert holdfast.audit(topics=["orders"])["verdict"] == "passed"
+    with pytest.raises(AssertionError, match="No record of invoices"):
+        holdfast.assert_no_data_loss(topics=["invoices", "orders"])
+
+
 def test_a_scenario_without_traffic_fails(holdfast: Cluster) -> None:
     scenario = holdfast.scenario("lost-ack", timeout_ms=1)
     with pytest.raises(AssertionError, match="lost-ack met no request"), scenario:

@@ -20,6 +20,7 @@ from .types import (
     Guarantee,
     Node,
     NodeSelector,
+    Partition,
     RequestAction,
     ScenarioName,
     Status,
@@ -135,6 +136,7 @@ class Cluster:
     def assert_no_data_loss(
         self,
         *,
+        topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
         report: str | os.PathLike[str] | None = None,
@@ -144,6 +146,7 @@ class Cluster:
         A pass prints which defaults of Holdfast it has assumed.
 
         Args:
+            topics: Audit only these topics, each of which must have a record. The default is all.
             guarantee: What the application promises. The default is at-least-once.
             fail_on: The kinds of finding to treat as errors.
             report: A directory for report.html, report.json and junit.xml.
@@ -154,6 +157,7 @@ class Cluster:
         __tracebackhide__ = True
         self._reject_in_scenario("audit")
         command = engine_command("audit", f"--url={self.control_url}")
+        command += [f"--topic={each}" for each in _list_of(topics)]
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
         if report is not None:
@@ -178,6 +182,7 @@ class Cluster:
     def audit(
         self,
         *,
+        topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
         timeout_ms: int | None = None,
@@ -185,6 +190,7 @@ class Cluster:
         """Reports which records were lost, duplicated, abandoned or skipped."""
         report = self.call(
             "audit",
+            topics=_list_of(topics) or None,
             guarantee=_list_of(guarantee) or None,
             failOn=_list_of(fail_on) or None,
             timeoutMs=timeout_ms,
@@ -199,6 +205,25 @@ class Cluster:
         """Waits until all nodes run and every partition has a leader and a full ISR."""
         return cast(Status, self.call("wait-until-healthy", timeoutMs=timeout_ms))
 
+    def wait_for_isr(
+        self, topic: str, partition: int, *, size: int, timeout_ms: int | None = None
+    ) -> Partition:
+        """Waits until a partition's ISR has exactly `size` members."""
+        state = self.call(
+            "wait-for-isr", topic=topic, partition=partition, size=size, timeoutMs=timeout_ms
+        )
+        return cast(Partition, state)
+
+    def wait_for_leader_change(
+        self, topic: str, partition: int, *, from_: int, timeout_ms: int | None = None
+    ) -> Partition:
+        """Waits until the node with the id `from_` no longer leads a partition.
+
+        The result's "leader" is another node, or None if the partition is offline.
+        """
+        input = {"topic": topic, "partition": partition, "from": from_, "timeoutMs": timeout_ms}
+        return cast(Partition, self.call("wait-for-leader-change", **input))
+
     def find_node(self, node: NodeSelector, *, timeout_ms: int | None = None) -> Node:
         """Returns the node that a selector such as "leader:orders/0" names, once there is one."""
         return cast(Node, self.call("find-node", node=node, timeoutMs=timeout_ms))
@@ -209,14 +234,19 @@ class Cluster:
         *,
         partitions: int | None = None,
         replication_factor: int | None = None,
+        replicas: Sequence[int] | None = None,
         config: Mapping[str, ConfigValue] | None = None,
     ) -> None:
-        """Creates a topic, and waits until its partitions have leaders."""
+        """Creates a topic, and waits until its partitions have leaders.
+
+        `replicas` has the node ids of each partition's replicas. The first is the leader.
+        """
         self.call(
             "create-topic",
             topic=topic,
             partitions=partitions,
             replicationFactor=replication_factor,
+            replicas=None if replicas is None else list(replicas),
             config=None if config is None else dict(config),
         )
 

@@ -20,6 +20,16 @@ public final class AuditOptions {
   }
 
   /**
+   * Audits only these topics, as a test on a shared cluster should.
+   *
+   * @param topics the topics; the audit is inconclusive unless it has checked a record of each
+   * @return a changed copy
+   */
+  public AuditOptions withTopics(String... topics) {
+    return with("--topic", String.join(",", topics));
+  }
+
+  /**
    * Sets what the application promises.
    *
    * @param guarantees the promises; {@link Guarantee#AT_LEAST_ONCE} by default

@@ -57,6 +57,21 @@ public interface ClusterControl {
   }
 
   /**
+   * Creates a topic on the given brokers, and waits until its partitions have leaders.
+   *
+   * @param topic the topic's name
+   * @param partitions the number of partitions
+   * @param replicas the node ids of each partition's replicas; the first is the leader
+   * @param config topic configs, such as {@code min.insync.replicas}
+   */
+  default void createTopic(
+      String topic, int partitions, List<Integer> replicas, Map<String, ?> config) {
+    call(
+        "create-topic",
+        Map.of("topic", topic, "partitions", partitions, "replicas", replicas, "config", config));
+  }
+
+  /**
    * {@return a topic's partitions, with their leaders and in-sync replicas}
    *
    * @param topic the topic's name
@@ -82,6 +97,32 @@ public interface ClusterControl {
   /** Waits until all nodes run, and every partition has a leader and a full ISR. */
   default void waitUntilHealthy() {
     call("wait-until-healthy", Map.of());
+  }
+
+  /**
+   * Waits until a partition's ISR has exactly {@code size} members.
+   *
+   * @param topic the topic's name
+   * @param partition the partition's index
+   * @param size the number of in-sync replicas
+   * @return the partition's state
+   */
+  default Partition waitForIsr(String topic, int partition, int size) {
+    Map<String, ?> input = Map.of("topic", topic, "partition", partition, "size", size);
+    return Partition.of(call("wait-for-isr", input));
+  }
+
+  /**
+   * Waits until a node no longer leads a partition, which may then be offline.
+   *
+   * @param topic the topic's name
+   * @param partition the partition's index
+   * @param from the id of the old leader
+   * @return the partition's state
+   */
+  default Partition waitForLeaderChange(String topic, int partition, int from) {
+    Map<String, ?> input = Map.of("topic", topic, "partition", partition, "from", from);
+    return Partition.of(call("wait-for-leader-change", input));
   }
 
   /**

@@ -82,6 +82,8 @@ class HoldfastClusterTest {
 
     CLUSTER.assertNoDataLoss(AuditOptions.defaults().withReport(report));
     assertTrue(Files.exists(report.resolve("report.html")));
+    AuditOptions named = AuditOptions.defaults().withTopics("orders", "unused");
+    assertFails("No record of unused", () -> CLUSTER.assertNoDataLoss(named));
     AuditOptions exactlyOnce = AuditOptions.defaults().withGuarantees(Guarantee.EXACTLY_ONCE);
     assertFails("duplicated", () -> CLUSTER.assertNoDataLoss(exactlyOnce));
     assertEquals(
@@ -91,7 +93,11 @@ class HoldfastClusterTest {
   @Test
   void killingTheLeaderElectsAnother() {
     int leader = CLUSTER.findNode(leaderOf("orders", 0));
+    int follower = leader % 3 + 1;
+    CLUSTER.createTopic("pair", 1, List.of(leader, follower), Map.of());
     CLUSTER.kill(NodeSelector.node(leader));
+    assertEquals(follower, CLUSTER.waitForLeaderChange("pair", 0, leader).leader().orElseThrow());
+    assertEquals(List.of(follower), CLUSTER.waitForIsr("pair", 0, 1).isr());
     assertNotEquals(leader, CLUSTER.findNode(leaderOf("orders", 0)));
     CLUSTER.startNodes(NodeSelector.allNodes());
     CLUSTER.waitUntilHealthy();

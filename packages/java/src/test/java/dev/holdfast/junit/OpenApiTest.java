@@ -134,6 +134,7 @@ class OpenApiTest {
     Class<?> type = method.getParameterTypes()[index];
     if (type == int.class || type == long.class) return List.of(1);
     if (type == Duration.class) return List.of(Duration.ofSeconds(1));
+    if (type == List.class) return List.of(List.of(1, 2));
     if (type == Map.class) return List.of(Map.of("min.insync.replicas", 2));
     if (type == Executable.class) return List.<Executable>of(() -> {});
     if (type == NodeSelector[].class) {
