@@ -210,6 +210,8 @@ function describeLogs({ logs }: Evidence, { journey, tally, offset, id }: Subjec
 }
 
 function describeDisplaced(log: LogIndex, offset: number): string {
+  if (log.isCompacted && log.isGap(offset))
+    return `${nameOf(log)} does not have it, nor a later record with its key.`;
   const content = offset < log.endOffset ? "has another record at" : "ends before";
   return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
 }

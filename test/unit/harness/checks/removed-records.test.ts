@@ -35,6 +35,7 @@ describe("a gap in a compacted log", () => {
     script.compactAway(0);
     steps(script);
     expect(await script.findings()).toEqual(["error lost orders-0 1 at 0"]);
+    expect(JSON.stringify(await script.audit())).toContain("nor a later record with its key");
   });
 
   test.each(["holdfast", "kafka"] as const)(
