@@ -14,7 +14,7 @@ const ELR_FEATURE = "eligible.leader.replicas.version";
 export interface LiveTopic {
   /** Any broker without the config `holdfast.profile` counts as Kafka. */
   readonly broker: "holdfast" | "kafka";
-  readonly profile: "durable" | "kafka";
+  readonly profile: "native" | "kafka";
   readonly partitionCount: number;
   /** The partitions whose ISR lacks a replica now. */
   readonly underReplicatedPartitions: readonly number[];
@@ -48,7 +48,7 @@ export async function describeTopic(
   const profile = brokerConfigs?.get("holdfast.profile");
   return {
     broker: profile === undefined ? "kafka" : "holdfast",
-    profile: profile === "durable" ? "durable" : "kafka",
+    profile: profile === "native" ? "native" : "kafka",
     partitionCount: partitions.length,
     underReplicatedPartitions: partitions
       .filter(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length)

@@ -28,7 +28,7 @@ const GATE = "test/e2e/run/gate.test.ts";
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
 const QUICK_WORKLOADS = ["audit", "data", "groups", "node", "quorum", "transactions"];
 
-const PROFILES = ["durable", "kafka"];
+const PROFILES = ["native", "kafka"];
 
 /** The faults of the durability matrix that run on real processes. */
 const REAL_FAULTS = [

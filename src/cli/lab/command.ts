@@ -1,7 +1,6 @@
 import { Command, InvalidArgumentError, Option } from "commander";
-import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { PROFILES } from "../../server/config/profiles.ts";
 import { seedRange } from "../common/arguments.ts";
-import { flagOf } from "../common/flags.ts";
 import type { LabOptions } from "./lab.ts";
 
 /** Builds `holdfast lab`. `packageUrl` is the root of the installed package. */
@@ -17,7 +16,11 @@ export function labCommand(packageUrl: URL): Command {
       "Run only CONFIG/FAULT, CONFIG or FAULT, such as acks=all,min-isr=2,flush=never/power-loss-all; may be repeated",
       (name, names: readonly string[] | undefined) => [...(names ?? []), name],
     )
-    .addOption(flagOf(RUN_OPTIONS.profile))
+    .addOption(
+      new Option("--profile <name>", "With kafka: failover as in Apache Kafka")
+        .choices(PROFILES)
+        .default("native"),
+    )
     .option(
       "--seeds <range>",
       "Run seeds 1 to N, or FROM-TO (default: a few, and more until a possible loss occurs)",

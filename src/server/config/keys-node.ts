@@ -186,11 +186,11 @@ export const CONNECTION_KEYS = {
 
 export const HOLDFAST_KEYS = {
   "holdfast.profile": oneOf(
-    "durable",
+    "native",
     PROFILES,
     "With kafka, the node handles failures as Apache Kafka does, which is slower and can lose more records: for example, it " +
       "has no leader lease and detects a crashed broker only when its session expires. For testing applications that run on " +
-      "Kafka in production. It must be the same on every node.",
+      "Kafka in production. Neither value turns on fsync. It must be the same on every node.",
   ),
   "holdfast.admin.address": string(
     "127.0.0.1:9644",

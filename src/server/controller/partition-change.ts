@@ -367,7 +367,7 @@ export interface PartitionRules {
    * records (KIP-966).
    */
   readonly isElrEnabled: boolean;
-  /** Default: "durable". */
+  /** Default: "native". */
   readonly profile?: Profile;
 }
 

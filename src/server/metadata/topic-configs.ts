@@ -98,7 +98,7 @@ export class TopicConfigs {
 
   /** The node's `holdfast.profile`, which applies to all topics. */
   get profile(): Profile {
-    return this.#staticConfig("holdfast.profile") === "kafka" ? "kafka" : "durable";
+    return this.#staticConfig("holdfast.profile") === "kafka" ? "kafka" : "native";
   }
 
   /**

@@ -53,8 +53,8 @@ test(
 );
 
 test.for([
-  { disk: "full", profile: "durable", isReplaced: true },
-  { disk: "stalled", profile: "durable", isReplaced: true },
+  { disk: "full", profile: "native", isReplaced: true },
+  { disk: "stalled", profile: "native", isReplaced: true },
   { disk: "stalled", profile: "kafka", isReplaced: false },
 ])(
   "a broker is elected while its metadata disk is $disk ($profile profile, replaced: $isReplaced)",

@@ -153,7 +153,7 @@ test("the name of a job selects all of its checks, and the name of a check only 
   const selected = select(NIGHTLY_JOBS, ["lab", "field-relays"]);
   expect(selected).toHaveLength(2);
   expect(checksIn(selected).map(({ name }) => name)).toEqual([
-    "lab-durable",
+    "lab-native",
     "lab-kafka",
     "field-relays",
   ]);

@@ -1,5 +1,5 @@
 // The table of a run's options, in the sections of `holdfast run --help`. CONTRIBUTING.md says how to add one.
-import { PROFILES } from "../../../server/config/profiles.ts";
+import { CLUSTER_PROFILES } from "../../../server/config/profiles.ts";
 import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import type { Plan } from "../../faults/plan.ts";
 import { SCENARIO_SETS } from "../../faults/selection.ts";
@@ -358,9 +358,9 @@ export const TARGET_OPTIONS = {
 
 export const CLUSTER_OPTIONS = {
   profile: {
-    type: values.choiceOf("profile", PROFILES),
+    type: values.choiceOf("profile", CLUSTER_PROFILES),
     flag: "--profile <name>",
-    help: "With kafka: no fsync, and failover as in Apache Kafka",
+    help: "With kafka: no fsync, min ISR 1, and failover as in Apache Kafka",
     default: "durable" as const,
     save: save.asIs,
   },

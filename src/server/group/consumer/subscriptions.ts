@@ -12,7 +12,7 @@ import { bumpGroupEpoch, checkSubscribedTopics } from "./target-assignment.ts";
 export const MAX_GROUP_SUBSCRIPTIONS = 500_000;
 
 /** Min time between two resolutions of a regular expression while topics keep changing. */
-const MIN_REGEX_REFRESH_MS = { durable: 1_000, kafka: 10_000 } as const;
+const MIN_REGEX_REFRESH_MS = { native: 1_000, kafka: 10_000 } as const;
 
 const NO_SUBSCRIPTION = { topicNames: new Set<string>(), regex: "" };
 

@@ -86,7 +86,7 @@ const extendedOffsetValue = message(
 );
 
 /** Encodes a __consumer_offsets record. The key and the value each start with an int16 version. */
-export function encodeGroupRecord(record: GroupRecord, profile: Profile = "durable"): KeyValue {
+export function encodeGroupRecord(record: GroupRecord, profile: Profile = "native"): KeyValue {
   if (record.kind === "group") {
     return {
       key: encodeKey(GROUP_KEY_VERSION, groupMetadataKey, { group: record.groupId }),

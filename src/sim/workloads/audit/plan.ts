@@ -44,7 +44,7 @@ const SAFE_SEED = 0;
 export function auditPlanOf(seed: number, random: Random): AuditPlan {
   const isSafe = seed % 4 === 0;
   const mayLose = seed % 2 === 1;
-  const profile = pick(random, ["durable", "kafka"] as const);
+  const profile = pick(random, ["native", "kafka"] as const);
   // A coordinator that does not look for expired transactions leaves abandoned ones hanging.
   const abortsExpired = isSafe || randomBelow(random, 5) > 0;
   return {

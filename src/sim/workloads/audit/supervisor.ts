@@ -15,6 +15,7 @@ import { LedgerWriter } from "../../../intercept/ledger/files.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { LedgerHost } from "../../../intercept/ledger/host.ts";
 import type { FaultKind } from "../../../harness/faults/faults.ts";
+import { CLUSTER_PROFILE_OF, type Profile } from "../../../server/config/profiles.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";
 import type { StoredLog } from "./stored-log.ts";
@@ -50,9 +51,12 @@ export class SimSupervisor {
   #nowMs = 0;
 
   /** Supervises the nodes that start from now on. */
-  constructor(world: ClusterWorld, profile: AuditSource["profile"]) {
+  constructor(world: ClusterWorld, profile: Profile) {
     this.#world = world;
-    this.#timeline.open({ target: { kind: "holdfast", name: "Holdfast" }, profile });
+    this.#timeline.open({
+      target: { kind: "holdfast", name: "Holdfast" },
+      profile: CLUSTER_PROFILE_OF[profile],
+    });
     for (const { id } of world.nodes) this.#timeline.append({ kind: "node-add", nodeId: id });
     world.observer = {
       interceptionOf: (node) => ({

@@ -48,7 +48,7 @@ describe("reconciliation", () => {
   });
 
   test.each([
-    ["durable", partitionsOf(0), partitionsOf(1)],
+    ["native", partitionsOf(0), partitionsOf(1)],
     ["kafka", undefined, undefined],
   ] as const)(
     "repeats an unconfirmed assignment, except in the kafka profile (%s)",

@@ -47,7 +47,7 @@ export const OPTIONS: GroupCoordinatorOptions = {
   writeTimeoutMs: 5_000,
   consumer: {
     isEnabled: true,
-    profile: "durable",
+    profile: "native",
     assignors: ["uniform", "range"],
     maxSize: 2 ** 31 - 1,
     allowsUpgrade: true,

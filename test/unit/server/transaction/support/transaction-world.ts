@@ -39,7 +39,7 @@ import { MemoryLog } from "../../coordinator/support/memory-log.ts";
 
 export const OPTIONS: TransactionCoordinatorOptions = {
   maxTimeoutMs: 900_000,
-  profile: "durable",
+  profile: "native",
   timeoutScanIntervalMs: 10_000,
   expirationMs: 600_000,
   expirationScanIntervalMs: 100_000,
