@@ -144,6 +144,9 @@ describe("shapes", () => {
     await expect(startCluster({ nodes: 3, dataDir })).rejects.toThrow(
       "holds a cluster with the nodes 1, 2, but the nodes 1, 2, 3 were requested",
     );
+    await expect(startCluster({ profile: "kafka", dataDir })).rejects.toThrow(
+      "holds a cluster of the profile durable, but the profile kafka was requested",
+    );
 
     // Another process has taken one node's ports in the meantime.
     const squatter = createServer().listen(portOf(first.node(1).address), "127.0.0.1");

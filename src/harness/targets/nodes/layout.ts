@@ -54,11 +54,11 @@ export async function planCluster(
     readonly ports: PortReservations;
     readonly host: string;
   },
-  spec: ClusterSpec & Pick<ClusterLayout, "profile"> & Pick<Manifest, "target">,
+  spec: ClusterSpec & Pick<Manifest, "target" | "profile">,
 ): Promise<ClusterLayout> {
   const earlier = directory.readManifest();
   const shapes = shapesOf(spec.nodes ?? earlier?.nodes ?? DEFAULT_NODE_COUNT);
-  if (earlier !== null) checkIsSameCluster(directory, earlier, spec.target, shapes);
+  if (earlier !== null) checkIsSameCluster(directory, earlier, spec, shapes);
   const nodes: NodeLayout[] = [];
   for (const [index, { id, roles }] of shapes.entries()) {
     const reserving =
@@ -70,6 +70,7 @@ export async function planCluster(
   const clusterId = earlier?.clusterId ?? randomUuid(new SystemRandom());
   directory.writeManifest({
     target: spec.target,
+    profile: spec.profile,
     clusterId,
     nodes: nodes.map((node) => ({ id: node.id, roles: [...node.roles], port: node.ports.client })),
   });
@@ -86,14 +87,16 @@ export async function planCluster(
 function checkIsSameCluster(
   directory: DataDirectory,
   earlier: Manifest,
-  target: string,
+  requested: Pick<Manifest, "target" | "profile">,
   shapes: readonly NodeShape[],
 ): void {
-  if (earlier.target !== target) {
+  // The metadata log keeps the min ISR of the first profile, which would override that of another.
+  for (const key of ["target", "profile"] as const) {
+    if (earlier[key] === requested[key]) continue;
     throw new ClusterError(
       "START_FAILED",
-      `The data directory ${directory.path} holds a cluster of the target ${earlier.target}, ` +
-        `but the target ${target} was requested. Request the same target, or choose another directory.`,
+      `The data directory ${directory.path} holds a cluster of the ${key} ${earlier[key]}, ` +
+        `but the ${key} ${requested[key]} was requested. Request the same ${key}, or choose another directory.`,
     );
   }
   if (describe(earlier.nodes) !== describe(shapes)) {
