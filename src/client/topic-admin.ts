@@ -9,6 +9,7 @@ import { type Deadline, Pending } from "./wait.ts";
 const TIMEOUT_MS = 5_000;
 const TOPIC_RESOURCE = 2;
 const DYNAMIC_TOPIC_CONFIG = 1;
+const SET_CONFIG = 0;
 const HIGH_WATERMARK = -1;
 
 /** A topic to create. By default, it has the brokers' replication factor and configs. */
@@ -19,20 +20,60 @@ interface NewTopic {
   readonly configs?: readonly { readonly name: string; readonly value: string | null }[];
 }
 
-/** Creates a topic unless it exists, and resolves with its number of partitions. */
+interface TopicSize {
+  readonly partitionCount: number;
+  readonly replicationFactor: number;
+}
+
+/** Creates a topic unless it exists, and resolves with its number of partitions and of replicas. */
 export function ensureTopic(
   client: ClusterClient,
   deadline: Deadline,
   topic: NewTopic,
-): Promise<number> {
-  return deadline.until<number>(`topic ${topic.name}`, async () => {
+): Promise<TopicSize> {
+  return deadline.until<TopicSize>(`topic ${topic.name}`, async () => {
     const [found] = (await client.metadata([topic.name])).topics;
     const error = errorName(found?.errorCode ?? -1);
     if (error === "UNKNOWN_TOPIC_OR_PARTITION") await create(client, topic);
-    return isRetriable(error)
-      ? new Pending(`The metadata has ${error}.`)
-      : checked(found).partitions.length;
+    if (isRetriable(error)) return new Pending(`The metadata has ${error}.`);
+    const { partitions } = checked(found);
+    const replicationFactor = Math.min(
+      ...partitions.map(({ replicaNodes }) => replicaNodes.length),
+    );
+    return { partitionCount: partitions.length, replicationFactor };
   });
+}
+
+/**
+ * Overrides the configs that a topic inherits from the brokers, where they differ from `values`. A config that the
+ * topic sets itself stays. Resolves when all brokers have the values.
+ */
+export async function overrideInheritedConfigs(
+  client: ClusterClient,
+  deadline: Deadline,
+  topic: string,
+  values: Readonly<Record<string, string>>,
+): Promise<void> {
+  const resource = { resourceType: TOPIC_RESOURCE, resourceName: topic };
+  const request = { resources: [{ configurationKeys: Object.keys(values), ...resource }] };
+  for (const { send } of client.brokers) {
+    await deadline.until(`the configs of topic ${topic}`, async () => {
+      const [found] = (await send(APIS.describeConfigs, 1, request)).results;
+      const error = errorName(found?.errorCode ?? -1);
+      if (isRetriable(error)) return new Pending(`A broker returns ${error}.`);
+      const configs = checked(found)
+        .configs.filter(
+          ({ name, value, configSource }) =>
+            configSource !== DYNAMIC_TOPIC_CONFIG && value !== values[name],
+        )
+        .map(({ name }) => ({ name, value: values[name] ?? null, configOperation: SET_CONFIG }));
+      if (configs.length === 0) return null;
+      const change = { resources: [{ configs, ...resource }], validateOnly: false };
+      const [result] = (await send(APIS.incrementalAlterConfigs, 1, change)).responses;
+      if (!isRetriable(errorName(result?.errorCode ?? -1))) checked(result);
+      return new Pending("A broker has not applied them yet.");
+    });
+  }
 }
 
 /** Moves the log start offset of a partition to its high watermark. */

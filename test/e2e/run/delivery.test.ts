@@ -2,6 +2,7 @@ import { CompressionTypes } from "kafkajs";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { groupLag } from "../../../src/client/group-lag.ts";
+import { describeTopic } from "../../../src/client/live-topic.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import type { DeliveryOptions } from "../../../src/harness/application/delivery/spec.ts";
 import type { DeliveryTracker } from "../../../src/harness/application/delivery/tracker.ts";
@@ -13,7 +14,9 @@ import { finish, trackerOf } from "../../unit/harness/application/delivery/suppo
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  // These are unsafe, as Kafka's defaults are.
+  const config = { "min.insync.replicas": 1, "log.flush.interval.messages": 1_000_000 };
+  cluster = await startCluster({ nodes: 3, config });
 });
 
 afterAll(() => cluster.close());
@@ -40,6 +43,22 @@ async function transactionalProducer(transactionalId: string) {
   onTestFinished(() => producer.disconnect());
   return producer;
 }
+
+test.for([
+  ["new", null, 2],
+  ["declared", {}, 2],
+  ["two-replicas", { replicationFactor: 2 }, 1],
+  ["configured", { config: { "min.insync.replicas": 1 } }, 1],
+] as const)(
+  "a feed makes its topic as durable as the topic allows: %s",
+  async ([topic, options, minIsr]) => {
+    if (options !== null) await cluster.createTopic(topic, options);
+    await prepare({ feed: `topic:${topic}`, expect: ["topic:unused"] });
+    const client = connect("test");
+    const { config } = await client.withAnyBroker((send) => describeTopic(send, topic, null));
+    expect(config).toMatchObject({ minInsyncReplicas: minIsr, flushMessages: 1 });
+  },
+);
 
 test("a topic sink and a group's lag count committed records only", async () => {
   const topic = "invoices";

@@ -2,7 +2,12 @@ import { must } from "../../../../base/assert.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
 import { PartitionProducer } from "../../../../client/producer.ts";
-import { deleteRecords, ensureTopic, recreateTopic } from "../../../../client/topic-admin.ts";
+import {
+  deleteRecords,
+  ensureTopic,
+  overrideInheritedConfigs,
+  recreateTopic,
+} from "../../../../client/topic-admin.ts";
 import { writeTransaction } from "../../../../client/transaction.ts";
 import { Deadline } from "../../../../client/wait.ts";
 import type { Removal } from "../../../faults/application.ts";
@@ -42,10 +47,20 @@ export class TopicFeed implements Feed {
     this.#inputs = inputs;
   }
 
-  /** Creates the topic if it does not exist. */
+  /**
+   * Creates the topic if it does not exist, and makes it durable whatever the brokers' defaults are. Input that the
+   * cluster loses would fail the run and say nothing about the application.
+   */
   async prepare(): Promise<void> {
     const topic = { name: this.topic, numPartitions: NEW_TOPIC_PARTITIONS };
-    this.usePartitions(await ensureTopic(this.#client, new Deadline(this.#closed.signal), topic));
+    const deadline = new Deadline(this.#closed.signal);
+    const { partitionCount, replicationFactor } = await ensureTopic(this.#client, deadline, topic);
+    await overrideInheritedConfigs(this.#client, deadline, this.topic, {
+      // With fewer replicas, a min ISR of 2 would stop the feed whenever one is down.
+      ...(replicationFactor >= 3 && { "min.insync.replicas": "2" }),
+      "flush.messages": "1",
+    });
+    this.usePartitions(partitionCount);
   }
 
   get partitionCount(): number {
