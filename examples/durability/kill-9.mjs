@@ -1,8 +1,6 @@
 // Two producers write to one partition of the cluster in docker/compose.yaml, with acks=all and acks=1.
 // The partition's leader loses its link to the other nodes, and is then killed.
-//
-// Start the cluster with KAFKA_HOLDFAST_PROFILE=kafka. Otherwise an isolated leader stops acknowledging
-// after a few seconds, which Kafka's does not.
+import assert from "node:assert";
 import { execFileSync } from "node:child_process";
 import { setTimeout } from "node:timers/promises";
 import { clientOf, connectWriter, readOrders } from "./orders.mjs";
@@ -11,6 +9,12 @@ const {
   COMPOSE_PROJECT_NAME = "holdfast",
   KAFKA_BOOTSTRAP_SERVERS = "127.0.0.1:9092,127.0.0.1:9192,127.0.0.1:9292",
 } = process.env;
+
+// With Holdfast's default profile, an isolated leader soon stops acknowledging. Kafka's does not.
+assert(
+  docker("inspect", `${COMPOSE_PROJECT_NAME}-node-1-1`).includes("KAFKA_HOLDFAST_PROFILE=kafka"),
+  "Start the cluster with KAFKA_HOLDFAST_PROFILE=kafka",
+);
 
 const kafka = clientOf(KAFKA_BOOTSTRAP_SERVERS.split(","));
 // The brokers create the topic, with three replicas.
@@ -50,7 +54,7 @@ console.log(`acks=all:  ${acksAll.compareWith(stored)}`);
 console.log(`acks=1:    ${acksOne.compareWith(stored)}`);
 
 function docker(...args) {
-  execFileSync("docker", args);
+  return execFileSync("docker", args);
 }
 
 function showProgress(event) {
