@@ -211,6 +211,12 @@ export const NIGHTLY_JOBS: readonly Job[] = [
   ]),
   job("lab", ...PROFILES.map(lab)),
   ...split("lab-real", { checksPerJob: 6, laneCount: CORES }, REAL_FAULTS.flatMap(realLabs)),
+  job(
+    "fidelity",
+    withKafka(
+      program("failure-scenarios", `${TSX} test/e2e/fidelity/main.ts --results "$RESULTS"`),
+    ),
+  ),
 
   job(
     "test-tool",

@@ -1,0 +1,52 @@
+import { expect, test } from "vitest";
+import { type CaseResult, problemsOf, type Run } from "../e2e/fidelity/comparison.ts";
+import { pageOf } from "../e2e/fidelity/page.ts";
+
+/** A run of 30 seconds, with one scenario of 10 seconds that has one case. */
+function runOf(outcome: Partial<CaseResult> | "skipped"): Run {
+  const isSkipped = outcome === "skipped";
+  const results: CaseResult[] = isSkipped
+    ? []
+    : [{ name: "acks=1", onKafka: "loses", acknowledged: 100, lost: 0, assumed: null, ...outcome }];
+  const scenario = {
+    group: "in sync",
+    title: "crash",
+    isSkipped,
+    durationMs: isSkipped ? 0 : 10_000,
+    results,
+  };
+  return { hasPassed: true, durationMs: 30_000, cores: 2, load: 1, scenarios: [scenario] };
+}
+
+const LOSES = runOf({ lost: 5 });
+const KEEPS = runOf({});
+const ASSUMES = runOf({ assumed: "failover" });
+const SKIPS = runOf("skipped");
+
+test.each([
+  ["losses of different sizes", LOSES, runOf({ lost: 50 }), LOSES],
+  ["a default profile that reports its assumption", LOSES, LOSES, ASSUMES],
+  ["different outcomes of a race", runOf({ onKafka: "race", lost: 1 }), KEEPS, ASSUMES],
+  ["a case that Kafka cannot run", SKIPS, LOSES, ASSUMES],
+])("the comparison accepts %s", (_, apache, profile, safe) => {
+  expect(problemsOf({ apache, profile, default: safe })).toEqual([]);
+});
+
+test.each([
+  ["Apache Kafka lost 5, but the kafka profile 0", LOSES, KEEPS, LOSES],
+  ["Apache Kafka lost 0, but the kafka profile 5", KEEPS, LOSES, KEEPS],
+  ["its audit does not say why", LOSES, LOSES, KEEPS],
+  ["the default profile lost nothing", SKIPS, LOSES, KEEPS],
+  ["Apache Kafka: the example failed", { ...KEEPS, hasPassed: false, scenarios: [] }, LOSES, LOSES],
+])("the comparison and its page report: %s", (problem, apache, profile, safe) => {
+  const runs = { apache, profile, default: safe };
+  expect(problemsOf(runs)).toEqual([expect.stringContaining(problem)]);
+  expect(pageOf(runs)).toContain(problem);
+});
+
+test("the page leaves a case that Kafka has skipped out of the agreement and the compared time", () => {
+  const page = pageOf({ apache: SKIPS, profile: LOSES, default: ASSUMES });
+  expect(page).toContain("| not measured | **5 of 100** | 0 of 100, assumed `failover` |");
+  expect(page).toContain("in 0 of the 0 measured cases");
+  expect(page).toContain("| `kafka` profile | 30 s | 20 s | 67 % |");
+});
