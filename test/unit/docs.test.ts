@@ -77,6 +77,7 @@ describe("documents", () => {
       "npm ci && npm test",
       "examples/durability/kill-9.mjs",
       "examples/durability/power-loss.mjs",
+      "docs/reference/fidelity.md",
       "docs/images/console.png",
       "holdfast run",
       "holdfast-kafka",
