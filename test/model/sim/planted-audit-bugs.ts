@@ -5,8 +5,8 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "false finding: the records of an aborted transaction count as lost",
     file: "harness/checks/evidence/transactions.ts",
-    from: "!ending.isCommit || ",
-    to: "",
+    from: "ending?.isCommit === true",
+    to: "ending !== null",
   },
   {
     name: "false finding: a read_committed consumer reads the aborted batches that it discards",

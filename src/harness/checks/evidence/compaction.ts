@@ -1,14 +1,17 @@
 import type { AuditSource } from "../../timeline/source.ts";
+import type { ClusterHistory } from "./cluster-history.ts";
 import { getOrCreate } from "./collections.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import type { Overwrites } from "./overwrites.ts";
+import { wasRejected } from "./rejections.ts";
 import { readSends, type Send } from "./sends.ts";
 import type { Transactions } from "./transactions.ts";
 
 /** The evidence of a complete pass over the ledger. */
 interface Facts {
   readonly source: AuditSource;
+  readonly cluster: ClusterHistory;
   readonly logs: LogIndexes;
   readonly transactions: Transactions;
   readonly overwrites: Overwrites;
@@ -18,11 +21,11 @@ interface Facts {
 interface LastOffsets {
   /** Among the records of the final log. */
   readonly stored: ReadonlyMap<number, number>;
-  /** Among those that it need not have: tombstones, and writes during the audit. Infinity is an unknown offset. */
+  /** Among the records that the final log may lack: tombstones, and writes during the audit. Infinity is an unknown offset. */
   readonly unseen: Map<number, number>;
 }
 
-/** Tells the acknowledged records that the log cleaner has removed from those that were lost before it ran. */
+/** Distinguishes the acknowledged records that the log cleaner has removed from those that were lost before it ran. */
 export class Compaction {
   readonly #facts: Facts;
   readonly #lostOffsets = new Map<LogIndex, Map<number, Set<number>>>();
@@ -44,7 +47,7 @@ export class Compaction {
       readSends(source, (send, records) => {
         const log = logs.of(send);
         const last = log && byLog.get(log);
-        if (log && last) visit(log, last, send, records);
+        if (log && last && this.#mayHaveTakenEffect(send)) visit(log, last, send, records);
       });
     forEachSend(noteUnseen);
     forEachSend((...sent) => this.#check(...sent));
@@ -73,6 +76,13 @@ export class Compaction {
       const byIdentity = getOrCreate(this.#lostOffsets, log, () => new Map<number, Set<number>>());
       getOrCreate(byIdentity, identity, () => new Set<number>()).add(offset);
     }
+  }
+
+  #mayHaveTakenEffect(send: Send): boolean {
+    const { cluster, transactions } = this.#facts;
+    if (send.outcome === "pending") return true;
+    if (send.outcome === "failed") return !wasRejected(cluster, send);
+    return !transactions.isAborted(send, send.arrivalMs, send.resultMs);
   }
 
   /** The cleaner drops the records of an aborted transaction, whatever their keys. */

@@ -14,6 +14,8 @@ interface Ending {
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly isCommit: boolean;
+  /** Whether it is an acknowledged abort. Any other ending may follow a commit whose response was lost. */
+  readonly isAbort?: boolean;
 }
 
 /** The transactions as their producers saw them. */
@@ -35,7 +37,8 @@ export class Transactions {
     const { timeMs, producerId, producerEpoch } = event;
     const isCommit = event.kind === "end-transaction" && event.isCommit;
     const endings = getOrCreate(this.#endings, event.transactionalId, () => []);
-    endings.push({ timeMs, producerId, producerEpoch, isCommit });
+    const isAbort = event.kind === "end-transaction" && !event.isCommit && event.isAcknowledged;
+    endings.push({ timeMs, producerId, producerEpoch, isCommit, isAbort });
   }
 
   /**
@@ -43,12 +46,13 @@ export class Transactions {
    * write was in flight between the two times, and belongs to no commit that overtook it.
    */
   commitTimeOf(write: TransactionalWrite, arrivalMs: number, resultMs: number): number | null {
-    const endings = this.#endings.get(write.transactionalId) ?? [];
-    const ending = endings[partitionPoint(endings, ({ timeMs }) => timeMs <= arrivalMs)];
-    if (ending === undefined || !ending.isCommit || ending.timeMs < resultMs) return null;
-    const isOwn =
-      ending.producerId === write.producerId && ending.producerEpoch === write.producerEpoch;
-    return isOwn ? ending.timeMs : null;
+    const ending = this.#endingOf(write, arrivalMs, resultMs);
+    return ending?.isCommit === true ? ending.timeMs : null;
+  }
+
+  /** Whether the abort of a write's transaction was acknowledged. The write was in flight between the two times. */
+  isAborted(write: TransactionalWrite, arrivalMs: number, resultMs: number): boolean {
+    return this.#endingOf(write, arrivalMs, resultMs)?.isAbort === true;
   }
 
   /** Whether the transaction of a write at `timeMs` was committed, whether or not its producer learned that. */
@@ -68,5 +72,14 @@ export class Transactions {
   /** Returns the most recent InitProducerId that returned this producer id. */
   producer(producerId: number): InitProducerIdEvent | undefined {
     return this.#producers.get(producerId);
+  }
+
+  #endingOf(write: TransactionalWrite, arrivalMs: number, resultMs: number): Ending | null {
+    const endings = this.#endings.get(write.transactionalId) ?? [];
+    const ending = endings[partitionPoint(endings, ({ timeMs }) => timeMs <= arrivalMs)];
+    if (ending === undefined || ending.timeMs < resultMs) return null;
+    const isOwn =
+      ending.producerId === write.producerId && ending.producerEpoch === write.producerEpoch;
+    return isOwn ? ending : null;
   }
 }

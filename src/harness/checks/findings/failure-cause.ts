@@ -3,6 +3,7 @@ import { ERRORS } from "../../../protocol/errors/table.ts";
 import type { LedgerFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { hasRejected, lowLimitsOf } from "../evidence/low-limits.ts";
+import { wasRejected } from "../evidence/rejections.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Explanation } from "./findings.ts";
 import { generalFix } from "./fix.ts";
@@ -42,18 +43,6 @@ export function isRetriable({ error }: Send): boolean {
   return error === null || ERRORS[error][1];
 }
 
-/** The errors with which a broker rejects a batch before it appends it. */
-const REJECTIONS: ReadonlySet<Send["error"]> = new Set([
-  "NOT_ENOUGH_REPLICAS",
-  "MESSAGE_TOO_LARGE",
-  "RECORD_LIST_TOO_LARGE",
-  "INVALID_RECORD",
-  "INVALID_TIMESTAMP",
-  "CORRUPT_MESSAGE",
-  "TOPIC_AUTHORIZATION_FAILED",
-  "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
-] as const);
-
 /**
  * Whether none of the sends of a record that no final log has can have stored it for good. After
  * retention or compaction, the absence of a record does not show that.
@@ -62,10 +51,6 @@ export function wasNeverStored({ logs, cluster }: Evidence, sends: readonly Send
   return sends.every((send) => {
     const log = logs.of(send);
     if (log === undefined || send.outcome === "pending") return false;
-    const action = actionNamed(cluster.requestFault(send.faultId)?.kind);
-    // An error that replaces the handler's response says nothing about the append.
-    if (action?.effect === "full" && action.parameters.includes("error")) return log.isWhole();
-    const isRejected = REJECTIONS.has(send.error) || action?.effect === "none";
-    return log.isWhole() || isRejected;
+    return log.isWhole() || wasRejected(cluster, send);
   });
 }

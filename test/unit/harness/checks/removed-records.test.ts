@@ -27,6 +27,18 @@ describe("a gap in a compacted log", () => {
         script.endTransaction("aborted");
       },
     ],
+    [
+      "a tombstone that was rejected",
+      (script) => script.send([TOMBSTONE], { result: "NOT_ENOUGH_REPLICAS" }),
+    ],
+    [
+      "a tombstone that was aborted and removed",
+      (script) => {
+        script.send([TOMBSTONE], { isTransactional: true });
+        script.endTransaction("aborted");
+        script.compactAway(2);
+      },
+    ],
   ])("is a loss if the key has %s", async (_name, steps) => {
     const script = new Script({ isCompacted: true });
     script.send([FIRST], { acks: 1 });
@@ -68,6 +80,16 @@ describe("a gap in a compacted log", () => {
     [
       "a removed tombstone without a response",
       (script) => script.send([TOMBSTONE], unanswered),
+      [0, 1],
+    ],
+    [
+      "a removed tombstone whose producer was replaced, perhaps after its commit",
+      (script) => {
+        script.send([TOMBSTONE], { isTransactional: true });
+        script.endTransaction("committed");
+        Object.assign(script.events.at(-1)!, { isAcknowledged: false });
+        script.initTransactions();
+      },
       [0, 1],
     ],
     ["a tombstone that was removed during the copy", (script) => script.send([TOMBSTONE]), [1]],
