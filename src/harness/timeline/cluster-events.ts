@@ -11,8 +11,8 @@ export type ClusterEvent = ClusterFact & { readonly timeMs: number };
 export type ClusterFact =
   | ({ readonly kind: "cluster-start" } & Pick<AuditSource, "target" | "profile">)
   | { readonly kind: "node-add"; readonly nodeId: number }
-  /** A node starts with one of `AuditSource.userConfigs`. */
-  | { readonly kind: "user-config"; readonly config: string }
+  /** A node starts with these min ISR and fsync configs from the user. */
+  | { readonly kind: "user-configs"; readonly configs: readonly string[] }
   /** A broker process has got its files, and is about to start. */
   | ({ readonly kind: "broker-start" } & ProcessId)
   /** The files of a process have been measured. A shorter file has been truncated. */
@@ -48,7 +48,8 @@ export interface LedgerProcess extends ProcessId, MeasuredSizes {
 /** A fold over the supervisor's events. The supervisor keeps one, and each reader of its file builds another. */
 export class ClusterState {
   readonly nodeIds: number[] = [];
-  readonly userConfigs = new Set<string>();
+  /** The configs that all `user-configs` events have in common. */
+  userConfigs: readonly string[] | undefined;
   hasEnded = false;
   readonly #endMs: number;
   readonly #processes = new Map<number, LedgerProcess>();
@@ -81,7 +82,8 @@ export class ClusterState {
       this.#processes.set(event.processId, this.#processAfter(event));
     else if (event.kind === "cluster-start") this.#start = event;
     else if (event.kind === "node-add") this.nodeIds.push(event.nodeId);
-    else if (event.kind === "user-config") this.userConfigs.add(event.config);
+    else if (event.kind === "user-configs")
+      this.userConfigs = event.configs.filter((each) => this.userConfigs?.includes(each) ?? true);
     else this.hasEnded = true;
   }
 

@@ -39,7 +39,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
     endMs: timeline.endMs,
     profile,
     nodeIds: timeline.cluster.nodeIds,
-    userConfigs: [...timeline.cluster.userConfigs],
+    userConfigs: timeline.cluster.userConfigs,
     faults: timeline.cluster.faults,
     topics,
     partitionStates: metadata.partitionStates.filter(({ topicId }) => topicsById.has(topicId)),

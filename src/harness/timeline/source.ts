@@ -34,7 +34,7 @@ export interface AuditSource {
   readonly endMs: number;
   readonly profile: "durable" | "kafka";
   readonly nodeIds: readonly number[];
-  /** The min ISR and fsync configs with which the user has started any node, such as `min.insync.replicas=2`. */
+  /** The min ISR and fsync configs with which the user has always started every node, such as `min.insync.replicas=2`. */
   readonly userConfigs?: readonly string[] | undefined;
   /** Every topic that has existed, oldest first, except the brokers' internal topics. */
   readonly topics: readonly LedgerTopic[];

@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { startCluster } from "../../../src/index.ts";
-import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { send } from "../kit/kafkajs.ts";
 import { WAIT } from "./support.ts";
+
+const FSYNC = { "log.flush.interval.messages": 1 };
 
 test("a value that the user has set is no assumption, even if it equals the default", async () => {
   const topics = {
@@ -10,18 +12,27 @@ test("a value that the user has set is no assumption, even if it equals the defa
     replicated: { config: { "min.insync.replicas": 2 } },
   };
   await using cluster = await startCluster({ topics, ...WAIT });
-  const producer = kafkaClient(...cluster.brokers).producer();
-  await producer.connect();
-  for (const topic of Object.keys(topics))
-    await producer.send({ topic, messages: [{ value: "a" }] });
-  await producer.disconnect();
+  for (const topic of Object.keys(topics)) await send(cluster, topic, "a");
   expect((await cluster.audit(WAIT)).assumptions).toMatchObject([
     { code: "min-isr", topics: ["bare", "fsynced"] },
     { code: "fsync", topics: ["bare", "replicated"] },
   ]);
 
-  await cluster.node(1).restart({ config: { "log.flush.interval.messages": 1 } });
-  expect((await cluster.audit(WAIT)).assumptions.map(({ message }) => message)).toEqual([
-    `Assumed for bare, fsynced: min.insync.replicas=2. Kafka's default is 1: try profile: "kafka".`,
+  // The other nodes still have the default.
+  await cluster.node(1).restart({ config: FSYNC });
+  const { assumptions } = await cluster.audit({ topics: ["replicated"], ...WAIT });
+  expect(assumptions.map(({ message }) => message)).toEqual([
+    `Assumed for replicated: fsync of every write. Kafka's default is none: try profile: "kafka".`,
   ]);
+});
+
+test("a broker config of the whole cluster is no assumption", async () => {
+  await using cluster = await startCluster({
+    nodes: 1,
+    config: FSYNC,
+    topics: { bare: {} },
+    ...WAIT,
+  });
+  await send(cluster, "bare", "a");
+  expect(await cluster.audit(WAIT)).toMatchObject({ ok: true, assumptions: [] });
 });

@@ -68,10 +68,10 @@ export class ClusterTimeline {
 
   /** Records a node's new process. Returns its ledger, or null if it writes none. */
   add(node: SupervisedNode): LedgerOptions | null {
-    for (const [key, value] of Object.entries(node.userConfig)) {
-      if (ASSUMED_KEYS.includes(key))
-        this.writer.append({ kind: "user-config", config: `${key}=${Number(value)}` });
-    }
+    const configs = Object.entries(node.userConfig)
+      .filter(([key]) => ASSUMED_KEYS.includes(key))
+      .map(([key, value]) => `${key}=${Number(value)}`);
+    this.writer.append({ kind: "user-configs", configs });
     if (this.#maxBytes === null || !node.isBroker) return null;
     const ledger = this.writer.addProcess(node.id, this.#maxBytes);
     this.#running.set(node, { nodeId: node.id, processId: ledger.processId });

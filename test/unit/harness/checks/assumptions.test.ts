@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { assumptionsOf } from "../../../../src/cli/cluster/owner.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
+import { ClusterState } from "../../../../src/harness/timeline/cluster-events.ts";
 import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
 import { auditReport } from "../../../support/audit-reports.ts";
 import { Script } from "./support/script.ts";
@@ -30,6 +31,13 @@ test.for([
   const script = new Script(config);
   script.sample = () => ({ userConfigs });
   expect(await codesOf(script)).toEqual(codes);
+});
+
+test("a broker config is the user's only if every node has always had it", () => {
+  const cluster = new ClusterState();
+  for (const configs of [["a=1", "b=1"], ["b=1"], ["a=1", "b=1"]])
+    cluster.read({ kind: "user-configs", configs, timeMs: 0 });
+  expect(cluster.userConfigs).toEqual(["b=1"]);
 });
 
 test.for([0, 1] as const)("acks=%i rests on the failover, and not on the min ISR", async (acks) => {
