@@ -8,7 +8,7 @@ export interface HoldfastMatchers<Received> {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
-   * A pass prints what it has assumed, once for each test file.
+   * A pass prints what it has assumed, and warns of acks=0 or 1. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    */
@@ -40,8 +40,8 @@ interface Auditable {
   audit(options?: AuditOptions): Promise<AuditReport>;
 }
 
-/** The codes of the assumptions that have been printed. Vitest and Jest load this module again for each test file. */
-const printedCodes = new Set<string>();
+/** The lines that have been printed. Vitest and Jest load this module again for each test file. */
+const printedLines = new Set<string>();
 
 /** The matcher for Vitest and Jest. Register it with `expect.extend({ toHaveNoDataLoss })`. */
 export function toHaveNoDataLoss(
@@ -76,11 +76,14 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
 }
 
 /** A runner shows no message of a matcher that passes. Jest would add a stack trace to the output of `console`. */
-function printAssumptions({ assumptions }: AuditReport): void {
-  const unprinted = assumptions.filter(({ code }) => !printedCodes.has(code));
-  for (const { code } of unprinted) printedCodes.add(code);
-  for (const line of describeAssumptions(unprinted, KAFKA_PROFILE.option))
-    process.stderr.write(`holdfast: ${line}\n`);
+function printAssumptions({ assumptions, warnings }: AuditReport): void {
+  const assumed = describeAssumptions(assumptions, KAFKA_PROFILE.option);
+  // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
+  const warned = warnings.filter(({ code }) => code === "acks-below-all");
+  for (const line of assumed.length > 0 ? assumed : warned.map(({ message }) => message)) {
+    if (!printedLines.has(line)) process.stderr.write(`holdfast: ${line}\n`);
+    printedLines.add(line);
+  }
 }
 
 function isAuditable(value: unknown): value is Auditable {

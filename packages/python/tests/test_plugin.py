@@ -14,8 +14,8 @@ from holdfast_kafka.__main__ import main
 pytestmark = pytest.mark.holdfast(nodes=1, topics={"orders": 1})
 
 
-def produce(count: int = 1) -> None:
-    producer = Producer({"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]})
+def produce(count: int = 1, acks: str = "all") -> None:
+    producer = Producer({"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"], "acks": acks})
     for number in range(count):
         producer.produce("orders", f"order-{number}")
         producer.flush()
@@ -97,6 +97,15 @@ def test_a_pass_prints_its_assumptions(
         "holdfast: Assumed for orders: fsync of every write. "
         """Kafka's default is none: try profile="kafka".\n"""
     )
+
+
+@pytest.mark.holdfast(profile="kafka")
+def test_a_pass_without_assumptions_warns_of_weak_acks(
+    holdfast: Cluster, capsys: pytest.CaptureFixture[str]
+) -> None:
+    produce(acks="1")
+    holdfast.assert_no_data_loss()
+    assert capsys.readouterr().out.startswith("holdfast: With acks=1, Kafka can lose ")
 
 
 def test_a_crash_that_would_kill_nothing_is_rejected(holdfast: Cluster) -> None:

@@ -40,6 +40,7 @@ afterAll(() => user.remove());
 test("the plugin catches the example's lossy producer and passes its twin, under pytest-xdist", async () => {
   const output = await user.outputOf("pytest", ["-n", "2"], { env, folder: EXAMPLE });
   expect(output).toContain("2 passed");
+  expect(output).toContain("holdfast: Assumed for orders: min.insync.replicas=2");
 });
 
 test("the package passes its own tests, and agrees with the OpenAPI document", async () => {

@@ -2,6 +2,7 @@ import { expect, test, vi } from "vitest";
 import { formatSummary } from "../../../src/harness/report/summary.ts";
 import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../support/audit-reports.ts";
+import { Script } from "../harness/checks/support/script.ts";
 
 expect.extend({ toHaveNoDataLoss });
 
@@ -13,17 +14,30 @@ test("passes for a report that has only warnings", () => {
   );
 });
 
-test("prints each assumption of a pass once", ({ onTestFinished }) => {
+test("prints each line of a pass's assumptions once", ({ onTestFinished }) => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  for (const topic of ["orders", "invoices"])
+  for (const topic of ["orders", "invoices", "orders"])
     expect(
       auditReport({ assumptions: [{ code: "fsync", topics: [topic], message: "" }] }),
     ).toHaveNoDataLoss();
-  expect(write).toHaveBeenCalledExactlyOnceWith(
+  expect(write.mock.calls.flat()).toEqual([
     `holdfast: Assumed for orders: fsync of every write. Kafka's default is none: try profile: "kafka".\n`,
-  );
+    expect.stringContaining("Assumed for invoices"),
+  ]);
 });
+
+test.for(["durable", "kafka"] as const)(
+  "a pass with acks=1 on the %s profile says once that Kafka can lose records",
+  async (profile, { onTestFinished }) => {
+    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    const script = Object.assign(new Script({ flushMessages: null }), { profile });
+    script.send(["a"], { acks: 1 });
+    expect(await script.audit()).toHaveNoDataLoss();
+    expect(write).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("Kafka can lose"));
+  },
+);
 
 test("fails at once for a report with an error, with the summary as its message", () => {
   const report = auditReport({ findings: [LOST] });

@@ -143,7 +143,7 @@ class Cluster:
     ) -> None:
         """Asserts that an audit passes. An inconclusive audit does not.
 
-        A pass prints which defaults of Holdfast it has assumed.
+        A pass prints which defaults of Holdfast it has assumed, and warns of acks=0 or 1.
 
         Args:
             topics: Audit only these topics, each of which must have a record. The default is all.
@@ -176,8 +176,10 @@ class Cluster:
             raise HoldfastError("INVALID_ARGUMENT", output)
         if audit.returncode != 0:
             raise HoldfastError("INTERNAL", f"The audit exited with {audit.returncode}: {output}")
-        for assumed in re.findall(r"Assumed for .*?: try ", " ".join(output.split())):
-            print(f'holdfast: {assumed}profile="kafka".')
+        text = " ".join(output.split())
+        assumed = [f'{each}profile="kafka".' for each in re.findall("Assumed for .*?: try ", text)]
+        for line in assumed or re.findall(r"With acks=[^.]* lost here\.", text):
+            print(f"holdfast: {line}")
 
     def audit(
         self,

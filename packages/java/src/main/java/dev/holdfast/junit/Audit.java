@@ -1,8 +1,8 @@
 package dev.holdfast.junit;
 
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
@@ -13,20 +13,26 @@ import java.util.regex.Pattern;
  */
 public record Audit(Verdict verdict, String summary) {
   private static final Pattern ASSUMED = Pattern.compile("Assumed for .*?: try ");
+  private static final Pattern WEAK_ACKS = Pattern.compile("With acks=[^.]* lost here");
   private static final Set<String> PRINTED = ConcurrentHashMap.newKeySet();
 
   /**
    * Asserts that the verdict is {@link Verdict#PASSED}. A pass prints which defaults of Holdfast it
-   * has assumed, unless an earlier one has printed the same.
+   * has assumed, and warns of acks=0 or 1. Each line is printed once.
    *
    * @throws AssertionError with the summary, if the audit has failed or is inconclusive
    */
   public void assertPassed() {
     if (verdict != Verdict.PASSED) throw new AssertionError(summary);
-    Matcher assumed = ASSUMED.matcher(summary.replaceAll("\\s+", " "));
-    while (assumed.find()) {
-      String line = "holdfast: " + assumed.group() + "withProfile(Profile.KAFKA).";
-      if (PRINTED.add(line)) System.err.println(line);
+    List<String> lines = find(ASSUMED, "withProfile(Profile.KAFKA).");
+    if (lines.isEmpty()) lines = find(WEAK_ACKS, ".");
+    for (String line : lines) {
+      if (PRINTED.add(line)) System.err.println("holdfast: " + line);
     }
+  }
+
+  private List<String> find(Pattern sentence, String ending) {
+    String unwrapped = summary.replaceAll("\\s+", " ");
+    return sentence.matcher(unwrapped).results().map(match -> match.group() + ending).toList();
   }
 }

@@ -8,7 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.PrintStream;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -91,6 +93,25 @@ class HoldfastClusterTest {
   }
 
   @Test
+  void aPassPrintsItsAssumptionsOnce() throws Exception {
+    CLUSTER.createTopic("single", 1, List.of(1), Map.of());
+    send(CLUSTER, "single");
+    Audit audit = CLUSTER.audit(AuditOptions.defaults().withTopics("single"));
+    assertEquals(
+        "holdfast: Assumed for single: fsync of every write."
+            + " Kafka's default is none: try withProfile(Profile.KAFKA).",
+        stderrOf(audit::assertPassed));
+    assertEquals("", stderrOf(audit::assertPassed));
+  }
+
+  @Test
+  void aPassWithoutAssumptionsWarnsOfWeakAcks() {
+    String warning = "With acks=1, Kafka can lose records, whether or not any were lost here.";
+    Audit audit = new Audit(Verdict.PASSED, warning + "\nPASSED");
+    assertEquals("holdfast: " + warning, stderrOf(audit::assertPassed));
+  }
+
+  @Test
   void killingTheLeaderElectsAnother() {
     int leader = CLUSTER.findNode(leaderOf("orders", 0));
     int follower = leader % 3 + 1;
@@ -153,6 +174,18 @@ class HoldfastClusterTest {
     try (var producer = new KafkaProducer<>(config, text, text)) {
       producer.send(new ProducerRecord<>(topic, "order")).get();
     }
+  }
+
+  private static String stderrOf(Runnable action) {
+    ByteArrayOutputStream printed = new ByteArrayOutputStream();
+    PrintStream stderr = System.err;
+    System.setErr(new PrintStream(printed));
+    try {
+      action.run();
+    } finally {
+      System.setErr(stderr);
+    }
+    return printed.toString().strip();
   }
 
   private static void assertFails(String phrase, Executable action) {
