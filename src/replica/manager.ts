@@ -133,6 +133,8 @@ export class ReplicaManager implements LedPartitions {
     readonly acceptsAnyFirstSequence?: boolean;
     /** See `LeaderContext.truncatesCommittedRecords`. */
     readonly truncatesCommittedRecords?: boolean;
+    /** See `LeaderContext.ignoresMissedPurges`. */
+    readonly ignoresMissedPurges?: boolean;
   }) {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
@@ -159,6 +161,7 @@ export class ReplicaManager implements LedPartitions {
       brokers: this.#replication.brokers,
       acceptsAnyFirstSequence: dependencies.acceptsAnyFirstSequence ?? false,
       truncatesCommittedRecords: dependencies.truncatesCommittedRecords ?? false,
+      ignoresMissedPurges: dependencies.ignoresMissedPurges ?? false,
       logger: this.#logger,
       holdsLease: this.#replication.holdsLease,
       catchUpWithMetadata: this.#replication.catchUpWithMetadata,

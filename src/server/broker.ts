@@ -589,6 +589,7 @@ class NodeBroker implements Broker {
       memory,
       acceptsAnyFirstSequence: profile === "kafka",
       truncatesCommittedRecords: profile === "kafka",
+      ignoresMissedPurges: profile === "kafka",
     };
     if (peers === null) {
       const replicas = new ReplicaManager(parts);

@@ -68,6 +68,11 @@ export interface LeaderContext {
    */
   readonly truncatesCommittedRecords?: boolean;
   /**
+   * Whether a follower keeps its log although it has missed a purged tombstone or marker, as in
+   * Kafka. This turns off rule `no-missed-purge`. Default: false.
+   */
+  readonly ignoresMissedPurges?: boolean;
+  /**
    * Whether the controller has recently confirmed this broker's heartbeat. Checked before every ack
    * (rule `leader-lease`).
    */
@@ -478,7 +483,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     if (mismatch !== null) return mismatch;
     this.#sessions.recordPosition(follower, position);
     const missedPurge = this.#sessions.checkPurges(follower, position);
-    if (missedPurge !== null) return missedPurge;
+    if (missedPurge !== null && this.#context.ignoresMissedPurges !== true) return missedPurge;
     const session = this.#sessions.begin(follower, position, watcher, {
       onProgress: (received, safe) => this.#onFollowerProgress(follower, received, safe),
       onEnd: () => this.#isr.disconnect(follower, this.#offsets(), this.#context.nowMs()),

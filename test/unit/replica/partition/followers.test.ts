@@ -69,6 +69,20 @@ describe("Partition with followers", () => {
     expect(partition.highWatermark).toBe(3);
   });
 
+  test.for([false, true])(
+    "lets a follower continue before a purged tombstone only with ignoresMissedPurges: %s",
+    (ignoresMissedPurges) => {
+      const { log, partition } = lead({ isr: [1] }, { ignoresMissedPurges }, 1);
+      partition.append(batch(), ONE);
+      partition.append(batch(), ONE);
+      log.makeSafe();
+      Object.assign(log, { purgedEndOffset: 2 });
+      const { result } = follow(partition, two, { fetchOffset: 1, lastFetchedEpoch: 3 });
+      const outcome = "kind" in result ? result.kind : "continues";
+      expect(outcome).toBe(ignoresMissedPurges ? "continues" : "outOfRange");
+    },
+  );
+
   test("tells a session whether the ISR has a spare replica", () => {
     expect(sessionOf(lead().partition).session.hasSpareReplica).toBe(true);
     expect(sessionOf(lead({ isr: [1, 2] }).partition).session.hasSpareReplica).toBe(false);
