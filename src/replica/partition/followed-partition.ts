@@ -155,6 +155,10 @@ export class FollowedPartition implements FollowedLog {
     return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);
   }
 
+  get isSafeOffsetHeldBack(): boolean {
+    return this.safeOffset < this.#log.safeEndOffset;
+  }
+
   appendFrame(frame: Frame): "appended" | "failed" | Promise<void> {
     const log = this.#log;
     if (log.failure !== null || this.#isClosed) return "failed";

@@ -321,6 +321,8 @@ export class LeaderStream {
     const { log, reported } = followed;
     this.#isReportDue ||=
       log.safeOffset > reported.safeOffset ||
+      // With `waitsForFetch`, the leader sends nothing for any partition until it has this report.
+      log.isSafeOffsetHeldBack ||
       log.durableStartOffset !== reported.logStartOffset ||
       this.#pausedLogs.has(log) !== reported.isThrottled;
     this.#progressed.add(followed);

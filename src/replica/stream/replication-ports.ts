@@ -95,6 +95,8 @@ export interface FollowedLog {
   /** End offset of the records written to the OS. See Progress for this and `safeOffset`. */
   readonly receivedOffset: number;
   readonly safeOffset: number;
+  /** Whether `safeOffset` waits for more than an fsync, such as a repair, which may never complete. */
+  readonly isSafeOffsetHeldBack: boolean;
   /** Whether the log must be given no records. ReplicaManager calls `follow` again when that ends. */
   readonly isDiskFull: boolean;
   /**

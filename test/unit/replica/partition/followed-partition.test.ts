@@ -120,6 +120,7 @@ describe("FollowedPartition", () => {
     log.makeSafe(1);
     expect(onProgress).toHaveBeenCalled();
     expect([partition.receivedOffset, partition.safeOffset]).toEqual([2, 1]);
+    expect(partition.isSafeOffsetHeldBack).toBe(false);
   });
 
   test("truncates to the point of divergence and continues from there", async () => {
@@ -204,6 +205,7 @@ describe("FollowedPartition", () => {
     log.makeSafe();
     await settle();
     expect([partition.receivedOffset, partition.safeOffset]).toEqual([12, 2]);
+    expect(partition.isSafeOffsetHeldBack).toBe(true);
     finishCheckpoint();
     await settle();
     expect(partition.safeOffset).toBe(12);

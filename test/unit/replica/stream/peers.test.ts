@@ -379,6 +379,14 @@ describe("a follower with a scripted leader", () => {
     ]);
   });
 
+  test("reports a small write at once if no fsync will advance the safe offset", async () => {
+    const log = await followed();
+    log.isSafeOffsetHeldBack = true;
+    expect(await messagesAfter(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 0 })).toEqual([
+      { ...NOTHING, progress: [progress(0, 1, 1, 0)], consumedBytes: 100 },
+    ]);
+  });
+
   test("returns credit for a large write before its fsync, and never reports a lower safe offset", async () => {
     const log = await followed();
     await messagesAfter(log, [frame(1, 0)], { receivedOffset: 1, safeOffset: 1 });

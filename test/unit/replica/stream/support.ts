@@ -287,6 +287,7 @@ export class TestFollowerLog implements FollowedLog {
   highWatermark = -1;
   receivedOffset = 0;
   safeOffset = 0;
+  isSafeOffsetHeldBack = false;
   isDiskFull = false;
   /** Whether the log's disk has failed. */
   isFailed = false;
