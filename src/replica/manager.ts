@@ -111,6 +111,7 @@ export class ReplicaManager implements LedPartitions {
   readonly #replication: Replication;
   readonly #isrChanges: IsrChanges;
   readonly #leaderContext: LeaderContext;
+  readonly #servesStaleFetches: boolean;
   /**
    * Partitions with acks that are due but withheld until the leader lease is renewed (rule
    * `leader-lease`).
@@ -135,6 +136,8 @@ export class ReplicaManager implements LedPartitions {
     readonly truncatesCommittedRecords?: boolean;
     /** See `LeaderContext.ignoresMissedPurges`. */
     readonly ignoresMissedPurges?: boolean;
+    /** See `FollowedPartitionDependencies.servesStaleFetches`. */
+    readonly servesStaleFetches?: boolean;
   }) {
     this.#clock = dependencies.clock;
     this.#logger = dependencies.logger;
@@ -155,6 +158,7 @@ export class ReplicaManager implements LedPartitions {
     this.deletions = new RecordDeletions({ ...dependencies, ...waits });
     this.#replication = dependencies.replication ?? SINGLE_NODE;
     this.#isrChanges = new IsrChanges({ ...this.#replication, ...timing, logger: this.#logger });
+    this.#servesStaleFetches = dependencies.servesStaleFetches ?? false;
     this.#leaderContext = {
       nodeId: dependencies.nodeId,
       nowMs: () => dependencies.clock.nowMs(),
@@ -565,6 +569,7 @@ export class ReplicaManager implements LedPartitions {
     const followed = new FollowedPartition(log, assignment, highWatermark, {
       logger: this.#logger,
       logStarts: this.#logStarts,
+      servesStaleFetches: this.#servesStaleFetches,
       checkpointRecoveryPoint: (each) => this.#logs.checkpointRecoveryPoint(each),
       onFailed: (partition) => this.#replication.streams.unfollow(partition),
       onReady: (partition) => this.#replication.streams.follow(partition.leaderId, partition),

@@ -590,6 +590,7 @@ class NodeBroker implements Broker {
       acceptsAnyFirstSequence: profile === "kafka",
       truncatesCommittedRecords: profile === "kafka",
       ignoresMissedPurges: profile === "kafka",
+      servesStaleFetches: profile === "kafka",
     };
     if (peers === null) {
       const replicas = new ReplicaManager(parts);

@@ -26,6 +26,12 @@ export interface FollowedPartitionDependencies {
   readonly onFailed: (partition: FollowedPartition) => void;
   /** Called when the log has recovered, has disk space again or has moved, so replication can resume. */
   readonly onReady: (partition: FollowedPartition) => void;
+  /**
+   * Whether the replica serves consumers while it is out of sync, and declares an offset beyond its
+   * log end out of range, as in Kafka. By default, both get a retriable error, because the leader
+   * may have the offset.
+   */
+  readonly servesStaleFetches?: boolean;
 }
 
 /**
@@ -83,7 +89,10 @@ export class FollowedPartition implements FollowedLog {
     this.#log = log;
     this.#highWatermark = highWatermark;
     this.#highWatermark = this.#clampToLog(highWatermark);
-    this.reads = new FollowedReads(this);
+    this.reads = new FollowedReads(
+      this,
+      dependencies.servesStaleFetches === true ? "OFFSET_OUT_OF_RANGE" : "OFFSET_NOT_AVAILABLE",
+    );
     this.#listen();
   }
 
@@ -206,7 +215,8 @@ export class FollowedPartition implements FollowedLog {
    * this replica is out of sync and may be far behind.
    */
   readsIn(scope: "in-sync" | "any"): FollowedReads | "OFFSET_NOT_AVAILABLE" {
-    return this.#isInSync || scope === "any" ? this.reads : "OFFSET_NOT_AVAILABLE";
+    const allowsStale = scope === "any" || this.#dependencies.servesStaleFetches === true;
+    return this.#isInSync || allowsStale ? this.reads : "OFFSET_NOT_AVAILABLE";
   }
 
   /**

@@ -27,18 +27,15 @@ const NO_FOLLOWERS: readonly ReadableFollower[] = [];
 export class FollowedReads implements ReadablePartition {
   readonly traffic: Traffic = noTraffic();
   readonly isHighWatermarkKnown = true;
-  /**
-   * The error for a fetch beyond the local log end. It is retriable because the leader may have
-   * that offset; only the leader can declare it out of range.
-   */
-  readonly beyondEndError = "OFFSET_NOT_AVAILABLE";
+  readonly beyondEndError: ErrorName;
   maxMessageBytes = Infinity;
   readonly #replica: FollowedReplica;
   readonly #watchers = new Set<PartitionWatcher>();
   readonly #exposed = new ExposedBytes();
   #exposedOffset: number;
 
-  constructor(replica: FollowedReplica) {
+  constructor(replica: FollowedReplica, beyondEndError: ErrorName) {
+    this.beyondEndError = beyondEndError;
     this.#replica = replica;
     this.#exposedOffset = this.highWatermark;
   }

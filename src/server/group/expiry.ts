@@ -1,3 +1,4 @@
+import type { Profile } from "../config/profiles.ts";
 import {
   type AnyGroup,
   consumesTopic,
@@ -35,7 +36,7 @@ export function expireOffsets(
 ): void {
   const slice = new CleanupSlice(state, context);
   const rest = sweep(state, round, slice, (group) => {
-    const isComplete = expireOffsetsOf(state, group, slice);
+    const isComplete = expireOffsetsOf(state, group, slice, context.options.consumer.profile);
     const isUnused = isEmpty(group) && pendingMembersOf(group).size === 0;
     if (isComplete && isUnused && !state.hasOffsets(group.groupId)) {
       for (const tombstone of tombstonesOf(group)) slice.write(tombstone);
@@ -100,8 +101,13 @@ function sweep(
  * Deletes a group's expired offsets. Returns false if the slice filled up before all of them were
  * checked.
  */
-function expireOffsetsOf(state: GroupsState, group: AnyGroup, slice: CleanupSlice): boolean {
-  const retentionStartMs = retentionStart(group);
+function expireOffsetsOf(
+  state: GroupsState,
+  group: AnyGroup,
+  slice: CleanupSlice,
+  profile: Profile,
+): boolean {
+  const retentionStartMs = retentionStart(group, profile);
   const topics = state.offsets.get(group.groupId);
   if (retentionStartMs === null || topics === undefined) return true;
   for (const [topic, partitions] of [...topics.entries()]) {
@@ -124,14 +130,19 @@ function expireOffsetsOf(state: GroupsState, group: AnyGroup, slice: CleanupSlic
  * Returns a function that gives the start of an offset's retention period (KIP-211), or null if
  * none of the group's offsets can expire now.
  *
- * - Empty classic group: when it became empty, or the commit time if that is later.
+ * - Empty classic group: when it became empty, or the commit time if that is later. Kafka and the
+ *   kafka profile ignore a later commit.
  * - Simple group, or a topic that a stable classic group no longer subscribes to: the commit time.
  * - Consumer group: the commit time, as in Kafka. Its records do not say when it became empty.
  */
-function retentionStart(group: AnyGroup): ((value: CommittedOffset) => number) | null {
+function retentionStart(
+  group: AnyGroup,
+  profile: Profile,
+): ((value: CommittedOffset) => number) | null {
   const sinceCommit = (value: CommittedOffset): number => value.commitTimestampMs;
   if (group instanceof ConsumerGroup || group.protocolType === null) return sinceCommit;
   if (isEmptyGroup(group)) {
+    if (profile === "kafka") return (value) => group.stateTimestampMs ?? value.commitTimestampMs;
     return (value) => Math.max(group.stateTimestampMs ?? 0, value.commitTimestampMs);
   }
   const isKnown = group.state === "Stable" && group.subscribedTopics !== null;

@@ -23,6 +23,8 @@ interface Deps {
   readonly clock: Clock;
   readonly coordinator: GroupCoordinator;
   readonly topics: TopicLookup;
+  /** Whether a request by name also gets the offsets of a deleted topic of that name, as in Kafka. */
+  readonly matchesByName?: boolean;
 }
 
 /**
@@ -82,7 +84,7 @@ async function fetchGroup(
   if (!access.authorize("Describe", "Group", groupId)) {
     return { groupId, topics: [], errorCode: errorCode("GROUP_AUTHORIZATION_FAILED") };
   }
-  const wanted = group.topics?.map((topic) => queryOf(deps.topics, topic, usesIds, access)) ?? null;
+  const wanted = group.topics?.map((topic) => queryOf(deps, topic, usesIds, access)) ?? null;
   const topics = wanted?.filter((query) => typeof query !== "string") ?? null;
   const result = await deps.coordinator.fetchOffsets({ ...group, topics }, requireStable);
   if (result.error !== null) {
@@ -109,12 +111,12 @@ async function fetchGroup(
 /**
  * Builds the coordinator query for one topic, or returns the error for its partitions.
  *
- * The query carries the current topic id even when the client used a name. Offsets of a deleted
+ * By default, the query carries the current topic id even when the client used a name. Offsets of a deleted
  * topic with the same name may still be stored, because no coordinator may have been running when
  * it was deleted.
  */
 function queryOf(
-  topics: TopicLookup,
+  { topics, matchesByName = false }: Deps,
   topic: RequestTopic,
   usesIds: boolean,
   access: Access,
@@ -123,7 +125,8 @@ function queryOf(
   const name = usesIds ? topics.topicName(topic.topicId) : topic.name;
   if (name === undefined) return "UNKNOWN_TOPIC_ID";
   if (!access.authorize("Describe", "Topic", name)) return "TOPIC_AUTHORIZATION_FAILED";
-  return { topic: name, topicId: topics.topicId(name) ?? ZERO_UUID, partitionIndexes };
+  const topicId = matchesByName && !usesIds ? ZERO_UUID : (topics.topicId(name) ?? ZERO_UUID);
+  return { topic: name, topicId, partitionIndexes };
 }
 
 /**

@@ -120,7 +120,7 @@ export function createHandlers(
   const handlers = [
     ...saslHandlers(dependencies),
     ...dataHandlers(dependencies, config),
-    ...groupHandlers(dependencies),
+    ...groupHandlers(dependencies, config),
     ...transactionHandlers(dependencies),
     ...metadataHandlers(dependencies, config),
     ...aclHandlers(dependencies, config),
@@ -198,20 +198,22 @@ function dataHandlers(
   ];
 }
 
-function groupHandlers({
-  clock,
-  metadata,
-  reportedImage,
-  coordinator,
-  verifier,
-}: HandlerDependencies): readonly ApiHandler[] {
+function groupHandlers(
+  { clock, metadata, reportedImage, coordinator, verifier }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
   // A coordinator shard may start serving before `image` advances. Use the newer image, so that
   // offsets are not attributed to a deleted topic of the same name.
   const topics = topicLookup(() => metadata.pendingImage);
   return [
     offsetCommitHandler({ coordinator, topics }),
     txnOffsetCommitHandler({ coordinator, topics, verifyWrite: verifier.verify }),
-    offsetFetchHandler({ clock, coordinator, topics }),
+    offsetFetchHandler({
+      clock,
+      coordinator,
+      topics,
+      matchesByName: config["holdfast.profile"] === "kafka",
+    }),
     findCoordinatorHandler({
       partitionCount: (topic) => metadata.image.topicsByName.get(topic)?.partitions.length,
       ensureInternalTopic: (name) => metadata.ensureInternalTopic(name),

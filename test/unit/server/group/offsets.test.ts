@@ -266,6 +266,18 @@ describe("offset expiration", () => {
     expect(await world.fetchAll()).toEqual([]);
   });
 
+  test("with the kafka profile, expires a commit to an empty group with the group", async () => {
+    const consumer = { ...OPTIONS.consumer, profile: "kafka" } as const;
+    const world = await GroupWorld.open({ offsetsRetentionMs: HOUR_MS, consumer });
+    const [leader] = await world.stableGroup(1);
+    await world.commit(1, leader);
+    await world.leave(leader!);
+    await world.clock.advance(HOUR_MS / 2);
+    expect(await world.commit(3)).toEqual(["NONE"]);
+    await world.clock.advance(HOUR_MS - 600_000);
+    expect(await world.fetchAll()).toEqual([]);
+  });
+
   test("honours a client-specified retention, also after a failover", async () => {
     const world = await GroupWorld.open();
     await world.commit(1, { retentionMs: BigInt(HOUR_MS) });

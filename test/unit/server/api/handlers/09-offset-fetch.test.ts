@@ -41,13 +41,14 @@ function request(version: number, ...groups: Query[]): OffsetFetchRequest {
   };
 }
 
-async function openHandler() {
+async function openHandler({ matchesByName = false } = {}) {
   const world = await GroupWorld.open();
   await world.commit(42);
   const handler = offsetFetchHandler({
     clock: world.clock,
     coordinator: world.coordinator,
     topics: TOPICS,
+    matchesByName,
   });
   const call = async (version: number, ...groups: Query[]) => {
     const response = await callBytes(handler, version, request(version, ...groups));
@@ -113,6 +114,17 @@ test("does not return offsets committed for a deleted topic of the same name", a
     const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
     expect(group!.topics[0]!.partitions[0]).toMatchObject({ committedOffset: -1, errorCode: 0 });
   }
+});
+
+test("with matchesByName, returns a deleted topic's offsets unless the request has topic ids", async () => {
+  const { world, call } = await openHandler({ matchesByName: true });
+  const partition = { topic: "topic", partitionIndex: 0, leaderEpoch: -1, metadata: "" };
+  await world.commit(0, { offsets: [{ ...partition, topicId: OTHER_ID, offset: 1_000 }] });
+  const offsetIn = async (version: number) => {
+    const [group] = await call(version, { groupId: "group", topics: REQUESTED_TOPICS });
+    return group!.topics[0]!.partitions[0]!.committedOffset;
+  };
+  expect([await offsetIn(9), await offsetIn(10)]).toEqual([1_000, -1]);
 });
 
 test("returns several groups in request order", async () => {

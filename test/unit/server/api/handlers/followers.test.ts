@@ -18,13 +18,18 @@ class FollowerNode {
   readonly clock = new ManualClock();
   readonly logs = new FakeLogStore();
   readonly followed: FollowedLog[] = [];
-  readonly replicas = new ReplicaManager({
-    ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
-    replication: {
-      ...SINGLE_NODE,
-      streams: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
-    },
-  });
+  readonly replicas: ReplicaManager;
+
+  constructor({ servesStaleFetches = false } = {}) {
+    this.replicas = new ReplicaManager({
+      ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
+      replication: {
+        ...SINGLE_NODE,
+        streams: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
+      },
+      servesStaleFetches,
+    });
+  }
 
   async follow(options: { isInSync?: boolean; leaderEpoch?: number } = {}): Promise<void> {
     const { isInSync = true, leaderEpoch = EPOCH } = options;
@@ -136,6 +141,14 @@ describe("fetching from a follower (KIP-392)", () => {
     expect(await node.fetch(0, { replicaId: -2 })).toMatchObject({ error: "NONE", recordCount: 3 });
     await node.follow({ isInSync: true });
     expect((await node.fetch(0)).error).toBe("NONE");
+  });
+
+  test("with servesStaleFetches, serves while out of sync, and ends its range at its own log end", async () => {
+    node = new FollowerNode({ servesStaleFetches: true });
+    await node.follow({ isInSync: false });
+    node.replicate(5, 3);
+    expect(await node.fetch(0)).toMatchObject({ error: "NONE", recordCount: 3 });
+    expect((await node.fetch(6)).error).toBe("OFFSET_OUT_OF_RANGE");
   });
 
   test("completes a delayed fetch on a leader change or a log failure", async () => {
