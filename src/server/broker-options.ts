@@ -54,6 +54,7 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
       ? {
           cleaner: {
             initialDelayMs: config["log.initial.task.delay.ms"].value,
+            retainsLastBatchOnly: config["holdfast.profile"] === "kafka",
             get backoffMs() {
               return config["log.cleaner.backoff.ms"].value;
             },

@@ -68,7 +68,7 @@ export interface LeaderContext {
    */
   readonly truncatesCommittedRecords?: boolean;
   /**
-   * Whether a follower keeps its log although it has missed a purged tombstone or marker, as in
+   * Whether a follower may miss a purged tombstone or marker and still keep its log, as in
    * Kafka. This turns off rule `no-missed-purge`. Default: false.
    */
   readonly ignoresMissedPurges?: boolean;
@@ -685,7 +685,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
         this.#sessions.notifyAll();
       },
       onRecovered: () => this.#resume(),
-      purgeLimitOffset: () => this.#sessions.minCopiedOffset,
+      purgeLimitOffset: () =>
+        this.#context.ignoresMissedPurges === true ? Infinity : this.#sessions.minCopiedOffset,
       onPurge: (endOffset) => this.#sessions.onPurge(endOffset),
     });
   }

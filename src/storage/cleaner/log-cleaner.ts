@@ -52,6 +52,11 @@ export interface LogCleanerOptions {
   readonly dedupeBufferBytes: number;
   /** log.cleaner.io.max.bytes.per.second: limit on reads plus writes. Infinity means no limit. */
   readonly maxBytesPerSecond: number;
+  /**
+   * Whether only a producer's last batch outlives its records, as in Kafka. By default its last five
+   * do, and so do their transaction markers.
+   */
+  readonly retainsLastBatchOnly?: boolean;
 }
 
 /** The cleaner's access to the logs and their checkpoints, provided by the LogManager. */
@@ -252,7 +257,8 @@ export class LogCleaner {
       map,
       transactions: await transactionsOf(log, firstDirtyOffset, firstUncleanableOffset),
     });
-    const rules = rulesFor(log, map, { firstDirtyOffset, mappedOffset }, clock.wallMs());
+    const round = { firstDirtyOffset, mappedOffset, nowMs: clock.wallMs() };
+    const rules = rulesFor(log, map, round, this.#options);
     const transactions = await transactionsOf(log, 0, firstUncleanableOffset);
     const touched = rest.filter(({ baseOffset }) => baseOffset < mappedOffset);
     const sizes = { before: 0, after: 0 };
@@ -470,17 +476,21 @@ async function transactionsOf(
 function rulesFor(
   log: Log,
   map: OffsetMap,
-  round: { readonly firstDirtyOffset: number; readonly mappedOffset: number },
-  nowMs: number,
+  round: {
+    readonly firstDirtyOffset: number;
+    readonly mappedOffset: number;
+    readonly nowMs: number;
+  },
+  { retainsLastBatchOnly = false }: LogCleanerOptions,
 ): CompactionRules {
   const producers = new Map<WideInt64, ProducerSnapshotEntry[]>();
   for (const entry of log.producerEntries()) {
     const entries = producers.get(entry.producerId);
-    if (entries === undefined) producers.set(entry.producerId, [entry]);
+    if (entries === undefined || retainsLastBatchOnly) producers.set(entry.producerId, [entry]);
     else entries.push(entry);
   }
   return {
-    nowMs,
+    nowMs: round.nowMs,
     deleteRetentionMs: log.config.deleteRetentionMs,
     newestOffset: (key) => map.get(key),
     endOffset: round.mappedOffset,

@@ -1,5 +1,5 @@
 // Ten cases in which Apache Kafka loses, skips, duplicates or exposes records, or narrowly avoids
-// it. Nine end the same way on the `kafka` profile, and one is marked "differs". Kafka's outcomes
+// it. Each must end the same way on the `kafka` profile. Kafka's outcomes
 // were predicted before the first run, without reading Holdfast's code. The tests check what
 // kafkajs and kcat see, and do not use the audit.
 import kafkajs, { type Admin, type Producer } from "kafkajs";
@@ -246,7 +246,7 @@ describe.each([
 
     // https://www.redpanda.com/blog/kafka-log-compaction-bug-fix-streaming: the leader compacts away
     // a tombstone and an abort marker that the follower has not fetched. No election is unclean.
-    test("differs: only Kafka serves deleted and aborted records after a missed compaction", async () => {
+    test("serves deleted and aborted records after a missed compaction", async () => {
       const topic = await createTopic("compacted", {
         "cleanup.policy": "compact",
         "delete.retention.ms": 100,
@@ -273,10 +273,7 @@ describe.each([
       await heal();
       await cluster.moveLeader(topic, 0, { to: 2, ...SLOW });
       await produce(topic, "filler");
-      // A difference that hides harm: only Kafka serves the deleted and the aborted record.
-      // See "What can hide a loss" in docs/reference/differences.md.
-      const exposed = "target" in options ? ["deleted", "aborted"] : [];
-      expect(await read()).toEqual([...exposed, "committed"]);
+      expect(await read()).toEqual(["deleted", "aborted", "committed"]);
     });
 
     // KIP-320: a consumer without leader epochs, such as kafkajs, cannot detect a truncation once

@@ -19,7 +19,12 @@ import { repairLog } from "../../../src/storage/cleaner/log-repair.ts";
 import type { FetchMissing } from "../../../src/storage/cleaner/segment-repair.ts";
 import { offsetFileName, PURGE_CHECKPOINT } from "../../../src/storage/format/file-names.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
-import { COMPACTED, CompactionWorld, type End } from "../storage/support/compaction-world.ts";
+import {
+  CLEANER,
+  COMPACTED,
+  CompactionWorld,
+  type End,
+} from "../storage/support/compaction-world.ts";
 import { abortMarker, commitMarker } from "../storage/support/markers.ts";
 import { assignmentOf, TOPIC_ID } from "./support.ts";
 
@@ -31,7 +36,8 @@ const IDENTITY = { topic: "t", partitionIndex: 0, topicId: TOPIC_ID };
 
 class Replica {
   readonly id: number;
-  readonly world = new CompactionWorld(1);
+  readonly world: CompactionWorld;
+  readonly #isKafka: boolean;
   brokerEpoch = 0;
   log!: Log;
   leader!: Partition;
@@ -41,15 +47,23 @@ class Replica {
   /** How often a leader has told this replica to discard its log. */
   resetCount = 0;
 
-  constructor(id: number) {
+  constructor(id: number, { isKafka = false } = {}) {
     this.id = id;
+    this.#isKafka = isKafka;
+    this.world = new CompactionWorld(1, { cleaner: { ...CLEANER, retainsLastBatchOnly: isKafka } });
   }
 
   async start(): Promise<this> {
     const logs = await this.world.start();
     const { clock } = this.world.ports;
     this.brokerEpoch += 1;
-    this.#replicas = new ReplicaManager({ nodeId: this.id, clock, logger: SILENT_LOGGER, logs });
+    this.#replicas = new ReplicaManager({
+      nodeId: this.id,
+      clock,
+      logger: SILENT_LOGGER,
+      logs,
+      ignoresMissedPurges: this.#isKafka,
+    });
     this.log = await this.world.run(logs.openLog(IDENTITY, CONFIG));
     return this;
   }
@@ -151,6 +165,18 @@ function record(key: string, value: string | null, producer = {}): Buffer {
 function transactional(key: string, producerEpoch = 0): Buffer {
   return record(key, "x", { ...PRODUCER, producerEpoch, baseSequence: 0, isTransactional: true });
 }
+
+test("with the kafka profile, a slow follower misses an abort marker and serves its record", async () => {
+  const leader = await (await new Replica(1, { isKafka: true }).start()).lead(1);
+  const follower = await new Replica(2).start();
+  await leader.append(transactional("aborted"));
+  await follower.follow(leader);
+  const next = record("committed", "x", { ...PRODUCER, baseSequence: 1, isTransactional: true });
+  await leader.append(abortMarker(PRODUCER), next, commitMarker(PRODUCER));
+  await leader.compact();
+  await follower.follow(leader);
+  expect(await follower.keys()).toEqual(["aborted", "committed"]);
+});
 
 /** Each case writes a record, and later what removes it. Only the key "kept" must remain. */
 const CASES = {

@@ -36,7 +36,7 @@ export const COMPACTED: LogConfig = {
   fileDeleteDelayMs: 5,
 };
 
-const CLEANER = {
+export const CLEANER = {
   initialDelayMs: 1,
   backoffMs: 2,
   maxBytesPerSecond: Infinity,
