@@ -49,10 +49,11 @@ describe("all replicas are in sync", () => {
     await experiment.recoverAndCheck();
   });
 
-  // A follower that lags by 200 ms is still in sync, so it can become the leader.
+  // A follower that lags by 200 ms is still in sync, so it can become the leader. It lacks the
+  // records since its last fetch, and with ten producers there are some whenever the kill comes.
   test("the followers are slow, and the leader is killed", async ({ experiment }) => {
     await experiment.start([
-      { acks: 1, onKafka: "loses", unless: "failover" },
+      { acks: 1, producers: 10, onKafka: "loses", unless: "failover" },
       { acks: "all", onKafka: "keeps" },
     ]);
     await cluster.degrade({ from: 1, to: 2, latencyMs: 200 });
