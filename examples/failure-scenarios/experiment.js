@@ -49,7 +49,7 @@ class Experiment {
       const topic = `orders-${randomUUID().slice(0, 8)}`;
       await cluster.createTopic(topic, { replicas: [1, 2, 3], config, ...WAIT });
       const writer = await Writer.start(cluster.brokers, { topic, acks, producers });
-      this.#cases.push({ name: configs.join(", "), topic, writer, onKafka, unless });
+      this.#cases.push({ name: configs.join(", "), topic, acks, writer, onKafka, unless });
     }
     await this.#each(({ writer }) =>
       vi.waitUntil(() => writer.acknowledged.length >= 100, TIMEOUT_MS),
@@ -65,12 +65,13 @@ class Experiment {
     await this.#each(({ topic }) => cluster.waitForLeaderChange(topic, 0, { from: node, ...WAIT }));
   }
 
-  /** Waits until each writer has sent `count` new records, or one of them has failed. */
-  async waitForWrites(count) {
-    await this.#each(({ writer }) => {
+  /** Waits until each writer, or each with `only.acks`, has sent `count` new records or failed one. */
+  async waitForWrites(count, only) {
+    await this.#each(async ({ acks, writer }) => {
+      if (only && acks !== only.acks) return;
       const next = writer.sentCount;
       const hasFailed = () => writer.failed.some((number) => number >= next);
-      return vi.waitUntil(() => writer.sentCount > next + count || hasFailed(), TIMEOUT_MS);
+      await vi.waitUntil(() => writer.sentCount > next + count || hasFailed(), TIMEOUT_MS);
     });
   }
 

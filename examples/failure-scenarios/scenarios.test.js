@@ -49,16 +49,16 @@ describe("all replicas are in sync", () => {
     await experiment.recoverAndCheck();
   });
 
-  // A follower that lags by 200 ms is still in sync, so it can become the leader. It lacks the
-  // records since its last fetch, and with ten producers there are some whenever the kill comes.
+  // A follower that lags by 5 seconds is still in sync, so it can become the leader. It fetches
+  // again only once the last response has arrived, and the kill comes before that.
   test("the followers are slow, and the leader is killed", async ({ experiment }) => {
     await experiment.start([
-      { acks: 1, producers: 10, onKafka: "loses", unless: "failover" },
+      { acks: 1, onKafka: "loses", unless: "failover" },
       { acks: "all", onKafka: "keeps" },
     ]);
-    await cluster.degrade({ from: 1, to: 2, latencyMs: 200 });
-    await cluster.degrade({ from: 1, to: 3, latencyMs: 200 });
-    await experiment.waitForWrites(10);
+    await cluster.degrade({ from: 1, to: 2, latencyMs: 5000 });
+    await cluster.degrade({ from: 1, to: 3, latencyMs: 5000 });
+    await experiment.waitForWrites(20, { acks: 1 });
     await leader.kill();
     await experiment.waitUntilDeposed(leader);
     await experiment.recoverAndCheck();
