@@ -82,9 +82,12 @@ async function auditSaved(directory: string, given: AuditOptions): Promise<Audit
 /** Resolves with the path of the HTML report. */
 async function save(report: AuditReport, directory: string): Promise<string> {
   const { writeReports } = await import("../../harness/report/files.ts");
-  const { html } = await writeReports(directory, report).catch((cause: unknown) => {
-    const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;
-    throw new ClusterError("INVALID_ARGUMENT", message, { cause });
-  });
+  const { withReportDirectory } = await import("../../harness/engine/report-directory.ts");
+  const { html } = await withReportDirectory(directory, () =>
+    writeReports(directory, report).catch((cause: unknown) => {
+      const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;
+      throw new ClusterError("INVALID_ARGUMENT", message, { cause });
+    }),
+  );
   return html;
 }

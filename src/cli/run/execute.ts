@@ -91,7 +91,7 @@ export async function replayInTerminal(
   given: RunOptions,
   { skipsUnsupported, ...flags }: OutputFlags & { readonly skipsUnsupported: boolean },
 ): Promise<void> {
-  const { options: original, omitted, errorKinds } = readSavedRun(directory);
+  const { options: original, omitted, errorKinds, obstacles } = readSavedRun(directory);
   const { options: saved, warnings } = retargeted(withTimeLimits(original, given), given);
   const options = {
     ...saved,
@@ -106,7 +106,12 @@ export async function replayInTerminal(
   const lines = describeReplay(directory, options);
   if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
   for (const line of [...lines, ...warnings]) printDiagnostic(`holdfast: ${printable(line)}`);
-  await runInTerminal(options, flags, { savedKinds: errorKinds, warnings, skipsUnsupported });
+  await runInTerminal(options, flags, {
+    savedKinds: errorKinds,
+    obstacles,
+    warnings,
+    skipsUnsupported,
+  });
 }
 
 /** Lists everything that a replay executes or empties, because a saved run may come from someone else. */

@@ -22,6 +22,7 @@ import { withStartTimeout } from "./strategies/fixed-plan.ts";
 export interface Replay {
   /** The kinds of the saved run's errors. */
   readonly savedKinds: SavedRun["errorKinds"];
+  readonly obstacles: SavedRun["obstacles"];
   /** Sentences about the saved options that do not apply to the target. */
   readonly warnings: readonly string[];
   /** Whether to leave out the steps that the target cannot do. */

@@ -7,6 +7,7 @@ import type { RunReport } from "../report/reporter.ts";
 import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
+import { reportDirectoryOf, withReportDirectory } from "./report-directory.ts";
 import { clearDirectory } from "./saved-run.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
@@ -30,9 +31,23 @@ export async function replayRun(
   replay: Replay | undefined,
 ): Promise<RunReport> {
   checkPlatform();
-  const whole = configOf(withLastFailed(options));
+  const directory = reportDirectoryOf(options);
+  return await withReportDirectory(directory, async () => {
+    let config: RunConfig;
+    try {
+      config = configOf(withLastFailed(options));
+    } finally {
+      // If this run cannot start, an earlier report would be taken for its result. For `lastFailed`, that is the input.
+      if (directory !== undefined && options.lastFailed !== true)
+        await clearDirectory(directory, options.plan);
+    }
+    return await play(config, replay);
+  });
+}
+
+async function play(whole: RunConfig, replay: Replay | undefined): Promise<RunReport> {
   await checkSchemaFiles(whole.delivery);
-  const { config, obstacles } =
+  const { config, obstacles: leftOut } =
     replay?.skipsUnsupported === true
       ? withoutUnsupportedSteps(whole)
       : { config: whole, obstacles: [] };
@@ -43,6 +58,7 @@ export async function replayRun(
   // The steps of a plan depend on each other, so a plan is never split.
   if (schedule.kind === "rounds" && (jobCount > 1 || shard !== undefined))
     return await conclude(config, (reporters) => playParts({ trial, reporters }, config, schedule));
+  const obstacles = [...leftOut, ...(replay?.obstacles ?? [])];
   const views = new RunViews();
   const strategy = strategyOf(config, views);
   return (await trial(await configOfJob(config, 1), { views, strategy, replay, obstacles })).report;

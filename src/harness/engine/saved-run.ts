@@ -17,6 +17,7 @@ import * as z from "zod";
 import type { Environment } from "../application/processes/spec.ts";
 import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
+import type { Obstacle } from "../timeline/run-events.ts";
 import { openTimeline, type SavedTimeline } from "../timeline/saved.ts";
 import { PRIVATE_DIRECTORY_MODE } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
@@ -33,6 +34,7 @@ import type { RunReport } from "../report/reporter.ts";
 import { printable, shellQuoted } from "../report/text.ts";
 import { parsePlan } from "../faults/plan-schema.ts";
 import type { Plan } from "../faults/plan.ts";
+import { stepNameOf } from "../faults/target-limits.ts";
 import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
 import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
@@ -64,6 +66,12 @@ const reportSchema = z.looseObject({
   parts: savedTrials.optional(),
   exploration: z.looseObject({ failures: savedTrials }).optional(),
 });
+const resultSchema = z.object({
+  verdict: z.string(),
+  findings: z.array(z.object({ kind: z.string(), severity: z.string() })),
+  doubts: z.array(z.object({ code: z.string().optional() })),
+  coverage: z.object({ missed: z.array(z.string()), untested: z.array(z.string()) }).optional(),
+});
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
 export interface SavedRun {
@@ -72,6 +80,8 @@ export interface SavedRun {
   readonly omitted: readonly string[];
   /** The kinds of the errors in its report. Empty if it has none, or has no report. */
   readonly errorKinds: readonly FindingKind[];
+  /** The reasons why its replay cannot pass. */
+  readonly obstacles: readonly Obstacle[];
 }
 
 /** The directory to which a run is being saved. */
@@ -215,19 +225,30 @@ export function readSavedRun(directory: string): SavedRun {
   return withRemedy(() => {
     checkOptions(`${files.run}: options`, options);
     const plan = parsePlan(files.plan, value);
-    return { options: { ...options, plan }, omitted, errorKinds: errorKindsIn(directory) };
+    return { options: { ...options, plan }, omitted, ...resultIn(directory, plan) };
   });
 }
 
-function errorKindsIn(directory: string): FindingKind[] {
+function resultIn(directory: string, plan: Plan): Pick<SavedRun, "errorKinds" | "obstacles"> {
   const { json: path } = reportPathsOf(directory);
-  if (!existsSync(path)) return [];
-  const report = z.object({
-    findings: z.array(z.object({ kind: z.string(), severity: z.string() })),
-  });
-  const { findings } = parse(path, report, readJsonFile(path, REMEDY));
-  return FINDING_KINDS.filter((kind) =>
-    findings.some((each) => each.kind === kind && each.severity === "error"),
+  if (!existsSync(path)) return { errorKinds: [], obstacles: [] };
+  const result = parse(path, resultSchema, readJsonFile(path, REMEDY));
+  const errorKinds = FINDING_KINDS.filter((kind) =>
+    result.findings.some((each) => each.kind === kind && each.severity === "error"),
+  );
+  // The plan of a failed run has the steps that did the harm, so its replay can show a fix.
+  const isPartial = result.verdict === "inconclusive" && lacksSteps(plan, result);
+  return { errorKinds, obstacles: isPartial ? [{ code: "partial-plan" }] : [] };
+}
+
+/** Whether a run had to play steps that its saved plan does not have. */
+function lacksSteps({ steps }: Plan, { coverage, doubts }: z.infer<typeof resultSchema>): boolean {
+  const { missed = [], untested = [] } = coverage ?? {};
+  const played = steps.map(stepNameOf);
+  return (
+    missed.some((name) => !played.includes(name)) ||
+    (played.length === 0 && untested.length > 0) ||
+    doubts.some(({ code }) => code === "partial-plan" || code === "unsupported-faults")
   );
 }
 

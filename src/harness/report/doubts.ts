@@ -43,6 +43,11 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: "No further fault followed the first finding (--bail).",
     remedy: "Leave out --bail to play the whole plan.",
   }),
+  "partial-plan": () => ({
+    reason:
+      "The saved run did not play all of its steps, and a replay has only those that it played.",
+    remedy: "Use holdfast run to play all steps.",
+  }),
   "ended-by-accepted": () => ({
     reason: "An accepted finding ended the run early, so it may hide other findings.",
     remedy: "Fix it, or leave out the step that provokes it with --skip.",

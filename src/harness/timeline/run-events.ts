@@ -160,6 +160,8 @@ export interface EngineErrorEvent {
 export type ObstacleEvent = { readonly kind: "obstacle" } & Obstacle;
 export type Obstacle =
   | { readonly code: "bailed" }
+  /** The run replays an inconclusive run, whose saved plan lacks steps that it had to play. */
+  | { readonly code: "partial-plan" }
   | {
       readonly code: "unsupported-faults";
       /** The source that has named the faults. `whole-plan` is a plan or a replay that has no other step to play. */

@@ -3,7 +3,7 @@ import { DiskError, type DiskLock, isNotFound } from "../../base/disk.ts";
 import type { Random } from "../../base/random.ts";
 
 /** Name of the lock owner's socket. If connecting to it succeeds, the owner is alive. */
-const LOCK_NAME = ".lock";
+export const LOCK_NAME = ".lock";
 /**
  * Matches the sockets of processes that are contending for the lock. These names are never reused.
  */

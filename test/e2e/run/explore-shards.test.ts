@@ -21,7 +21,7 @@ test(
     const killed = new CliProcess(`explore ${line}`, { folder });
     await until(() => survivorsOf(explorationIn(folder)).length > 0, "the first results are saved");
     expect((await holdfast(`explore ${line}`, { folder })).stderr).toContain(
-      `Process ${killed.child.pid} is exploring`,
+      "is in use by another Holdfast command",
     );
     killed.child.kill("SIGKILL");
     await killed.exited;

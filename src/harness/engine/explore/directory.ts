@@ -16,11 +16,14 @@ import { copyRun, PARTS, STATE_FILE } from "../saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 
-const PID_FILE = "runs/pid";
 const FORMAT = "holdfast-exploration";
 /** Raise it when `State` or the ids of points change. */
 const VERSION = 4;
 const SUBDIRECTORIES = ["failures", "runs"];
+const OUTDATED = {
+  reason: "The last exploration could not start, so these results are those of an earlier one.",
+  remedy: "Correct the error that it has printed, and explore again.",
+};
 
 const headerSchema = z.object({
   format: z.literal(FORMAT),
@@ -105,38 +108,19 @@ export class ExplorationDirectory {
     await copyRun(runPath, join(this.path, failurePathOf(number)));
   }
 
-  /** Rejects with INVALID_ARGUMENT if another process is exploring in this directory. */
-  async checkUnused(): Promise<void> {
-    const pid = Number(await readFile(join(this.path, PID_FILE), "utf8").catch(() => "0"));
-    // In a container, a process that has been killed may have had this one's pid.
-    if (!(pid > 0) || pid === process.pid || !isRunning(pid)) return;
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `Process ${pid} is exploring in ${this.path}. Choose another directory with --report, or remove ${join(this.path, PID_FILE)} if that process is not Holdfast.`,
-    );
-  }
-
-  /** Removes what a killed process has left of its runs, and marks the directory as in use until `release`. */
-  async acquire(): Promise<void> {
-    await this.release();
-    await createDirectories(join(this.path, "runs"));
-    await replaceFile(join(this.path, PID_FILE), `${process.pid}\n`);
+  /** Keeps an earlier exploration from passing in place of one that could not start. Resuming it removes the doubt. */
+  async markOutdated(): Promise<void> {
+    const state = this.readState("");
+    const others = state.doubts.filter(({ reason }) => reason !== OUTDATED.reason);
+    await this.save({ ...state, doubts: [...others, OUTDATED] }, []);
   }
 
   /** Removes the jobs' directories. */
-  async release(): Promise<void> {
+  async removeRuns(): Promise<void> {
     await rm(join(this.path, "runs"), { recursive: true, force: true });
   }
 }
 
 async function exists(path: string): Promise<boolean> {
   return (await stat(path).catch(() => null)) !== null;
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
 }

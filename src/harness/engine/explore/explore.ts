@@ -1,4 +1,5 @@
 import { SystemClock } from "../../../base/clock.ts";
+import { ignore } from "../../../base/ignore.ts";
 import { checkSchemaFiles } from "../../application/delivery/spec.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { checkPlatform } from "../../control/client/start-cluster.ts";
@@ -6,6 +7,7 @@ import type { RunReport } from "../../report/reporter.ts";
 import type { ExplorationDetails } from "../../report/exploration/types.ts";
 import { emptyReportOf } from "../empty-report.ts";
 import type { Remark } from "../../report/exploration/doubts.ts";
+import { reportDirectoryOf, withReportDirectory } from "../report-directory.ts";
 import { PROGRESS_INTERVAL_MS, Reporters } from "../reporters.ts";
 import { trial } from "../trial.ts";
 import { type ExploreConfig, exploreConfigOf } from "./config.ts";
@@ -22,13 +24,36 @@ export async function explore(
   options: ExploreOptions,
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
   checkPlatform();
+  const path = reportDirectoryOf(options);
+  return await withReportDirectory(path, async () => {
+    const config = await checkedConfigOf(options).catch(async (error: unknown) => {
+      // A directory without a readable exploration has nothing that could be merged.
+      if (path !== undefined) await new ExplorationDirectory(path).markOutdated().catch(ignore);
+      throw error;
+    });
+    return await exploreIn(
+      new ExplorationDirectory(options.report),
+      config,
+      options.fresh === true,
+    );
+  });
+}
+
+async function checkedConfigOf(options: ExploreOptions): Promise<ExploreConfig> {
   const config = exploreConfigOf(options);
   await checkSchemaFiles(config.run.delivery);
   config.signal.throwIfAborted();
-  const directory = new ExplorationDirectory(options.report);
-  await directory.checkUnused();
-  const { state, warning } = await openState(directory, config, options.fresh === true);
-  await directory.acquire();
+  return config;
+}
+
+async function exploreIn(
+  directory: ExplorationDirectory,
+  config: ExploreConfig,
+  isFresh: boolean,
+): ReturnType<typeof explore> {
+  const { state, warning } = await openState(directory, config, isFresh);
+  // A killed process may have left some.
+  await directory.removeRuns();
   const reporters = new Reporters(config.reporters);
   const exploration = new Exploration({ trial, directory, reporters, clock }, config, state);
   if (warning !== null) exploration.notify(warning);
@@ -41,7 +66,7 @@ export async function explore(
     await exploration.run();
   } finally {
     timer.cancel();
-    await directory.release();
+    await directory.removeRuns();
   }
   const report = reportOf(state, directory.path, exploration.warnings);
   await reporters.end(report);

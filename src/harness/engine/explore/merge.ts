@@ -29,7 +29,6 @@ export async function mergeExplorations(
   const merged = mergeStates(shards.map(({ state }) => state));
   merged.doubts = [...merged.doubts, ...doubts];
   const directory = new ExplorationDirectory(destination);
-  await directory.checkUnused();
   await directory.reset(initialState(merged.fingerprint, merged.settings, merged.total));
   for (const { path, state } of shards) {
     for (const failure of state.failures) {

@@ -11,6 +11,7 @@ import type { Doubt } from "../../report/types.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { mergeExplorations } from "./merge.ts";
 import { partOf, reportOfParts } from "../parts.ts";
+import { withReportDirectory } from "../report-directory.ts";
 import {
   clearDirectory,
   copyRun,
@@ -37,7 +38,7 @@ export async function merge(
       `The merge would overwrite the shard in ${overwritten}. Choose another directory with --report.`,
     );
   if (!(await new ExplorationDirectory(first).hasState()))
-    return await mergeRuns(saved, unfinished, destination);
+    return await withReportDirectory(destination, () => mergeRuns(saved, unfinished, destination));
   const remedy = "Pass the directories of `holdfast explore` (its --report), or explore again.";
   const shards = saved.map((path) => ({
     path,
@@ -56,7 +57,9 @@ export async function merge(
     shards.filter(({ state }) => state.survey !== null),
     ({ state }) => ({ target: state.total.target.name }),
   );
-  return await mergeExplorations(shards, destination, unfinished.map(doubtUnfinished));
+  return await withReportDirectory(destination, () =>
+    mergeExplorations(shards, destination, unfinished.map(doubtUnfinished)),
+  );
 }
 
 async function mergeRuns(

@@ -14,7 +14,7 @@ import * as z from "zod";
 import { DiskError, type DiskLock } from "../../../base/disk.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { CLUSTER_PROFILES } from "../../../server/config/profiles.ts";
-import { NodeDisk } from "../../../storage/disk/node-disk.ts";
+import { lockDirectory } from "../directory-lock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 
 const MANIFEST_FILE = "cluster.json";
@@ -72,10 +72,7 @@ export class DataDirectory {
         return new DataDirectory(temporary, null, null);
       }
       const createdPath = outermostMissing(path);
-      const disk = new NodeDisk();
-      // Node's own recursive mkdir loops forever under /proc.
-      await disk.mkdir(path);
-      return new DataDirectory(path, createdPath, await disk.lock(path));
+      return new DataDirectory(path, createdPath, await lockDirectory(path));
     } catch (error) {
       const message =
         error instanceof DiskError && error.code === "EBUSY"

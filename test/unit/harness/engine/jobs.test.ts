@@ -67,6 +67,7 @@ describe("the placeholders", () => {
       options: { ...options, plan },
       omitted: [],
       errorKinds: [],
+      obstacles: [],
     });
   });
 

@@ -71,7 +71,7 @@ describe("the saved options", () => {
 });
 
 describe("a fault that the target cannot do", () => {
-  const replay = { savedKinds: [], warnings: [], skipsUnsupported: false };
+  const replay = { savedKinds: [], obstacles: [], warnings: [], skipsUnsupported: false };
 
   test("makes a run that names it inconclusive before anything starts, in every format", async () => {
     const directory = mkdtempSync(join(tmpdir(), "holdfast-replay-"));

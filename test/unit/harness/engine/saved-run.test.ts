@@ -132,6 +132,7 @@ describe("the saved options", () => {
     expect(fs.readFileSync(join(path, "run.json"), "utf8")).not.toContain("SECRET");
     expect(readSavedRun(path)).toEqual({
       errorKinds: [],
+      obstacles: [],
       options: {
         command,
         plan,
@@ -162,6 +163,7 @@ describe("the saved options", () => {
     });
     expect(readSavedRun(path)).toEqual({
       errorKinds: [],
+      obstacles: [],
       options: { ...description, plan, headers, processes: { api: { command, instances: 2 } } },
       omitted: ["processes.api.env", "headers X-Tenant"],
     });
