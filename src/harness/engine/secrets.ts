@@ -22,6 +22,12 @@ const NAME_VARIABLE = new RegExp(
 );
 /** A shorter value would occur in the text by chance. */
 const MIN_SECRET_LENGTH = 6;
+/** A value of `env` of this length may be a key or a connection string, whatever its name. */
+const LONG_VALUE_LENGTH = 16;
+/** A placeholder that is filled when a process starts, such as `{db.port}`. */
+const PLACEHOLDER = /\{[\w.-]+\}/;
+/** A variable whose name says that it holds topics or groups, with a value that can be a list of those. */
+const KAFKA_NAMES = /^[^=]*(?:topic|group)[^=]*=[\w., -]+$/i;
 /** A word such as `accepted` or `PENDING`. Most random tokens are longer, or have digits or mixed case. */
 const PLAIN_WORD = /^(?:[A-Za-z][a-z]{0,11}|[A-Z]{1,12})$/;
 /** The name of a saved value that is hidden even if it is a plain word. Wider than `SECRET_NAME`, because few values are saved. */
@@ -61,6 +67,8 @@ export type Redact = (text: string) => string;
 export interface Secrets {
   /** The values of the variables, headers and arguments whose names suggest a secret. */
   readonly values: readonly string[];
+  /** The values of `env`, except those that are evidently names of topics or groups. */
+  readonly envValues: readonly string[];
   /** The addresses of the dependencies and of the schema registry, which may have a login. */
   readonly addresses: readonly string[];
   /** The names of the inherited variables that may have such an address. */
@@ -78,6 +86,9 @@ export function secretsOf(options: RunOptions): Secrets {
     values: [...environments, ...headers]
       .flatMap(secretValuesOf)
       .concat(processes.flatMap(({ command }) => secretArgumentsOf(command))),
+    envValues: environments
+      .flatMap((env) => Object.entries(env ?? {}))
+      .flatMap(([name, value]) => (KAFKA_NAMES.test(`${name}=${value}`) ? [] : value)),
     addresses: servers
       .flatMap(({ name, address }) => address ?? environments.flatMap((env) => env?.[name] ?? []))
       .concat(schemaRegistry),
@@ -114,6 +125,34 @@ export function redactorOf(
       );
     return result;
   };
+}
+
+/**
+ * Returns a function that hides the long values of `env` in a program's output, because no list of patterns knows every
+ * secret. It spares the topics and groups that the timeline has named so far.
+ */
+export function envRedactorOf(
+  { envValues }: Secrets,
+  timeline: Pick<TimelineWriter, "follow">,
+): Redact {
+  const patterns = [
+    ...new Set(envValues.flatMap((value) => (isLong(value) ? spellingsOf(value) : []))),
+  ]
+    .filter(isLong)
+    .sort((a, b) => b.length - a.length)
+    .map((value) =>
+      fixedPartsOf(value)
+        .map(literalOf)
+        .join(String.raw`\S{1,200}?`),
+    );
+  if (patterns.length === 0) return (text) => text;
+  const [pattern, names] = [new RegExp(patterns.join("|"), "g"), new Set<string | null>()];
+  timeline.follow({
+    read(event) {
+      for (const name of kafkaNamesIn(event)) names.add(name);
+    },
+  });
+  return (text) => text.replace(pattern, (value) => (names.has(value) ? value : HIDDEN));
 }
 
 /**
@@ -197,14 +236,21 @@ export function redactReport(report: AuditReport, redact: Redact): AuditReport {
   };
 }
 
-/** Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote. */
+/**
+ * Returns a view of a timeline that hides the secrets in the errors, commands and URLs that events quote.
+ * `redactOutput` applies to all but the names of the feed and the sinks.
+ */
 export function redacting(
   timeline: TimelineWriter,
   redact: Redact,
+  redactOutput = redact,
 ): Pick<TimelineWriter, "append" | "follow" | "nowMs"> {
   const redactSink = distinctly(redact);
   return {
-    append: (fact) => timeline.append(redactFact(fact, redact, redactSink)),
+    append(fact) {
+      const hasOnlyNames = fact.kind === "run-begin" || fact.kind === "description";
+      timeline.append(redactFact(fact, hasOnlyNames ? redact : redactOutput, redactSink));
+    },
     follow: (reader) => timeline.follow(reader),
     nowMs: timeline.nowMs,
   };
@@ -254,6 +300,20 @@ function distinctly(redact: Redact): Redact {
     if (!names.includes(name)) names.push(name);
     return name === names[0] ? shown : `${shown} (${names.indexOf(name) + 1})`;
   };
+}
+
+function fixedPartsOf(value: string): string[] {
+  return value.split(PLACEHOLDER).filter((part) => part !== "");
+}
+
+function isLong(value: string): boolean {
+  return fixedPartsOf(value).join("").length >= LONG_VALUE_LENGTH;
+}
+
+function kafkaNamesIn(fact: RunFact): (string | null)[] {
+  if (fact.kind === "description") return [fact.source, ...fact.sinks].map(({ topic }) => topic);
+  if (fact.kind !== "request") return [];
+  return [...fact.request.topics.map(({ topic }) => topic), ...fact.request.groups];
 }
 
 /** Whether a saved value must be hidden. Hiding a status such as `accepted` would garble each sentence that has that word. */

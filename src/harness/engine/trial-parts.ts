@@ -77,6 +77,8 @@ export interface TrialOutputs {
   readonly views: RunViews;
   readonly announcer: Announcer;
   readonly redact: Redact;
+  /** Also hides the long values of `env`. */
+  readonly redactOutput: Redact;
   readonly outputLog: OutputLog | undefined;
   readonly saved: Saved;
 }
@@ -267,12 +269,12 @@ function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
 
 function applicationOf(
   { config, owned, clientEnvironment, stack }: TrialCluster,
-  { timeline, announcer, redact, outputLog, saved }: TrialOutputs,
+  { timeline, announcer, redactOutput, outputLog, saved }: TrialOutputs,
   routes: Routes,
   onLine: (line: OutputLine) => void,
 ): Application {
   const { bootstrapServers, controlUrl } = owned.cluster;
-  const recordLine = outputRecorderOf(timeline, redact);
+  const recordLine = outputRecorderOf(timeline, redactOutput);
   const emit = (text: string, stream: OutputLine["stream"]): void =>
     announcer.reporters.emit((each) => each.onOutput?.(text, stream));
   const hideSaved = savedRedactorOf(saved.secrets);

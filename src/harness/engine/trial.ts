@@ -17,7 +17,7 @@ import type { RunConfig } from "./config.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { PROGRESS_INTERVAL_MS, Reporters } from "./reporters.ts";
-import { redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.ts";
+import { envRedactorOf, redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
 import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
@@ -67,14 +67,17 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
     const writer = new TimelineWriter(
       timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
     );
+    const hideEnv = envRedactorOf(config.secrets, writer);
+    const redactOutput = (text: string): string => hideGiven(hideEnv(hideSaved(text)));
     const { outputPath } = directory ?? {};
-    const outputLog = outputPath === undefined ? undefined : new OutputLog(outputPath, redact);
+    const outputLog =
+      outputPath === undefined ? undefined : new OutputLog(outputPath, redactOutput);
     try {
-      const timeline = redacting(writer, redact);
+      const timeline = redacting(writer, redact, redactOutput);
       for (const reader of [views, strategy, ...readers]) timeline.follow(reader);
       if (outputLog !== undefined) timeline.follow(outputLog);
       const announcer = new Announcer(timeline, reporters);
-      const outputs = { timeline, views, announcer, redact, outputLog, saved };
+      const outputs = { timeline, views, announcer, redact, redactOutput, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
       const exit = await observe(cluster, parts, context);
       const audit = redactReport(await check(cluster, parts, context), hideSaved);

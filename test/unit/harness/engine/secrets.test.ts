@@ -2,13 +2,14 @@ import { expect, test } from "vitest";
 import { propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
 import {
+  envRedactorOf,
   redactFact,
   redacting,
   redactorOf,
   secretsOf,
 } from "../../../../src/harness/engine/secrets.ts";
-import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
+import type { RunEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import type { EventReader, TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
 
 const redact = redactorOf(
   secretsOf({
@@ -160,4 +161,23 @@ test("hides each line of a secret that has several", () => {
   );
   expect(hide("read second-line")).toBe("read [hidden]");
   expect(hide("        at main")).toBe("        at main");
+});
+
+test.for([
+  ["STRIPE_KEY", "made-up-0123456789", "bad made-up-0123456789", "bad [hidden]"],
+  ["DSN", "app:pw@tcp(db:3306)/shop", "dial app:pw@tcp(db:3306)/shop", "dial [hidden]"],
+  ["DSN", "app:pw@tcp({db.host}:{db.port})/shop", "app:pw@tcp(127.0.0.1:7)/shop", "[hidden]"],
+  ["GROUP_DSN", "app:pw@tcp(db:3306)/shop", "app:pw@tcp(db:3306)/shop", "[hidden]"],
+  ["MODE", "production", "in production", "in production"],
+  ["SERVER", "{db.host}:{db.port}", "localhost:7", "localhost:7"],
+  ["RETRY_TOPIC", "shop.orders.retried", "shop.orders.retried", "shop.orders.retried"],
+  ["INPUT", "shop.orders.created", "shop.orders.created-0", "shop.orders.created-0"],
+  ["APPLICATION_ID", "invoices-of-the-shop", "invoices-of-the-shop", "invoices-of-the-shop"],
+] as const)("with %s=%s in env, the output %s becomes %s", ([name, value, text, expected]) => {
+  const request = { topics: [{ topic: "shop.orders.created" }], groups: ["invoices-of-the-shop"] };
+  const follow = <Reader extends EventReader>(reader: Reader): Reader => {
+    reader.read({ kind: "request", request } as unknown as RunEvent);
+    return reader;
+  };
+  expect(envRedactorOf(secretsOf({ env: { [name]: value } }), { follow })(text)).toBe(expected);
 });
