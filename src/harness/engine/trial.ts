@@ -79,8 +79,13 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       const announcer = new Announcer(timeline, reporters);
       const outputs = { timeline, views, announcer, redact, redactOutput, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
-      const exit = await observe(cluster, parts, context);
-      const audit = redactReport(await check(cluster, parts, context), hideSaved);
+      const signal = AbortSignal.any([cluster.config.signal, writer.failure]);
+      const exit = await observe(
+        { ...cluster, config: { ...cluster.config, signal } },
+        parts,
+        context,
+      ).finally(() => writer.failure.throwIfAborted());
+      const audit = redactReport(await check(cluster, parts, context, writer), hideSaved);
       report = {
         ...audit,
         run: detailsOf(cluster, parts, { audit, exit, replay: context.replay }),
@@ -208,11 +213,13 @@ async function check(
   { config, owned, stack }: TrialCluster,
   { monitor, timeline, announcer, redact }: TrialParts,
   { obstacles = [], replay }: TrialContext,
+  { failure }: TimelineWriter,
 ): Promise<AuditReport> {
   for (const obstacle of [...obstacles, ...(stack?.obstacles(monitor.sparedConsumers) ?? [])])
     timeline.append({ kind: "obstacle", ...obstacle });
   const logs = await Promise.all(owned.cluster.nodes.map((node) => node.logs()));
   for (const event of unsupportedRequestsIn(logs)) timeline.append(event);
+  failure.throwIfAborted();
   const audit = await owned.auditAndSave(config.audit);
   return withRunWarnings(audit, [...(replay?.warnings ?? []), ...announcer.warnings].map(redact));
 }

@@ -21,6 +21,7 @@ export class TimelineWriter implements EventSink {
   readonly #descriptor: number;
   readonly #encoder = new FrameEncoder();
   readonly #readers: EventReader[] = [];
+  readonly #failure = new AbortController();
   #isClosed = false;
 
   /** Joins the timeline that a supervisor has begun in `directory`. Call `close` in the end. */
@@ -30,17 +31,30 @@ export class TimelineWriter implements EventSink {
     this.#descriptor = openSync(files.create(RUN_FILE), "a");
   }
 
+  /** Aborts with the error of the first write that fails. The file ends there, so it must not be audited. */
+  get failure(): AbortSignal {
+    return this.#failure.signal;
+  }
+
   /** Adds a reader of the events from now on, and returns it. */
   follow<Reader extends EventReader>(reader: Reader): Reader {
     this.#readers.push(reader);
     return reader;
   }
 
-  /** Writes the event before any reader can act on it. Events after `close` are discarded. */
+  /**
+   * Writes the event before any reader can act on it. Events after `close` are discarded. A failed write does not
+   * throw, because timers and the cleanup of a run append too.
+   */
   append(fact: RunFact): void {
     if (this.#isClosed) return;
     const event = { timeMs: this.nowMs(), ...fact };
-    writeFileSync(this.#descriptor, this.#encoder.encode(event, []));
+    const frame = this.#encoder.encode(event, []);
+    try {
+      if (!this.failure.aborted) writeFileSync(this.#descriptor, frame);
+    } catch (error) {
+      this.#failure.abort(error);
+    }
     for (const reader of this.#readers) reader.read(event);
   }
 

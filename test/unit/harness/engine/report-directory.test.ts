@@ -54,6 +54,14 @@ test("a run that cannot start leaves neither the earlier run nor a lock", async 
   expect(readdirSync(report)).toEqual([]);
 });
 
+test("the error for a full disk names the directory and the remedy", async () => {
+  const path = temporaryFolder();
+  const error = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
+  await expect(withReportDirectory(path, () => Promise.reject(error))).rejects.toThrow(
+    `${path}: a disk is full (no space left on device). Free some space`,
+  );
+});
+
 test("a rejected --last-failed keeps the run that it reads", async () => {
   const report = await savedRun({ findings: [LOST] });
   await expect(run({ ...UNSTARTABLE, report, lastFailed: true })).rejects.toThrow("no step");
