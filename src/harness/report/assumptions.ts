@@ -1,4 +1,4 @@
-// The words for the assumptions of a pass. The pytest and JUnit packages find each line by its first and last words.
+// Formats the assumptions of a pass. The pytest and JUnit packages match the start and the end of each line.
 import type { CodedAssumption } from "../checks/types.ts";
 import { agree, formatList, list } from "./text.ts";
 import type { Assumption } from "./types.ts";
@@ -30,7 +30,7 @@ export function describeAssumptions(all: readonly CodedAssumption[], remedy: str
   return [...describeConfigs(all), ...failovers].map((text) => `${text}: try ${remedy}.`);
 }
 
-/** Puts one assumption into words. */
+/** Adds the message to an assumption. */
 export function describeAssumption(assumption: CodedAssumption, remedy: string): Assumption {
   return { ...assumption, message: describeAssumptions([assumption], remedy).join(" ") };
 }

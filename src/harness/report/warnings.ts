@@ -17,7 +17,7 @@ import { formatSignature } from "./accept.ts";
 
 /** The words for each warning. A code without them does not compile. */
 const WORDS: WordsByCode<CodedWarning, string> = {
-  // The pytest and JUnit packages find this sentence by its first and last words.
+  // The pytest and JUnit packages match the start and the end of this message.
   "acks-below-all": ({ acks }) =>
     `With ${list(acks.map(acksConfig))}, Kafka can lose unreplicated records when a leader fails, whether or not any were lost here.`,
   "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
