@@ -44,6 +44,7 @@ let state = mode === "forgetful" ? { count: 0, offset: -1 } : await readState();
 const producer = kafka.producer();
 const consumer = kafka.consumer({ groupId: "counter", maxWaitTimeInMs: 200 });
 process.on("SIGTERM", () => process.exit());
+consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.exit(1));
 await producer.connect();
 // A new group starts at the log end.
 await consumer.subscribe({ topic: "orders" });

@@ -40,6 +40,7 @@ process.on("SIGTERM", () => {
   if (values.deadlock) process.exit();
   void consumer.disconnect().then(() => process.exit());
 });
+consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || process.exit(1));
 
 let heldBack = [];
 const copied = new Set();
