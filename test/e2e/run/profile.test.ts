@@ -5,10 +5,12 @@ import { PIPELINE_WORDS, run, test } from "./support.ts";
 test("with the kafka profile, a topic without configs loses records, but the feed's topic does not", async () => {
   const { verdict, findings } = await run({
     profile: "kafka",
-    command: PIPELINE_WORDS,
+    // The power loss also destroys the group's commits. Copying the redelivered input again would restore the lost output.
+    command: [...PIPELINE_WORDS, "--deduplicate"],
     feed: "topic:orders",
     expect: ["topic:invoices"],
     faults: ["isr-shrink-power-loss"],
+    recoveryTimeoutMs: 10_000,
     config: {
       ...FAST_FAILOVER,
       "group.initial.rebalance.delay.ms": 0,
