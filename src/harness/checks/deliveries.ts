@@ -74,6 +74,11 @@ export class Deliveries implements InputFacts {
   /** The number of inputs that have arrived, and the newest of them or -1. */
   arrivedCount = 0;
   newestArrived = -1;
+  /**
+   * The first input that was fed after the last wait had begun. `Liveness` sets it when the run has stopped waiting. It
+   * stays Infinity if the application had stalled, or if the run has no sink or cannot stop the input.
+   */
+  firstAfterLastWait = Infinity;
   /** Why the last input was not accepted, or the accepted ids could not be read. Null after a success. */
   inputError: string | null = null;
   /** Whether that error rejects the credentials of the feed, as after a restart that ends a session. */
@@ -87,6 +92,8 @@ export class Deliveries implements InputFacts {
   #isInBaseline = false;
   /** The inputs by their id, if the application assigns the ids. */
   readonly #inputsById = new Map<string, number[]>();
+  /** The newest input of each partition that has arrived. */
+  readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
   #firstPending = 0;
 
@@ -172,6 +179,14 @@ export class Deliveries implements InputFacts {
 
   isProbe(input: number): boolean {
     return this.#probes?.has(input, this.partitionOf(input)) === true;
+  }
+
+  /** Whether the input was fed after the last wait had begun, and no later input of its partition has arrived. */
+  mayBeInOpenWindow(input: number): boolean {
+    return (
+      input >= this.firstAfterLastWait &&
+      input > (this.#newestByPartition.get(this.partitionOf(input)) ?? -1)
+    );
   }
 
   /** Whether the input is required in every expected sink or, without one, by the option `check`. */
@@ -295,7 +310,7 @@ export class Deliveries implements InputFacts {
       if (this.unaccepted.has(input) && this.isPending(input))
         this.#firstPending = Math.min(this.#firstPending, input);
     this.arrivedCount += this.justArrived.length;
-    for (const input of this.justArrived) this.newestArrived = Math.max(this.newestArrived, input);
+    for (const input of this.justArrived) this.#noteArrival(input);
     // A probe that arrives only when the application is stopped has not made any input required.
     if (!this.#isInBaseline && (this.hasComeThrough || this.#probes !== null)) return;
     for (const input of inputs) {
@@ -303,6 +318,12 @@ export class Deliveries implements InputFacts {
       this.hasComeThrough = true;
       this.#probes?.onThrough(input, this.partitionOf(input));
     }
+  }
+
+  #noteArrival(input: number): void {
+    const [newest, partition] = [this.#newestByPartition, this.partitionOf(input)];
+    this.newestArrived = Math.max(this.newestArrived, input);
+    newest.set(partition, Math.max(newest.get(partition) ?? -1, input));
   }
 
   #sinkOf(name: string): SinkOutputs {

@@ -18,6 +18,7 @@ type OptionalReason =
   | "not-accepted"
   | "too-large"
   | "removed"
+  | "after-last-wait"
   | "in-memory";
 
 /** A sink, or the output without ids that the option `check` reads. */
@@ -33,6 +34,7 @@ export interface InputFacts {
   readonly irregular: { isHeldUp(input: number): boolean };
   readonly fatalExits: { wasInMemory(input: number, destination: Destination): boolean };
   isProbe(input: number): boolean;
+  mayBeInOpenWindow(input: number): boolean;
 }
 
 /** Returns the status of an input in a sink. The first row that applies decides. */
@@ -56,6 +58,7 @@ export function statusOf(
   if (isOnItsWay && facts.tooLarge.has(input)) return optional("too-large");
   if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isOnItsWay && facts.fatalExits.wasInMemory(input, sink)) return optional("in-memory");
+  if (isOnItsWay && facts.mayBeInOpenWindow(input)) return optional("after-last-wait");
   return ACCEPTED;
 }
 

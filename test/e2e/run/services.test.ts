@@ -90,7 +90,7 @@ describe.concurrent("a described service", () => {
       reporters: [{ onProgress: (each) => void waits.add(`${each.phase}: ${each.waitingFor}`) }],
     });
     expect(kindsOf(report)).toContain("missing");
-    expect([...waits].join()).toMatch(/recovery: the last records \([\d.]+ s left\)/);
+    expect([...waits].join()).toMatch(/faults: all input so far \([\d.]+ s left\)/);
     expect(await auditSaved(folder)).toEqual({ code: 3, ...verdictIn(report) });
   });
 

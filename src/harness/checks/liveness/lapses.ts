@@ -74,19 +74,14 @@ export class Lapses {
     });
   }
 
-  /** Input that has arrived only after its wait had run out, as after a restart, is a stall too. */
+  /** Input that has arrived only after its wait had run out, as after a restart or at the last stop, is a stall too. */
   #finalStallOf(name: GoalName, stall: Stall, wasWaiting: boolean): WaitStatus | null {
     const { deliveries, hasFeed } = this.#work;
     const { inputs = [] } = stall;
     const late = inputs.filter((input) => deliveries.hasArrived(input));
-    const isDone = (input: number): boolean =>
-      deliveries.hasArrived(input) || deliveries.irregular.isCommitted(input) === true;
-    // An application that writes in batches keeps the last one until it gets more input, or is stopped.
-    const isLastBatch = name === "end" && late.length > 0;
-    if (isLastBatch && inputs.every(isDone)) return null;
     const counted = { ...stall, lateCount: late.length };
     if (wasWaiting && late.length < stall.count) return { state: "stalled", stalls: [counted] };
-    if (late.length === 0 || isLastBatch) return null;
+    if (late.length === 0) return null;
     if (!hasFeed && name !== "failover") return noProgress(this.#work, stall);
     return { state: "stalled", stalls: [{ ...counted, inputs: late, count: late.length }] };
   }

@@ -62,6 +62,8 @@ export class Liveness {
   /** The inputs and the partitions that have had a whole timeout, and get no second one at the end of a stage. */
   readonly #overdueInputs = new Set<number>();
   #stuckPartitions: readonly number[] = [];
+  /** The first input after the begin of the latest wait for all input so far. Infinity if a step has followed that. */
+  #firstAfterCatchUp = Infinity;
   #lagStalls: readonly Stall[] = [];
   /** Whether the last wait of a service has ended in the regular way. */
   #hasDrained = false;
@@ -109,6 +111,8 @@ export class Liveness {
       reader?.read(event);
     if (event.kind === "wait-begin") {
       this.#begin(event, event.timeMs);
+    } else if (event.kind === "step-begin") {
+      this.#firstAfterCatchUp = Infinity;
     } else if (event.kind === "wait-end") {
       const wait = must(this.wait, "a wait has begun");
       this.wait = null;
@@ -142,6 +146,7 @@ export class Liveness {
   #begin(event: WaitGoal, beginMs: number): void {
     // A stalled application gets another chance to recover only after a restart.
     if (event.goal === "recovery" && this.isStalled) this.#lapses.noteRestart();
+    if (event.goal === "catch-up") this.#firstAfterCatchUp = this.#work.inputCount;
     this.goalName = event.goal;
     this.wait = new Wait(this.#work, this.#goalOf(event, beginMs), beginMs);
   }
@@ -172,7 +177,11 @@ export class Liveness {
 
   #end(goal: Goal, silence: Silence): void {
     const name = this.goalName;
-    const status: WaitStatus = goal.isMet ? { state: "recovered" } : this.#label(goal, silence);
+    // The input that is left may need later input, as an open window does. The audit decides whether it is missing.
+    const isTail = name === "end" && this.#hasTail;
+    if (isTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
+    const status: WaitStatus =
+      goal.isMet || isTail ? { state: "recovered" } : this.#label(goal, silence);
     this.lastStatus = status;
     // `Aggregate` decides what a failing command means.
     if (name === "check") return;
@@ -182,6 +191,13 @@ export class Liveness {
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
+  }
+
+  /** Whether the application has worked throughout the last wait, and the run has then cut off its input. */
+  get #hasTail(): boolean {
+    const { hasFeed, hasSink, deliveries } = this.#work;
+    const isCutOff = hasFeed || deliveries.source?.hasDriver === true;
+    return isCutOff && hasSink && this.hasRecovered && this.#firstAfterCatchUp < Infinity;
   }
 
   /** Returns the inputs that a service on a healthy cluster was seen not to deliver during a whole silence. */
@@ -219,7 +235,10 @@ export class Liveness {
   #endStage(status: WaitStatus): void {
     this.hasRecovered &&= status.state === "recovered" || status.state === "overdue";
     if (!("stalls" in status)) return;
-    for (const input of status.stalls[0]?.inputs ?? []) this.#overdueInputs.add(input);
+    const inputs = status.stalls[0]?.inputs ?? [];
+    for (const input of inputs) this.#overdueInputs.add(input);
+    if (status.state === "stalled")
+      this.#stuckPartitions = [...new Set(inputs.map((each) => this.deliveries.partitionOf(each)))];
   }
 
   #endRun(status: WaitStatus, silence: Silence): void {

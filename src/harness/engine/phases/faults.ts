@@ -147,19 +147,15 @@ export class FaultPhase {
   /**
    * Plays until the strategy has no more points and the duration is over, or until `signal` aborts, or until the application
    * does not work even after a restart. Rejects if a step fails. A later call goes on with the next point.
+   *
+   * A service that works then gets the last wait, for all input so far while the feed still runs. Once the feed has stopped,
+   * stranded input looks the same as a window that only later input would close.
    */
   async play(signal: AbortSignal): Promise<void> {
-    const { strategy, state } = this.#dependencies;
-    const until = (condition: (nowMs: number) => boolean) => state.until(condition, signal);
-    const endMs = (this.#endMs ??= state.nowMs + this.#config.durationMs);
-    this.#hasRunOut = false;
-    if (this.#config.catchUp) await this.#warmUp(signal);
-    do {
-      if (!(await this.#playKnownPoints(signal))) return;
-      await this.#releaseWrites();
-    } while (!signal.aborted && (await strategy.waitForMore?.(until, endMs)) === true);
-    await until((nowMs) => nowMs >= endMs);
-    this.#hasRunOut = true;
+    const { recovery } = this.#dependencies;
+    await this.#playAll(signal);
+    if (this.#config.situation.isService && recovery.liveness.hasRecovered && !signal.aborted)
+      await recovery.waitFor("catch-up", signal);
   }
 
   /** Starts no further step, and resolves when the cluster has been restored. */
@@ -172,6 +168,20 @@ export class FaultPhase {
   /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
     this.#log.plan(this.#dependencies.strategy.planned());
+  }
+
+  async #playAll(signal: AbortSignal): Promise<void> {
+    const { strategy, state } = this.#dependencies;
+    const until = (condition: (nowMs: number) => boolean) => state.until(condition, signal);
+    const endMs = (this.#endMs ??= state.nowMs + this.#config.durationMs);
+    this.#hasRunOut = false;
+    if (this.#config.catchUp) await this.#warmUp(signal);
+    do {
+      if (!(await this.#playKnownPoints(signal))) return;
+      await this.#releaseWrites();
+    } while (!signal.aborted && (await strategy.waitForMore?.(until, endMs)) === true);
+    await until((nowMs) => nowMs >= endMs);
+    this.#hasRunOut = true;
   }
 
   /** Plays the points that the strategy has for now, with a wait after each. Resolves with whether the faults go on. */

@@ -552,11 +552,16 @@ describe("at the end, an input that has not arrived", () => {
     expect(run.finish()).toMatchObject(HELD);
   });
 
-  test("is no stall if the stop flushes it", () => {
-    const run = withGap(1);
+  test.for([
+    { when: "before", stalls: [{ inputs: [3] }] },
+    { when: "during", stalls: [] },
+  ])("that the stop flushes is a stall only if fed before the last wait ($when)", (each) => {
+    const run = each.when === "before" ? withGap(1) : pipeline();
+    run.wait("catch-up");
+    run.accept(0);
     run.wait("end");
     run.deliver();
-    expect(run.finish()).toMatchObject(HELD);
+    expect(run.finish()).toMatchObject({ ...HELD, stalls: each.stalls });
   });
 
   test("ends the wait although a group follows endless traffic of its own", () => {

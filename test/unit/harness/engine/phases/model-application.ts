@@ -8,6 +8,8 @@ export interface Design {
   readonly sinkCount: number;
   /** It writes to a sink only when it has this many outputs, or when it is stopped. */
   readonly batchSize: number;
+  /** Set if it writes nothing when it is stopped, as with an open window. */
+  readonly keepsLastBatch?: boolean;
   /** Whether it commits an input before its outputs are written, as with an outbox or a retry topic. */
   readonly commitsEarly: boolean;
   readonly startSeconds: number;
@@ -32,6 +34,8 @@ export type Reaction =
   | { readonly kind: "lose"; readonly sink: Part["sink"] }
   /** It retries one input later, and goes on with the others. */
   | { readonly kind: "delay"; readonly seconds: number }
+  /** It goes on without one input, and writes that only when it is stopped. */
+  | { readonly kind: "strand" }
   /** A part of it writes nothing for that time, or until it is restarted. */
   | ({ readonly kind: "pause"; readonly seconds: number } & Part)
   /** It exits by itself after each start, for that time. */
@@ -81,6 +85,7 @@ export class ModelApplication {
 
   /** A restart by the run. It ends a pause, and loses nothing. */
   restart(): void {
+    this.#releaseStranded();
     this.run.append({ kind: "process-exit", process: "application" });
     this.#pause = { ...this.#pause, endMs: 0 };
     this.#isRejecting = false;
@@ -91,7 +96,8 @@ export class ModelApplication {
     // An exit interrupts a start in progress, and the other reactions follow it.
     const beginMs = reaction.kind === "exit" ? this.run.nowMs : (this.#upMs ?? this.run.nowMs);
     const endMs = beginMs + ("seconds" in reaction ? reaction.seconds * 1_000 : 0);
-    const id = this.#accept(reaction.kind === "delay" ? endMs : 0);
+    const dueMs = reaction.kind === "strand" ? Infinity : endMs;
+    const id = this.#accept(["delay", "strand"].includes(reaction.kind) ? dueMs : 0);
     this.#apply(reaction, id, endMs);
   }
 
@@ -121,7 +127,8 @@ export class ModelApplication {
 
   /** Writes the last batch, exits, and has its sinks read for the last time. */
   stop(): void {
-    this.#write(1);
+    this.#releaseStranded();
+    if (this.#design.keepsLastBatch !== true) this.#write(1);
     this.run.append({ kind: "application-exit", status: "exited", code: 0, hasStarted: true });
     for (const { name: sink, written: inputs } of this.#sinks) {
       const zeros = inputs.map(() => 0);
@@ -132,6 +139,11 @@ export class ModelApplication {
 
   get #acceptsInput(): boolean {
     return this.#design.feed === "topic" || (this.#upMs === null && !this.#isRejecting);
+  }
+
+  #releaseStranded(): void {
+    for (const sink of this.#sinks)
+      sink.queue = sink.queue.map((each) => (each.dueMs < Infinity ? each : { ...each, dueMs: 0 }));
   }
 
   #loseLast(id: string, choice: Part["sink"]): void {

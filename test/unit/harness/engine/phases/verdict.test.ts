@@ -35,6 +35,16 @@ test("required-arrives: the last batch does not make a stall of an earlier loss"
   expect(errorKinds).toEqual(["missing"]);
 });
 
+test.for([4, 5, 6])("one-wait: an open window of %i at the end is no harm", async (batchSize) => {
+  const design = { ...DESIGN, batchSize, keepsLastBatch: true };
+  expect(await playModel(design, [step({ kind: "none" })])).toMatchObject({ verdict: "passed" });
+});
+
+test("harm-stays: input that only the last stop delivers is a stall", async () => {
+  const design = { ...DESIGN, commitsEarly: true };
+  expect((await playModel(design, [step({ kind: "strand" })])).errorKinds).toEqual(["stalled"]);
+});
+
 test("harm-stays: a sink error in a later wait excuses only the input that has not had its time", async () => {
   const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "hide" })];
   const { verdict, missingIds, lostIds } = await playModel(DESIGN, plan);
