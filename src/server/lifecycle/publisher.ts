@@ -120,6 +120,8 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
   readonly #concurrency: number;
   /** The image that this broker serves or is currently applying. */
   #image = EMPTY_IMAGE;
+  /** While a delta is being applied, the topics that get their config at its end. Otherwise null. */
+  #topicsToReconfigure: Set<string> | null = null;
 
   constructor(dependencies: PublisherDependencies<P>, options: PublisherOptions) {
     this.#replicas = dependencies.replicas;
@@ -138,6 +140,8 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
    * logged and skipped.
    */
   async apply(delta: MetadataDelta): Promise<void> {
+    const reconfigured = new Set(this.#reconfiguredBy(delta));
+    this.#topicsToReconfigure = reconfigured;
     this.#image = delta.image;
     this.#replicas.setClusterTopics(delta.image);
     await this.#removeTopics(delta.removedTopics);
@@ -145,7 +149,8 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
       this.#changes(delta.image, delta.previous.topicsById.get(topic.topicId), topic),
     );
     await this.#run(changes);
-    this.#reconfigure(delta);
+    this.#topicsToReconfigure = null;
+    for (const topic of reconfigured) this.#reconfigure(topic);
   }
 
   finish(): Promise<void> {
@@ -178,24 +183,26 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     await task?.();
   }
 
-  /**
-   * Applies config changes to replicas. A change to the dynamic broker config can affect every
-   * topic.
-   */
-  #reconfigure({ previous, image, reconfiguredTopics }: MetadataDelta): void {
+  /** Returns the topics whose config may have changed. A dynamic broker config can affect all. */
+  #reconfiguredBy({ previous, image, reconfiguredTopics }: MetadataDelta): Iterable<string> {
     const isBrokerChanged =
       clusterOverrides(previous) !== clusterOverrides(image) ||
       brokerOverrides(previous, this.#nodeId) !== brokerOverrides(image, this.#nodeId);
-    const topics = isBrokerChanged ? image.topicsByName.keys() : reconfiguredTopics;
-    for (const topic of topics) {
-      this.#replicas.updateConfig(topic, this.#configOf(image, topic));
-    }
+    return isBrokerChanged ? image.topicsByName.keys() : reconfiguredTopics;
+  }
+
+  /**
+   * Applies a topic's config to its replicas, but not in the middle of a delta. A leader that still
+   * has its old ISR could commit records because that meets the new min ISR (rule `strict-min-isr`).
+   */
+  #reconfigure(topic: string): void {
+    if (this.#topicsToReconfigure !== null) this.#topicsToReconfigure.add(topic);
+    else this.#replicas.updateConfig(topic, this.#configOf(this.#image, topic));
   }
 
   /** Reapplies the topic's config if any config changed while its log was being opened. */
   #maybeReconfigure(topic: string, configs: MetadataImage["configs"]): void {
-    if (this.#image.configs === configs) return;
-    this.#replicas.updateConfig(topic, this.#configOf(this.#image, topic));
+    if (this.#image.configs !== configs) this.#reconfigure(topic);
   }
 
   /**

@@ -178,6 +178,31 @@ describe("BrokerMetadataPublisher", () => {
     expect(host.configs.get("mine")?.config.flushMessages).toBe(1);
   });
 
+  test("gives no leader a new min ISR ahead of the ISR of the same update", async () => {
+    const host = new RecordingHost();
+    const publisher = publisherFor(host);
+    await publisher.apply(deltaFromEmpty(IMAGE));
+    const gates = { follower: (): void => undefined, leader: (): void => undefined };
+    host.becomeFollower = () => new Promise((resolve) => (gates.follower = resolve));
+    host.becomeLeader = (led) => new Promise((resolve) => (gates.leader = () => resolve(led)));
+    const { topicId } = IMAGE.topicsByName.get("mine")!;
+    const change = (fields: object) =>
+      metadataRecord("partitionChange", { partitionId: 0, topicId, ...fields });
+    const followed = delta(IMAGE, [change({ leader: 2 })]);
+    await publisher.apply(followed);
+    const config = { resourceType: 2, resourceName: "mine", name: "min.insync.replicas" };
+    const records = [change({ leader: 1 }), metadataRecord("config", { ...config, value: "2" })];
+    const applied = publisher.apply(delta(followed.image, records));
+    await eventLoopTick();
+    // The change of the earlier update ends while the partitions still wait for this one.
+    gates.follower();
+    await eventLoopTick();
+    expect(host.configs.has("mine")).toBe(false);
+    gates.leader();
+    await applied;
+    expect(host.configs.get("mine")?.minInsyncReplicas).toBe(2);
+  });
+
   test("waits for a replica that is moving to another log directory", async () => {
     const host = new RecordingHost();
     const publisher = publisherFor(host);
