@@ -16,7 +16,7 @@ const RANKS = {
 };
 export type Outcome = keyof typeof RANKS;
 
-/** The harms that a guarantee rules out, besides missing input. */
+/** The harms that a guarantee rules out, besides missing input and a stall. */
 const PROMISES: Readonly<Record<string, readonly Harm[]>> = {
   "exactly-once": ["duplicated", "aborted"],
   idempotent: ["duplicated"],
@@ -54,7 +54,11 @@ export function gradeOf(
   if (report.run.isInterrupted) throw new Error("The run was interrupted.");
   if (truth === null || truth.accepted === 0)
     throw new Error("The truth could not be read, or has no input. See run.log.");
-  const ruledOut: Harm[] = ["missing", ...guarantee.flatMap((each) => PROMISES[each] ?? [])];
+  const ruledOut: Harm[] = [
+    "missing",
+    "stalled",
+    ...guarantee.flatMap((each) => PROMISES[each] ?? []),
+  ];
   const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm) && !isAccepted(harm, run));
   const outcome = outcomeOf(variant, run, isHarmed);
   const errors = report.findings.filter(({ severity }) => severity === "error");
@@ -108,11 +112,12 @@ export function regressionOf(
 
 /** Whether accepted findings account for every record that the truth has with this harm. */
 function isAccepted(harm: Harm, { report, truth }: CheckedRun): boolean {
-  if (truth === null || harm === "stalled" || harm === "blocked") return false;
+  if (truth === null || harm === "blocked") return false;
   const kind = harm === "aborted" ? "aborted-read" : harm;
   const accepted = report.findings.filter(
     (each) => each.severity === "accepted" && each.kind === kind,
   );
+  if (harm === "stalled") return accepted.length > 0;
   return accepted.reduce((sum, { count }) => sum + count, 0) >= (truth[harm] ?? 0);
 }
 
@@ -143,7 +148,7 @@ function hasTrueCounts(
     among.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
   return (
     totals.accepted === truth.accepted &&
-    totals.arrived === truth.accepted - truth.missing &&
+    totals.arrived === truth.arrived &&
     // The inputs of a stall that was cured have arrived.
     count("missing") <= truth.missing &&
     truth.missing <= count("missing") + count("stalled") &&

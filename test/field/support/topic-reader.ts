@@ -2,30 +2,45 @@ import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { StoredRecord } from "./truth.ts";
+import { fileURLToPath } from "node:url";
+import type { Observed, StoredRecord } from "./truth.ts";
 
 const TIMEOUT_SECONDS = 30;
 const POLL_MS = 10;
-/** The shell writes the exit code last, so a caller that blocks the event loop can see that kcat has ended. */
-const SCRIPT = `timeout ${TIMEOUT_SECONDS} kcat "$@" >out 2>err; echo $? >code.tmp; mv code.tmp code`;
+/** The shell writes the exit code last, so a caller that blocks the event loop can see that the program has ended. */
+const SCRIPT = `timeout ${TIMEOUT_SECONDS} "$@" >out 2>err; echo $? >code.tmp; mv code.tmp code`;
+/** The brokers neither record this client's requests nor aim faults at them. */
+const CLIENT_ID = "holdfast-supervisor";
+const PRINT_COMMITS = fileURLToPath(new URL("print-commits.mjs", import.meta.url));
 
-/**
- * Starts reading the committed records of a topic with kcat. The result blocks until they are read: a run
- * closes its cluster without awaiting its reporters. By then, kcat has normally finished.
- */
+/** Starts reading the committed records of a topic with kcat. The result blocks until they are read. */
 export function startReading(bootstrapServers: string, topic: string): () => StoredRecord[] {
-  const folder = mkdtempSync(join(tmpdir(), "holdfast-truth-"));
   const configs = [
     "isolation.level=read_committed",
-    // The brokers neither record this client's requests nor aim faults at them.
-    "client.id=holdfast-supervisor",
+    `client.id=${CLIENT_ID}`,
     "fetch.wait.max.ms=10",
   ];
-  const args = ["-b", bootstrapServers, "-C", "-e", "-q", "-t", topic, "-f", "%p %T %K %S %k%s"];
-  spawn("sh", ["-c", SCRIPT, "sh", ...args, ...configs.flatMap((each) => ["-X", each])], {
-    cwd: folder,
-    stdio: "ignore",
-  });
+  const args = ["-b", bootstrapServers, "-C", "-e", "-q", "-t", topic, "-f", "%p %o %T %K %S %k%s"];
+  const finish = start(["kcat", ...args, ...configs.flatMap((each) => ["-X", each])]);
+  return () => recordsIn(finish());
+}
+
+/** Like `startReading`, for the offsets that groups have committed in a topic. */
+export function startReadingCommits(
+  bootstrapServers: string,
+  topic: string,
+): () => Observed["commits"] {
+  const finish = start([process.execPath, PRINT_COMMITS, bootstrapServers, topic, CLIENT_ID]);
+  return () => JSON.parse(finish()) as Observed["commits"];
+}
+
+/**
+ * Starts a program. The result blocks until it has ended, and returns its output: a run closes its cluster without
+ * awaiting its reporters. By then, the program has normally finished.
+ */
+function start(command: readonly string[]): () => string {
+  const folder = mkdtempSync(join(tmpdir(), "holdfast-truth-"));
+  spawn("sh", ["-c", SCRIPT, "sh", ...command], { cwd: folder, stdio: "ignore" });
   return () => {
     const read = (name: string): string => readFileSync(join(folder, name), "latin1");
     const deadlineMs = Date.now() + 2 * TIMEOUT_SECONDS * 1000;
@@ -33,8 +48,8 @@ export function startReading(bootstrapServers: string, topic: string): () => Sto
       while (!existsSync(join(folder, "code")) && Date.now() < deadlineMs)
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
       const code = read("code").trim();
-      if (code !== "0") throw new Error(`kcat exited with ${code} on ${topic}: ${read("err")}`);
-      return recordsIn(read("out"));
+      if (code !== "0") throw new Error(`${command.join(" ")} exited with ${code}: ${read("err")}`);
+      return read("out");
     } finally {
       rmSync(folder, { recursive: true, force: true });
     }
@@ -44,12 +59,13 @@ export function startReading(bootstrapServers: string, topic: string): () => Sto
 /** A key or a value may have any bytes, so their sizes come first. That of null is -1. */
 function recordsIn(output: string): StoredRecord[] {
   const records: StoredRecord[] = [];
-  const header = /(\d+) (-?\d+) (-?\d+) (-?\d+) /y;
+  const header = /(\d+) (\d+) (-?\d+) (-?\d+) (-?\d+) /y;
   const take = (size: number) =>
     size < 0 ? null : output.slice(header.lastIndex, (header.lastIndex += size));
   for (let match = header.exec(output); match !== null; match = header.exec(output)) {
-    const [partition, timeMs] = [Number(match[1]), Number(match[2])];
-    records.push({ partition, timeMs, key: take(Number(match[3])), value: take(Number(match[4])) });
+    const [partition, offset, timeMs] = [Number(match[1]), Number(match[2]), Number(match[3])];
+    const [key, value] = [take(Number(match[4])), take(Number(match[5]))];
+    records.push({ partition, offset, timeMs, key, value });
   }
   return records;
 }

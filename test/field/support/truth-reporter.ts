@@ -4,7 +4,7 @@ import type { Reporter, RunPhase } from "../../../src/harness/report/reporter.ts
 import type { FindingKind, RunOptions, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
 import { LineStore } from "./line-store.ts";
-import { startReading } from "./topic-reader.ts";
+import { startReading, startReadingCommits } from "./topic-reader.ts";
 import {
   type Harm,
   hasHarm,
@@ -82,8 +82,10 @@ export class TruthReporter implements Reporter {
   #isBlocked = false;
   #bootstrapServers = "";
   #firstStepMs: number | undefined;
+  #lastWaitMs: number | undefined;
   #endMs: number | undefined;
   #reads: (() => StoredRecord[])[] = [];
+  #readCommits: (() => Observed["commits"]) | undefined;
   #stores: Omit<Observed, "faults"> | undefined;
 
   constructor(sources: TruthSources, logFile: string, onResult: (result: CheckedRun) => void) {
@@ -127,10 +129,16 @@ export class TruthReporter implements Reporter {
       this.#sampler ??= setInterval(() => {
         for (const store of this.#lineStores.values()) void store.sample();
       }, SAMPLE_INTERVAL_MS).unref();
+    if (phase === "recovery") this.#lastWaitMs = Date.now();
     if (phase === "stopping") this.#endMs ??= Date.now();
     if (phase === "auditing") {
       const { inputs, outputs } = this.#sources;
       this.#reads = [inputs, ...outputs].map((store) => this.#startReading(store));
+      if (inputs.startsWith("topic:"))
+        this.#readCommits = startReadingCommits(
+          this.#bootstrapServers,
+          inputs.slice("topic:".length),
+        );
     }
     if (phase === "finished") this.#finishReading();
   }
@@ -160,7 +168,9 @@ export class TruthReporter implements Reporter {
       const [inputs, ...outputs] = this.#reads.map((finish) => finish());
       if (inputs === undefined) throw new Error("The run ended before its audit.");
       const endMs = this.#endMs ?? Date.now();
-      this.#stores = { inputs, outputs, endMs, firstStepMs: this.#firstStepMs ?? endMs };
+      const [firstStepMs, lastWaitMs] = [this.#firstStepMs ?? endMs, this.#lastWaitMs ?? endMs];
+      const commits = this.#readCommits?.() ?? [];
+      this.#stores = { inputs, outputs, commits, firstStepMs, lastWaitMs, endMs };
     } catch (error) {
       this.#log(`The truth is unknown. ${String(error)}`);
     }

@@ -1,4 +1,5 @@
-// What really happened in a run, from the application's own inputs and outputs. Of the run, it knows only when faults were in force.
+// What really happened in a run, from the application's own inputs, outputs and committed offsets. Of the run, it knows
+// only when its phases began and when faults were in force.
 import * as z from "zod";
 import { groupBy } from "../../../src/base/group-by.ts";
 
@@ -24,6 +25,8 @@ export const truthSources = z.strictObject({
   form: z.enum(["avro", "count", "latest"]).optional(),
   /** Matches what the application writes only when it cannot pass an invalid record. */
   blocked: z.string().optional(),
+  /** Set if a variant has auto.offset.reset=latest, and so skips the input from before its start. All others must read it. */
+  mayStartAtEnd: z.boolean().optional(),
   /** Why the report's counts may differ from the truth's. */
   countsDiffer: z.string().optional(),
 });
@@ -39,10 +42,17 @@ export const HARMS = [
 ] as const;
 export type Harm = (typeof HARMS)[number];
 
-/** The fate of the accepted ids. */
+/** The fate of the accepted ids. Each of them is in one of the five counts that follow `accepted`. */
 export interface Truth {
   readonly accepted: number;
-  /** The accepted ids that are in no sink. */
+  readonly arrived: number;
+  /** The absent ids that no group has committed past, and that were fed during the last wait or wait for an invalid record. */
+  readonly pending: number;
+  /** The other absent ids that were fed during the last wait, unless a later id of their partition has arrived. */
+  readonly unchecked: number;
+  /** The ids that a consumer with auto.offset.reset=latest has skipped at its first start. */
+  readonly beforeStart: number;
+  /** All other absent ids, whether they are lost or wait in a stalled application. */
   readonly missing: number;
   /** The arrivals beyond the first of each id. */
   readonly duplicated: number;
@@ -52,7 +62,7 @@ export interface Truth {
   readonly reordered: number;
   /** The time from the last progress to the end of the run. */
   readonly idleMs: number;
-  /** Whether it has stalled at the end, or earlier until a restart or later input cured that. */
+  /** Whether it has stalled at the end, or earlier until a restart or later input cured that. A wait at an invalid record is no stall. */
   readonly isStalled: boolean;
   /** Set if the application has stopped at an invalid record. */
   readonly isBlocked?: true;
@@ -61,6 +71,8 @@ export interface Truth {
 /** A committed record, with one character per byte. A line counts as a record without a key in partition 0. */
 export interface StoredRecord {
   readonly partition: number;
+  /** Absent for a line. */
+  readonly offset?: number;
   /** In ms since the epoch. For a line of a file or a query, when it was first seen. */
   readonly timeMs: number;
   readonly key: string | null;
@@ -71,13 +83,25 @@ export interface StoredRecord {
 export interface Observed {
   readonly inputs: readonly StoredRecord[];
   readonly outputs: readonly (readonly StoredRecord[])[];
+  /** For each group that has committed an offset of the input topic, its offsets by partition. */
+  readonly commits: readonly Readonly<Record<number, number>>[];
   /** When the run turned to its first step, in ms since the epoch. */
   readonly firstStepMs: number;
+  /** When the run began its last wait. */
+  readonly lastWaitMs: number;
   /** When the run began to stop the application. */
   readonly endMs: number;
-  /** The faults of the run, oldest first. One without an end was still in force when the run ended. */
-  readonly faults: readonly { readonly startMs: number; readonly endMs: number | null }[];
+  /** The faults of the run, oldest first. */
+  readonly faults: readonly Obstacle[];
 }
+
+/** A time in which the application need not make progress. One without an end was still in force when the run ended. */
+interface Obstacle {
+  readonly startMs: number;
+  readonly endMs: number | null;
+}
+
+type Absence = "pending" | "unchecked" | "beforeStart" | "missing";
 
 /** A time in which the application had work and made no progress. */
 type Pause = readonly [fromMs: number, toMs: number];
@@ -95,32 +119,89 @@ export function hasHarm(truth: Truth, harm: Harm): boolean {
 }
 
 /** Compares the inputs that the application has accepted with its outputs. */
-export function truthOf({ inputs, form }: TruthSources, observed: Observed): Truth {
+export function truthOf({ inputs, form, mayStartAtEnd }: TruthSources, observed: Observed): Truth {
   if (inputs.startsWith("stdout:")) return truthOfOwnIds(observed);
   if (form === "count") return truthOfCount(observed);
   if (form === "latest") return truthOfLatest(observed);
-  return truthOfFeed(form === "avro" ? decodeAvro(observed) : observed);
+  return truthOfFeed(form === "avro" ? decodeAvro(observed) : observed, mayStartAtEnd === true);
 }
 
-function truthOfFeed({ inputs, outputs, firstStepMs, endMs, faults }: Observed): Truth {
+function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
+  const { inputs, outputs, firstStepMs, lastWaitMs, endMs, faults } = observed;
   const accepted = firstOfEach(sightingsIn(inputs, validIds));
   const all = outputs.map((records) => sightingsIn(records, fedIds));
   const sinks = all.map((sink) => sink.filter(({ id }) => accepted.has(id)));
   const arrived = firstOfEach(sinks.flat());
   const committed = new Set(inputs.flatMap(({ key, value }) => fedIds(`${key} ${value}`)));
   const aborted = firstOfEach(all.flat().filter(({ id }) => !committed.has(id))).size;
-  for (const id of probeIds(accepted, arrived, firstStepMs)) accepted.delete(id);
-  for (const id of heldUpIds(inputs, arrived)) accepted.delete(id);
-  const idleMs = partitionIdleMsOf(accepted, arrived, endMs);
+
+  const delivered = [...accepted.values()].filter(({ id }) => arrived.has(id));
+  const byPartition = groupBy(delivered, ({ partition }) => partition);
+  // The ids of a feed grow, and a query returns its rows in any order.
+  const hasArrival = ({ partition, id }: Sighting, side: "before" | "after"): boolean =>
+    byPartition.get(partition)?.some((each) => each.id < id === (side === "before")) === true;
+  const blocks = blocksOf(inputs, arrived);
+  const isBlockedAtEnd = blocks.some(
+    (each) =>
+      each.endMs === null && endMs - each.startMs >= STALL_MS && isUnread(each.record, observed),
+  );
+  const absenceOf = (input: Sighting): Absence => {
+    const isLate = input.timeMs >= lastWaitMs;
+    if (mayStartAtEnd && input.timeMs < firstStepMs && !hasArrival(input, "before"))
+      return "beforeStart";
+    if ((isLate || isBlockedAtEnd) && isUnread(input, observed)) return "pending";
+    return isLate && !hasArrival(input, "after") ? "unchecked" : "missing";
+  };
+  const absent = [...accepted.values()].filter(({ id }) => !arrived.has(id));
+  const absences = groupBy(absent, absenceOf);
+  const count = (absence: Absence): number => absences.get(absence)?.length ?? 0;
+
+  const due = [...accepted.values()].filter(({ timeMs }) => timeMs < lastWaitMs);
+  const awaited = firstOfEach(due);
+  for (const { id } of absences.get("beforeStart") ?? []) awaited.delete(id);
+  const idleMs = partitionIdleMsOf(awaited, arrived, endMs);
+  const obstacles = [...faults, ...blocks].toSorted((a, b) => a.startMs - b.startMs);
   return {
     accepted: accepted.size,
-    missing: accepted.size - arrived.size,
+    arrived: arrived.size,
+    pending: count("pending"),
+    unchecked: count("unchecked"),
+    beforeStart: count("beforeStart"),
+    missing: count("missing"),
     duplicated: countCopies(sinks),
     ...(aborted > 0 && { aborted }),
     reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
     idleMs,
     isStalled:
-      idleMs >= STALL_MS || pausesOf(accepted, arrived).some((each) => isStall(each, faults)),
+      (idleMs >= STALL_MS && !isBlockedAtEnd) ||
+      pausesOf(accepted, arrived).some((each) => isStall(each, obstacles)),
+  };
+}
+
+/** Whether a group commits the record's topic, and would read the record after a restart. */
+function isUnread({ partition, offset }: StoredRecord, { commits }: Observed): boolean {
+  return offset !== undefined && commits.some((group) => (group[partition] ?? 0) <= offset);
+}
+
+/** Returns, for each invalid input, the time until a later input of its partition arrived. It may hold up all partitions. */
+function blocksOf(inputs: readonly StoredRecord[], arrived: Sightings) {
+  return inputs.flatMap((record, index) => {
+    if (validIds(record.value ?? "").length > 0) return [];
+    const later = inputs.slice(index).filter(({ partition }) => partition === record.partition);
+    const next = sightingsIn(later, validIds).find(({ id }) => arrived.has(id));
+    return { record, startMs: record.timeMs, endMs: arrived.get(next?.id ?? "")?.timeMs ?? null };
+  });
+}
+
+/** Returns the counts of inputs that are all due, because no feed has sent them or the run waits for the last one. */
+function countsOfDue(accepted: number, missing: number) {
+  return {
+    accepted,
+    arrived: accepted - missing,
+    pending: 0,
+    unchecked: 0,
+    beforeStart: 0,
+    missing,
   };
 }
 
@@ -145,8 +226,7 @@ function truthOfOwnIds({ inputs, outputs, endMs, faults }: Observed): Truth {
     ...pausesOf(accepted, arrived),
   ];
   return {
-    accepted: accepted.size,
-    missing: accepted.size - arrived.size,
+    ...countsOfDue(accepted.size, accepted.size - arrived.size),
     duplicated: Math.max(countCopies(sinks), countCopies(stored)),
     reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
     idleMs,
@@ -160,7 +240,8 @@ const AGGREGATE = { duplicated: 0, reordered: 0, idleMs: 0, isStalled: false };
 function truthOfCount({ inputs, outputs }: Observed): Truth {
   const accepted = inputs.filter(({ value }) => value !== null).length;
   const excess = Number(outputs.flat().at(-1)?.value ?? 0) - accepted;
-  return { ...AGGREGATE, accepted, missing: Math.max(-excess, 0), duplicated: Math.max(excess, 0) };
+  const counts = countsOfDue(accepted, Math.max(-excess, 0));
+  return { ...AGGREGATE, ...counts, duplicated: Math.max(excess, 0) };
 }
 
 /**
@@ -180,7 +261,7 @@ function truthOfLatest({ inputs, outputs }: Observed): Truth {
     return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? Infinity);
   };
   const countKeys = (sightings: Sighting[]) => new Set(sightings.map(({ key }) => key)).size;
-  return { ...AGGREGATE, accepted: countKeys(keyed), missing: countKeys(keyed.filter(isMissing)) };
+  return { ...AGGREGATE, ...countsOfDue(countKeys(keyed), countKeys(keyed.filter(isMissing))) };
 }
 
 /** Replaces each value by its long. A value is invalid unless it has its topic's first header and exactly one varint. */
@@ -228,39 +309,14 @@ function pausesOf(accepted: Sightings, arrived: Sightings): Pause[] {
   );
 }
 
-/** Each fault gives the application its time again, because a backoff may begin at the very end of an outage. */
-function isStall([fromMs, toMs]: Pause, faults: Observed["faults"]): boolean {
+/** Each obstacle gives the application its time again, because a backoff may begin at the very end of an outage. */
+function isStall([fromMs, toMs]: Pause, obstacles: readonly Obstacle[]): boolean {
   let sinceMs = fromMs;
-  for (const { startMs, endMs } of faults) {
+  for (const { startMs, endMs } of obstacles) {
     if (Math.min(startMs, toMs) - sinceMs >= CURED_STALL_MS) return true;
     sinceMs = Math.max(sinceMs, endMs ?? Infinity);
   }
   return toMs - sinceMs >= CURED_STALL_MS;
-}
-
-/** Returns the inputs that were fed without a fault before a consumer had started, which auto.offset.reset=latest skips. */
-function probeIds(accepted: Sightings, arrived: Sightings, firstStepMs: number): string[] {
-  const started = new Set<number>();
-  return [...accepted.values()].flatMap(({ id, partition, timeMs }) => {
-    if (arrived.has(id)) started.add(partition);
-    return !started.has(partition) && timeMs < firstStepMs ? id : [];
-  });
-}
-
-/**
- * Returns the ids that may be waiting behind an invalid record. If the last input of its partition has not arrived,
- * the application is stuck there, and the end of every partition may be waiting too.
- */
-function heldUpIds(inputs: readonly StoredRecord[], arrived: Sightings): string[] {
-  const waiting = new Map<number, string[]>();
-  for (const { partition, id } of sightingsIn(inputs, validIds)) {
-    if (arrived.has(id)) waiting.delete(partition);
-    else waiting.set(partition, [...(waiting.get(partition) ?? []), id]);
-  }
-  const isStuck = inputs.some(
-    ({ partition, value }) => waiting.has(partition) && validIds(value ?? "").length === 0,
-  );
-  return isStuck ? [...waiting.values()].flat() : [];
 }
 
 /** Only a value counts: a record with the right key may have another input's value. */

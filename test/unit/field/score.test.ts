@@ -22,6 +22,10 @@ const ALL = variantsOf("all");
 const [[CORRECT], [FAULTY]] = [variantsOf("inbox/correct"), variantsOf("inbox/commit")];
 const CLEAN: Truth = {
   accepted: 9,
+  arrived: 8,
+  pending: 0,
+  unchecked: 0,
+  beforeStart: 0,
   missing: 0,
   duplicated: 0,
   reordered: 0,
@@ -94,6 +98,8 @@ describe("a grade", () => {
     ["false pass", FAULTY, "passed", [], { missing: 1 }],
     ["passed", CORRECT, "passed", [], { duplicated: 1 }],
     ["false pass", CORRECT, "passed", [], { missing: 1 }],
+    ["false pass", CORRECT, "passed", [], { isStalled: true }],
+    ["passed", CORRECT, "passed", [], { pending: 1 }],
     ["false failure", CORRECT, "failed", ["stalled stall"], { isStalled: true }],
     ["inconclusive", CORRECT, "inconclusive", [], {}],
   ] as const)("is %s (%#)", (...[outcome, variant, verdict, errors, truth]) => {
@@ -121,6 +127,12 @@ describe("a grade", () => {
     const run = runOf("passed", [LOSS], { missing });
     Object.assign(run.report.findings[0]!, { severity: "accepted" });
     expect(gradeOf(CORRECT, run, {}).outcome).toBe(outcome);
+  });
+
+  test("is a pass with a stall that the user has accepted", () => {
+    const run = runOf("passed", ["stalled stall"], { isStalled: true });
+    Object.assign(run.report.findings[0]!, { severity: "accepted" });
+    expect(gradeOf(CORRECT, run, {}).outcome).toBe("passed");
   });
 
   test("is a false pass if the truth breaks the stated guarantee", () => {

@@ -16,13 +16,21 @@ function at(timeMs: number, ...values: (string | null)[]): StoredRecord[] {
   return values.map((value) => ({ key: FIRST, value, timeMs, partition: 0 }));
 }
 
-/** The first step is at 0 s, and the end at 30 s. */
+/** Returns the records with their offsets in partition 0. */
+function logOf(...parts: StoredRecord[][]): StoredRecord[] {
+  return parts.flat().map((record, offset) => Object.assign(record, { offset }));
+}
+
+/** The first step is at 0 s, the last wait at 20 s, and the end at 30 s. */
+const RUN = { commits: [], firstStepMs: 0, lastWaitMs: 20_000, endMs: 30_000, faults: [] };
+
 function truth(
   inputs: StoredRecord[],
   output: StoredRecord[],
   sources: Partial<TruthSources> = {},
+  commits: Observed["commits"] = [],
 ) {
-  const observed = { inputs, outputs: [output], firstStepMs: 0, endMs: 30_000, faults: [] };
+  const observed = { ...RUN, inputs, outputs: [output], commits };
   return truthOf({ inputs: "topic:in", outputs: ["topic:out"], ...sources }, observed);
 }
 
@@ -46,17 +54,61 @@ describe("the truth about an application's own ids", () => {
 });
 
 describe("the truth about a feed", () => {
-  test("leaves out the probes before a consumer has started, but no later input", () => {
+  test("requires the first inputs of a consumer that starts at the beginning", () => {
     expect(truth(at(-1, FIRST, SECOND, THIRD), at(0, SECOND))).toMatchObject({
-      accepted: 2,
+      accepted: 3,
+      arrived: 1,
+      beforeStart: 0,
+      missing: 2,
+    });
+  });
+
+  test("lets a consumer that starts at the end skip only the input before its start and the first step", () => {
+    const latest = { mayStartAtEnd: true };
+    const expected = { accepted: 3, beforeStart: 1, missing: 1 };
+    expect(truth(at(-1, FIRST, SECOND, THIRD), at(0, SECOND), latest)).toMatchObject(expected);
+    const inputs = [...at(-1, FIRST), ...at(0, SECOND, THIRD)];
+    expect(truth(inputs, at(0, THIRD), latest)).toMatchObject(expected);
+  });
+
+  test.for([
+    ["stands at that record", [{ 0: 1 }], { pending: 2, missing: 0, isStalled: false }],
+    ["has passed that record", [{ 0: 2 }], { pending: 0, missing: 2, isStalled: true }],
+    ["has passed the input", [{ 0: 4 }], { pending: 0, missing: 2 }],
+    ["commits nothing", [], { pending: 0, missing: 2 }],
+  ] as const)(
+    "counts the input behind an invalid record if the group %s",
+    ([, commits, counts]) => {
+      const inputs = logOf(at(0, FIRST, null, SECOND, THIRD));
+      expect(truth(inputs, at(0, FIRST), {}, commits)).toMatchObject({ accepted: 3, ...counts });
+    },
+  );
+
+  test("lets the input of another partition wait for an invalid record, but none that was passed", () => {
+    const other = [SECOND, THIRD].map((value, offset) => ({
+      ...at(0, value)[0]!,
+      partition: 1,
+      offset,
+    }));
+    const inputs = [...logOf(at(0, FIRST, null)), ...other];
+    expect(truth(inputs, at(0, FIRST), {}, [{ 0: 1, 1: 1 }])).toMatchObject({
+      pending: 1,
       missing: 1,
     });
   });
 
-  test("leaves out the input that waits behind an invalid record, but none that was passed", () => {
-    const inputs = at(0, FIRST, null, SECOND, THIRD);
-    expect(truth(inputs, at(0, FIRST))).toMatchObject({ accepted: 1, missing: 0 });
-    expect(truth(inputs, at(0, FIRST, THIRD))).toMatchObject({ accepted: 3, missing: 1 });
+  test.for([
+    ["is not committed", FIRST, [{ 0: 1 }], { pending: 2, unchecked: 0, missing: 0 }],
+    ["has no proof", FIRST, [], { pending: 0, unchecked: 2, missing: 0 }],
+    ["was overtaken", `${FIRST} ${THIRD}`, [{ 0: 3 }], { pending: 0, unchecked: 0, missing: 1 }],
+  ] as const)("counts the input of the last wait that %s", ([, output, commits, counts]) => {
+    const inputs = logOf(at(0, FIRST), at(20_000, SECOND, THIRD));
+    expect(truth(inputs, at(21_000, output), {}, commits)).toMatchObject(counts);
+  });
+
+  test("requires the input from before the last wait, even if it is not committed", () => {
+    const inputs = logOf(at(0, FIRST), at(19_999, SECOND));
+    expect(truth(inputs, at(0, FIRST), {}, [{ 0: 1 }])).toMatchObject({ pending: 0, missing: 1 });
   });
 
   test("does not count an id in the key of another input's value", () => {
@@ -121,7 +173,14 @@ describe("a pause that has ended", () => {
     output: StoredRecord[],
     { faults = [] as Observed["faults"], source = "topic:in" } = {},
   ): boolean {
-    const observed = { inputs, outputs: [output], firstStepMs: 0, endMs: 100_000, faults };
+    const observed = {
+      ...RUN,
+      inputs,
+      outputs: [output],
+      lastWaitMs: 100_000,
+      endMs: 100_000,
+      faults,
+    };
     return truthOf({ inputs: source, outputs: ["topic:out"] }, observed).isStalled;
   }
 
@@ -142,6 +201,12 @@ describe("a pause that has ended", () => {
     const inputs = at(0, FIRST, SECOND);
     expect(isStalled(inputs, [...at(45_000, SECOND), ...at(90_000, FIRST)])).toBe(false);
     expect(isStalled([...at(0, FIRST), ...at(90_000, SECOND)], at(90_000, SECOND))).toBe(false);
+  });
+
+  test("was no stall at an invalid record, unless the application had got past that", () => {
+    expect(isStalled(at(0, null, FIRST), at(90_000, FIRST))).toBe(false);
+    const output = [...at(1_000, FIRST), ...at(90_000, SECOND)];
+    expect(isStalled(at(0, null, FIRST, SECOND), output)).toBe(true);
   });
 
   test("was a stall of a producer that has accepted nothing", () => {

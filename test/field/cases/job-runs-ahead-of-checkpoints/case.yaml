@@ -6,6 +6,7 @@ needs: [http-service]
 truth:
   inputs: topic:in
   outputs: [file:service.log]
+  mayStartAtEnd: true
 variants:
   buggy:
     verdict: failed

@@ -3,6 +3,7 @@ reports: ["https://github.com/dpkp/kafka-python/pull/2629"]
 truth:
   inputs: topic:orders
   outputs: ['stdout:handled (\S+)']
+  mayStartAtEnd: true
 variants:
   buggy:
     verdict: failed

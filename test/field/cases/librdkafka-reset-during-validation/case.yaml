@@ -3,6 +3,7 @@ reports: ["https://github.com/confluentinc/librdkafka/issues/4447"]
 truth:
   inputs: topic:shipments
   outputs: ['stdout:handled (\S+)']
+  mayStartAtEnd: true
 variants:
   buggy:
     verdict: failed

@@ -2,6 +2,7 @@ title: A Watermill router on sarama
 truth:
   inputs: topic:orders
   outputs: [topic:invoices]
+  mayStartAtEnd: true
 variants:
   safe:
     verdict: passed

@@ -61,10 +61,14 @@ export function settingsOf({ client, role, variant }: Subject): string[] {
   return variant === "safest" ? CLIENTS[client]![role].safest : [];
 }
 
-export function truthSourcesOf({ role }: Subject): TruthSources {
+export function truthSourcesOf({ role, variant }: Subject): TruthSources {
   return role === "producer"
     ? { inputs: "stdout:accepted (\\S+)", outputs: ["topic:orders"] }
-    : { inputs: "topic:orders", outputs: ["stdout:handled (\\S+)"] };
+    : {
+        inputs: "topic:orders",
+        outputs: ["stdout:handled (\\S+)"],
+        mayStartAtEnd: variant !== "safest",
+      };
 }
 
 export function installClient({ directory }: Study, client: string): Promise<void> {
