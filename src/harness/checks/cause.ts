@@ -56,7 +56,6 @@ export type Cause =
       "dropped-without-ack": { nodeId: number; isSampled: boolean };
       // missing, if the record's trail is unreliable or beside the point
       "ids-not-visible": object;
-      "id-reused": object;
       "dual-write": object;
       "dropped-too-large": object;
       "unusual-passed-over": { variant: IrregularVariant };
@@ -149,7 +148,6 @@ export type GeneralChange =
   | "wait-for-ack"
   | "keep-rejected"
   | "keep-until-ack"
-  | "durable-ids"
   | "use-outbox"
   | "repeat-transaction"
   | "position-with-output"

@@ -9,7 +9,6 @@ import type {
   SinkGap,
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
-import { getOrCreate } from "./evidence/collections.ts";
 import { FatalExits } from "./fatal-exits.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
@@ -35,6 +34,8 @@ export type DeliveryDoubt = Coded<{
     hasOtherOutput: boolean;
     hasIdAt: boolean;
   };
+  /** The application has used this id, and `count - 1` others, for more than one input. */
+  "reused-id": { id: string; count: number };
   "sink-unreadable": { error: string };
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
   /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
@@ -65,6 +66,8 @@ export class Deliveries implements InputFacts {
   readonly removed = new Set<number>();
   /** The inputs that the feed has sent a second time. */
   readonly repeated = new Set<number>();
+  /** The inputs whose ids the application has used again. */
+  readonly reused = new Set<number>();
   /** The number of inputs by partition. */
   readonly inputCounts = new Map<number, number>();
   readonly irregular: IrregularInputs = new IrregularInputs(this);
@@ -90,8 +93,6 @@ export class Deliveries implements InputFacts {
   /** Null unless a feed has run during a baseline. An id that the application reports itself is never a probe. */
   #probes: Probes | null = null;
   #isInBaseline = false;
-  /** The inputs by their id, if the application assigns the ids. */
-  readonly #inputsById = new Map<string, number[]>();
   /** The newest input of each partition that has arrived. */
   readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
@@ -100,6 +101,10 @@ export class Deliveries implements InputFacts {
   /** The number of records and lines with the id of an input in all sinks, including duplicates. */
   get arrivalCount(): number {
     return this.sinks.reduce((sum, { arrivalCount }) => sum + arrivalCount, 0);
+  }
+
+  get isInBaseline(): boolean {
+    return this.#isInBaseline;
   }
 
   /** Why a sink could not be read the last time, or null. */
@@ -152,6 +157,8 @@ export class Deliveries implements InputFacts {
       this.#firstPending = 0;
     } else if (event.kind === "inputs-removed") {
       this.#readRemoval();
+    } else if (event.kind === "id-reused") {
+      this.reused.add(event.input);
     } else if (event.kind === "input-error") {
       this.inputError = event.error;
       this.isLockedOut = [401, 403].some((status) => status === event.httpStatus);
@@ -170,11 +177,6 @@ export class Deliveries implements InputFacts {
   partitionOf(input: number): number {
     const { source } = this;
     return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
-  }
-
-  /** Returns the inputs that have the id of this one, ascending. There are several if the application has reused it. */
-  withSameId(input: number): readonly number[] {
-    return this.#inputsById.get(this.ids[input] ?? "") ?? [input];
   }
 
   isProbe(input: number): boolean {
@@ -253,8 +255,6 @@ export class Deliveries implements InputFacts {
   }: InputEvent & { timeMs: number }): void {
     if (failure !== undefined) this.unaccepted.set(this.ids.length, failure);
     if (variant !== undefined) this.variants.set(this.ids.length, variant);
-    if (this.source?.idPointer !== undefined)
-      getOrCreate(this.#inputsById, id, () => []).push(this.ids.length);
     this.ids.push(id);
     this.acceptedMs.push(timeMs);
     this.partitions.push(partition);

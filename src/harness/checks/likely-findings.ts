@@ -151,11 +151,11 @@ export class LikelyFindings implements EventReader {
     return found === undefined ? null : { kind: found[0], count: found[1], steps: this.#steps };
   }
 
-  /** No guarantee covers the outputs of an invalid input, so the count ends with the first. */
+  /** No guarantee covers the outputs of an invalid input or a reused id, so the count ends with the first. */
   #countDuplicates({ sink: name, arrived, arrivalCount }: SinkReadEvent): number {
-    const { sinks, irregular, repeated } = this.#deliveries;
+    const { sinks, irregular, repeated, reused } = this.#deliveries;
     const sink = sinks.find((each) => each.name === name);
-    if (sink === undefined || irregular.all.length > 0) return 0;
+    if (sink === undefined || irregular.all.length + reused.size > 0) return 0;
     const regular = arrived.filter((input) => sink.seenCount(input) <= (sink.shape ?? Infinity));
     const count = (this.#firstOutputCounts.get(name) ?? 0) + regular.length;
     this.#firstOutputCounts.set(name, count);

@@ -44,7 +44,7 @@ import { trialsOf } from "../report/verdict.ts";
 
 const FORMAT = "holdfast-run";
 /** The version of a saved run. Raise it when one build would misread the runs of another. */
-const VERSION = 2;
+const VERSION = 3;
 /** It also marks the directory as a run's, which a later run may therefore replace. */
 const GITIGNORE = "# The evidence of a Holdfast run. It holds record values.\n*\n";
 export const PARTS = "parts";

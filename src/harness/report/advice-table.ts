@@ -417,8 +417,6 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "To survive a crash too, accept an input only after the broker has acknowledged its record, or keep it on disk until then.",
   "use-outbox":
     "Write each input to one place, and derive the other outputs from there: store the event in the same database transaction as the row, and let a relay publish it (a transactional outbox).",
-  "durable-ids":
-    "Respond only when the input and the counter of its id are both durable, and never assign an id twice.",
   "repeat-transaction":
     "Check the result of every statement and of the commit. Unless the commit has succeeded, repeat the whole transaction with all its records, " +
     "or stop the process. Commit or acknowledge the input only with the transaction or after it.",

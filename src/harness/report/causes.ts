@@ -81,8 +81,6 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
 
   "ids-not-visible": () =>
     "The cause is not known: the ledger is incomplete, or the ids were not found in the records.",
-  "id-reused": () =>
-    "The application assigned the same id to several inputs and acknowledged each, but the sink has that id fewer times.",
   "dual-write": () =>
     "The application writes each input to several places, one after the other. It failed in between, and neither completed nor undid the earlier write.",
   "dropped-too-large": () =>

@@ -1,7 +1,7 @@
 import type { DeliveryDoubt } from "../checks/deliveries.ts";
 import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
-import { list, records, type WordsByCode } from "./text.ts";
+import { formatCount, list, records, type WordsByCode } from "./text.ts";
 
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
 
@@ -23,16 +23,12 @@ const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
     remedy: "Set the producer's transaction.timeout.ms below --recovery-timeout.",
   }),
   "old-rows": (sink) => ({
-    reason: `${sink} held some of the accepted ids before the run.`,
-    remedy: "Clear it with --reset.",
-  }),
-  "reused-id": (sink) => ({
-    reason: `The application assigned the same id to several inputs, so the output of one in ${sink} may hide the loss of another.`,
+    reason: `${sink} had some of the accepted ids when it was first read, so an old row may hide a loss.`,
     remedy:
-      "Check whether it lost accepted inputs in a restart. If its ids may repeat, put {id} in a request instead of saving id.",
+      "Use ids that differ between runs, or clear it with --reset. If it cannot be read before the application starts, create its table there too.",
   }),
   ambiguous: (sink) => ({
-    reason: `Some ids occur in ${sink} only within binary data that does not show where an id begins or ends, or were reused and occur in a list of outputs.`,
+    reason: `Some ids occur in ${sink} only within binary data that does not show where an id begins or ends.`,
     remedy:
       "Give the ids one length, as UUIDs have, or a key or header of their own. Or let the run choose them: put {id} in the input.",
   }),
@@ -63,6 +59,11 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     ]
       .filter(Boolean)
       .join(" "),
+  }),
+  "reused-id": ({ id, count }) => ({
+    reason: `The application accepted ${count === 1 ? `the id ${id}` : `${formatCount(count)} ids, such as ${id},`} more than once, so the output of one input may hide the loss of another.`,
+    remedy:
+      "Check whether it lost accepted inputs in a restart. Give each input an id that no other has, such as a UUID, or let the run choose the ids with {id} in --feed.",
   }),
   "sink-unreadable": ({ error }) => ({
     reason: error,

@@ -41,6 +41,7 @@ export type RunFact =
   | DescriptionEvent
   | InputEvent
   | InputRepeatEvent
+  | IdReusedEvent
   | InputErrorEvent
   | InputsTooLargeEvent
   | InputsRemovedEvent
@@ -476,6 +477,12 @@ export interface InputRepeatEvent {
   readonly input: number;
 }
 
+/** The application has assigned or reported the id of this input again. The later input gets no event of its own. */
+export interface IdReusedEvent {
+  readonly kind: "id-reused";
+  readonly input: number;
+}
+
 /** An input was not accepted, or the accepted ids could not be read. It is recorded when the reason changes. */
 export interface InputErrorEvent {
   readonly kind: "input-error";
@@ -561,7 +568,7 @@ export interface SinkContentsEvent {
   readonly error: string | null;
 }
 
-/** A reason why the final read of a sink may have missed outputs: those of `inputs`, or else any. */
+/** A reason why the final read of a sink may not show the outputs: those of `inputs`, or else any. */
 export type SinkGap =
   /** Another file has taken the place of the sink's. */
   | { readonly kind: "rotated" }
@@ -571,10 +578,8 @@ export type SinkGap =
   | { readonly kind: "server-stopped"; readonly firstMs: number; readonly lastMs: number }
   /** Their records lie behind another producer's open transaction. */
   | { readonly kind: "open-transaction"; readonly inputs: readonly number[] }
-  /** A query returned their ids before the run, and an upsert of such a row cannot be told from a lost one. */
+  /** A query may have had their ids before the run, and an old row cannot be told from an output. */
   | { readonly kind: "old-rows"; readonly inputs: readonly number[] }
-  /** The application assigned their ids again, so the output of a later input may hide their loss. */
-  | { readonly kind: "reused-id"; readonly inputs: readonly number[] }
   /** Their ids occur in binary data that does not show where an id begins or ends, or among other numbers that may be the id. */
   | { readonly kind: "ambiguous"; readonly inputs: readonly number[] };
 

@@ -174,7 +174,7 @@ describe("the page about what Holdfast has found", () => {
 
   test.each([
     [{ error: "missing dual-write" }, 1],
-    [{ error: "missing id-reused" }, 0],
+    [{ error: "missing ids-not-visible" }, 0],
     [{}, 0],
   ])("credits the default run only with a bug whose error it had (%j)", (extra, count) => {
     expect(pageOf(LOST, LOST, extra)).toContain(`found ${count} of these 1 bugs unaided`);

@@ -25,7 +25,8 @@ export const ACCEPTED_IN_STDOUT: EndpointKind<AcceptedSpec> = {
         const matcher = new OutputMatcher(pattern);
         return {
           onOutput(line) {
-            for (const id of matcher.capturesOf(line)) accept(id, matcher.partitionOf(line));
+            for (const id of new Set(matcher.capturesOf(line)))
+              accept(id, matcher.partitionOf(line));
           },
         };
       },

@@ -119,8 +119,12 @@ export class DeliveryTracker {
         clock,
         firstId: nextFirstId(),
         rate: spec.rate,
-        onAccepted: (id, receipt) =>
-          this.#fedInputs.set(id, this.#accept(this.#idOf(id) ?? id, receipt)),
+        onAccepted: (fedId, receipt) => {
+          const id = this.#idOf(fedId) ?? fedId;
+          if (this.#recordIfReused(id))
+            throw new Error("the response has the id of an earlier input");
+          this.#fedInputs.set(fedId, this.#accept(id, receipt));
+        },
         onFailed: (id, error, latencyMs) => {
           const timeMs = timeline.nowMs();
           if (showsDualWrites(spec))
@@ -130,7 +134,7 @@ export class DeliveryTracker {
       });
     this.#accepted =
       spec.accepted?.open((id, partition) => {
-        if (id !== "" && matcher.indexOf(id) === undefined) this.#accept(id, { partition });
+        if (id !== "" && !this.#recordIfReused(id)) this.#accept(id, { partition });
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => this.#openSink(each));
     this.#tooLarge = timeline.follow(
@@ -167,15 +171,15 @@ export class DeliveryTracker {
       await preparing(feed.name, this.#inputs.prepare(this.#registry));
       await preparing(feed.name, this.#feed?.prepare?.());
     }
-    for (const each of this.#readableSinks) await this.#prepareSink(each);
+    for (const { name, watcher } of this.#readableSinks) await preparing(name, watcher.prepare());
     this.#describe();
     this.#isPrepared = true;
   }
 
   /** Begins to read the sinks that have saved values. Call it when the option `setup` has succeeded. */
   async afterSetup(): Promise<void> {
-    for (const each of this.#sinks)
-      if (this.#waitingSinks.includes(each.name)) await this.#prepareSink(each);
+    for (const { name, watcher } of this.#sinks)
+      if (this.#waitingSinks.includes(name)) await preparing(name, watcher.prepare());
     this.#waitingSinks = [];
   }
 
@@ -297,12 +301,7 @@ export class DeliveryTracker {
     await this.stopFeed();
     await this.#readAccepted();
     await this.#tooLarge.finish();
-    const inputs = [...(this.#feed?.reusedIds ?? [])].flatMap(
-      (id) => this.#matcher.indexOf(id) ?? [],
-    );
-    await Promise.all(
-      this.#readableSinks.map(({ watcher }) => watcher.finish([{ kind: "reused-id", inputs }])),
-    );
+    await Promise.all(this.#readableSinks.map(({ watcher }) => watcher.finish()));
     await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;
     if (path !== undefined && this.#isPrepared) await releaseFile(path);
@@ -322,16 +321,11 @@ export class DeliveryTracker {
       sink,
       matcher: this.#withFailedInputs(this.#matcher.inSink(spec)),
       digestOf: (content) => digestOf(this.#matcher.withoutIdFields(content)),
+      hasOwnIds: hasOwnIds(this.#spec),
       deliveries: this.deliveries,
       clock,
     });
     return { name, sink, watcher };
-  }
-
-  async #prepareSink({ name, sink }: { name: string; sink: Sink }): Promise<void> {
-    // The old result of a query cannot have this run's fed ids.
-    if (hasOwnIds(this.#spec) || sink.oldLines === undefined)
-      await preparing(name, sink.prepare?.());
   }
 
   #checkOf(command: string): CheckCommand {
@@ -392,6 +386,14 @@ export class DeliveryTracker {
     const input = this.#matcher.add(id);
     this.#dependencies.timeline.append({ kind: "input", id, ...receipt });
     return input;
+  }
+
+  /** Returns whether an earlier input has this id. No output could show to which of the two it belongs. */
+  #recordIfReused(id: string): boolean {
+    const input = this.#matcher.indexOf(id);
+    if (input !== undefined && !this.deliveries.reused.has(input))
+      this.#dependencies.timeline.append({ kind: "id-reused", input });
+    return input !== undefined;
   }
 
   /** Extends a search to the inputs that were not accepted. Most never reach a sink, so each gets its number only then. */

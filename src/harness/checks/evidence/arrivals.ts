@@ -46,6 +46,8 @@ export class Arrivals implements IdSearch {
   readonly areAllRead: boolean;
   readonly #evidence: Evidence;
   readonly #decoder: Decoder;
+  /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */
+  readonly #shared: Set<number>;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
   readonly #finders = new Map<string, IdFinder>();
@@ -57,6 +59,7 @@ export class Arrivals implements IdSearch {
     this.deliveries = deliveries;
     this.#evidence = evidence;
     this.#decoder = decoder;
+    this.#shared = new Set(deliveries.reused);
     const unfound: number[] = [];
     const isAccepted = (input: number): boolean => !deliveries.unaccepted.has(input);
     const isRequired = (input: number): boolean => this.statusOf(input).status === "required";
@@ -78,9 +81,12 @@ export class Arrivals implements IdSearch {
       ? this.arrivedCount + lacking.filter(isAccepted).length
       : ids.length - deliveries.unaccepted.size;
     for (const sink of sinks) this.#addGaps(sink);
+    // No guarantee covers what an application makes of an invalid input, such as an error record for each attempt.
+    const isComparable = (input: number): boolean =>
+      !isInvalid(deliveries.variants.get(input)) && !this.#shared.has(input);
     this.sinks = sinks.flatMap((sink) =>
       sink.contents?.error === null
-        ? sinkArrivalsOf(sink, withoutInvalid(sink.contents, deliveries))
+        ? sinkArrivalsOf(sink, onlyOf(sink.contents, isComparable))
         : [],
     );
     const areIdsComplete = source?.isFed === true || inputError === null;
@@ -151,24 +157,12 @@ export class Arrivals implements IdSearch {
     );
     const found = new Set<number>();
     if (!this.deliveries.sinks.some(({ topic }) => compacted.has(topic))) return found;
-    const { deliveries } = this;
-    // The records with a reused id are all in the journey of its first input.
-    const firstInputs = new Set(absent.map((input) => deliveries.withSameId(input)[0] ?? input));
-    for (const [first, journey] of journeysOf(evidence, this, [...firstInputs])) {
-      const inputs = deliveries.withSameId(first);
-      for (const [rank, input] of inputs.entries()) {
-        const countIn = (sink: SinkOutputs): number => {
-          const removed = compacted.has(sink.topic)
-            ? countRemoved(evidence, sink, inputs, journey)
-            : 0;
-          // Each removed output counts for one input only (rule `harm-stays`).
-          const taken = sumOf(inputs.slice(0, rank), (each) =>
-            Math.max(0, sink.requiredCount - sink.finalCount(each)),
-          );
-          return sink.finalCount(input) + Math.max(0, removed - taken);
-        };
-        if (deliveries.isComplete(countIn)) found.add(input);
-      }
+    for (const [input, journey] of journeysOf(evidence, this, absent)) {
+      const countIn = (sink: SinkOutputs): number =>
+        compacted.has(sink.topic)
+          ? countBeforeCompaction(evidence, sink, input, journey)
+          : sink.finalCount(input);
+      if (this.deliveries.isComplete(countIn)) found.add(input);
     }
     return found;
   }
@@ -178,11 +172,10 @@ export class Arrivals implements IdSearch {
   }
 
   #addGap(sink: SinkOutputs, gap: SinkGap): void {
-    // A reused id may hide a loss but no output: it is always a doubt, and an absent input is still missing.
-    if (gap.kind === "reused-id") {
+    // An old row may hide a loss but no output: it is always a doubt, and an absent input is still missing.
+    if (gap.kind === "old-rows") {
       this.gaps.push({ sink: sink.name, gap });
-      for (const input of this.absent)
-        if (this.#mayHaveShared(sink, input)) this.uncertain.add(input);
+      for (const input of gap.inputs) this.#shared.add(input);
       return;
     }
     if (gap.kind === "server-stopped") {
@@ -192,19 +185,11 @@ export class Arrivals implements IdSearch {
     const named = "inputs" in gap ? new Set(gap.inputs) : null;
     const concerned = this.absent.filter(
       (input) =>
-        this.deliveries.withSameId(input).some((each) => named?.has(each) !== false) &&
+        named?.has(input) !== false &&
         (sink.isAlternative || sink.finalCount(input) < sink.requiredCount),
     );
     for (const input of concerned) this.uncertain.add(input);
     if (concerned.length > 0) this.gaps.push({ sink: sink.name, gap });
-  }
-
-  /** Whether the output of an input in an alternative sink may have been counted for another input with the same id. */
-  #mayHaveShared(sink: SinkOutputs, input: number): boolean {
-    const inputs = this.deliveries.withSameId(input);
-    return (
-      inputs.length > 1 && sink.isAlternative && inputs.some((each) => sink.finalCount(each) > 0)
-    );
   }
 }
 
@@ -235,35 +220,24 @@ function isDelivered(deliveries: Deliveries, input: number): boolean {
 }
 
 /**
- * Returns the number of outputs that compaction has removed, given all inputs with one id. The ledger shows them, unless
+ * Returns the number of an input's different outputs, with those that compaction has removed. The ledger shows them, unless
  * they were in a transaction: compaction removes an aborted one too.
  * The run's reads show those, unless the cluster has lost one since.
  */
-function countRemoved(
+function countBeforeCompaction(
   { logs }: Evidence,
   sink: SinkOutputs,
-  inputs: readonly number[],
+  input: number,
   { attempts }: Journey,
 ): number {
-  const positionsByIdentity = new Map<number, Set<string>>();
+  const stored = new Set<number>();
   let isAnyLost = false;
   for (const { send, index, identity, isMissing } of attempts) {
     if (send.topic !== sink.topic || send.baseOffset < 0) continue;
     if (isMissing) isAnyLost ||= logs.of(send)?.slotAt(send.baseOffset + index) !== "aborted";
-    else if (send.transactionalId === null)
-      getOrCreate(positionsByIdentity, identity, () => new Set<string>()).add(
-        `${send.partition}/${send.baseOffset + index}`,
-      );
+    else if (send.transactionalId === null) stored.add(identity);
   }
-  const storedCount = sumOf([...positionsByIdentity.values()], ({ size }) =>
-    Math.min(size, inputs.length),
-  );
-  const seenCount = isAnyLost ? 0 : sumOf(inputs, (input) => sink.seenCount(input));
-  return Math.max(storedCount, seenCount) - sumOf(inputs, (input) => sink.finalCount(input));
-}
-
-function sumOf<Item>(items: readonly Item[], countOf: (item: Item) => number): number {
-  return items.reduce((sum, item) => sum + countOf(item), 0);
+  return Math.max(stored.size, isAnyLost ? sink.finalCount(input) : sink.seenCount(input));
 }
 
 /**
@@ -284,10 +258,13 @@ function sinkArrivalsOf(
   return { name, topic, requiredCount, inputs, partitions, offsets, repeats };
 }
 
-/** No guarantee covers what an application makes of an invalid input, such as an error record for each attempt. */
-function withoutInvalid(contents: SinkContentsEvent, { variants }: Deliveries): SinkContentsEvent {
-  const isValid = (position: number) => !isInvalid(variants.get(contents.inputs[position] ?? -1));
-  const keep = (list: readonly number[]) => list.filter((_, position) => isValid(position));
+/** Returns the outputs of some inputs. */
+function onlyOf(
+  contents: SinkContentsEvent,
+  isKept: (input: number) => boolean,
+): SinkContentsEvent {
+  const keep = (list: readonly number[]) =>
+    list.filter((_, position) => isKept(contents.inputs[position] ?? -1));
   return {
     ...contents,
     inputs: keep(contents.inputs),

@@ -50,9 +50,9 @@ export class IdMatcher {
     return matcher;
   }
 
-  /** Gives an id the next index, and returns that. An id that is added again is still found by its first index. */
+  /** Gives an id the next index, and returns that. */
   add(id: string): number {
-    if (!this.#indexes.has(id)) this.#indexes.set(id, this.#ids.length);
+    this.#indexes.set(id, this.#ids.length);
     const lengths = (this.#lengths[id.charCodeAt(0) & 0xff] ??= []);
     if (!lengths.includes(id.length)) {
       lengths.push(id.length);

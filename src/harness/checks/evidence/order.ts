@@ -44,8 +44,6 @@ export class InputOrder {
       ) && new Set(keys).size === keys.length;
     this.#sequences = partitions.map((origin, input) => {
       const { topic, partition, key } = (ignoresKeys ? null : records[input]) ?? {};
-      // An output does not show which of the inputs with a reused id it belongs to.
-      if (deliveries.withSameId(input).length > 1) return null;
       // The input of a transaction is accepted at its end, after later records of its partition.
       return origin < 0 || variants.has(input) ? null : [origin, topic, partition, key].join();
     });

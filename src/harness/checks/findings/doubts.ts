@@ -64,6 +64,7 @@ export function findDoubts(
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
       : doubtArrivals(options, arrivals, run?.doubts ?? [])),
+    ...(run === undefined ? [] : doubtReusedIds(run.deliveries)),
     ...doubtCommits(options, results.uncheckedGroups),
   ];
   // Any other doubt says more precisely why nothing was checked.
@@ -159,6 +160,14 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
   for (const { error } of sinks)
     if (error !== null) doubts.push({ code: "sink-unreadable", error });
   return doubts;
+}
+
+/** The output of one input could hide the loss of another with its id. */
+function doubtReusedIds({ reused, ids }: Deliveries): CodedDoubt[] {
+  const [first] = reused;
+  return first === undefined
+    ? []
+    : [{ code: "reused-id", id: ids[first] ?? "", count: reused.size }];
 }
 
 function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {

@@ -135,19 +135,13 @@ function explainLateStart(
 
 /** Returns the explanation of a record whose trail cannot be trusted or is beside the point, and otherwise undefined. */
 function explainWithoutTrail(
-  { evidence, arrivals }: Trails,
+  { arrivals }: Trails,
   { trail: { input }, fate, fault, known }: Absentee,
   areIdsVisible: boolean,
 ): Explanation | undefined {
-  const { deliveries } = arrivals;
   // The application has reported the failure, so no retry or flush closes the gap between its two writes.
   if (arrivals.statusOf(input).reason === "dual-write" && known?.incident.kind !== "lost")
     return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
-  const timesMs = deliveries.withSameId(input).map((each) => deliveries.acceptedMs[each] ?? 0);
-  if (timesMs.length > 1) {
-    const restart = evidence.cluster.applicationFault(timesMs[0] ?? 0, timesMs.at(-1) ?? 0);
-    return { fault: restart, cause: { code: "id-reused" }, fix: generalFix("durable-ids") };
-  }
   if (areIdsVisible || fate.lastSeen !== "accepted" || !isUneventful(fate)) return undefined;
   return { fault, cause: { code: "ids-not-visible" }, fix: generalFix() };
 }

@@ -4,7 +4,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Attempt } from "../evidence/histories.ts";
-import { emptyJourney, isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
+import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { type Trail, Trails } from "../evidence/trails.ts";
 import type { Stall } from "../liveness/types.ts";
@@ -85,16 +85,8 @@ function addAbsentIds(
   if (certain.length === 0) return;
   const trails = new Trails(evidence, arrivals);
   const stallTallies = new Map<Stall, Tally>();
-  // The records with a reused id may be those of another input, so they show nothing about this one.
-  const isReused = (input: number): boolean => deliveries.withSameId(input).length > 1;
-  const missing = certain
-    .filter(isReused)
-    .map((input) => place(trails, input, emptyJourney(), findings));
-  for (const [input, whole] of journeysOf(
-    evidence,
-    arrivals,
-    certain.filter((each) => !isReused(each)),
-  )) {
+  const missing: Placed[] = [];
+  for (const [input, whole] of journeysOf(evidence, arrivals, certain)) {
     const isPartial = deliveries.sinks.some((sink) => sink.finalCount(input) > 0);
     const journey = isPartial ? withoutArrived(arrivals, whole) : whole;
     const placed = place(trails, input, journey, findings);

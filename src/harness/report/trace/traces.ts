@@ -114,11 +114,8 @@ function acceptanceOf(deliveries: Deliveries | null, index: number | undefined):
     const text = `It was sent (${source.name}), but not accepted: ${failure.error}.`;
     return [{ kind: "accepted", timeMs: failure.timeMs, text }];
   }
-  return deliveries.withSameId(index).map((input) => ({
-    kind: "accepted",
-    timeMs: acceptedMs[input] ?? 0,
-    text: `${input === index ? "It" : "Another input with this id"} was accepted (${source.name}).`,
-  }));
+  const text = `It was accepted (${source.name}).`;
+  return [{ kind: "accepted", timeMs: acceptedMs[index] ?? 0, text }];
 }
 
 /** Returns the finding's fault, and the last others that were in force during the record's own steps. */
@@ -216,10 +213,9 @@ function describeDisplaced(log: LogIndex, offset: number): string {
   return `${nameOf(log)} does not have it: the log ${content} offset ${offset}.`;
 }
 
-function describeArrivals(deliveries: Deliveries, index: number): string {
-  const [{ sinks }, inputs] = [deliveries, deliveries.withSameId(index)];
+function describeArrivals({ sinks }: Deliveries, index: number): string {
   const arrivals = sinks.flatMap(({ name, contents }) => {
-    const count = contents?.inputs.filter((each) => inputs.includes(each)).length ?? 0;
+    const count = contents?.inputs.filter((each) => each === index).length ?? 0;
     return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
   });
   if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;

@@ -209,35 +209,35 @@ describe("an id in a stored record", () => {
 
   test.each([
     { inputs: [0, 1, 2, 3], lines: ["inconclusive"] },
+    { inputs: [0, 1, 2, 2, 3], lines: ["inconclusive"] },
     { inputs: [0, 1, 3], lines: ["failed", "missing 103"] },
-  ])("a reused id prevents a pass, and excuses no loss: $inputs", async ({ inputs, lines }) => {
-    const gaps = [{ kind: "reused-id", inputs: [2] }] as const;
-    const report = await new Script().audit(delivered(inputs, { sink: { gaps } }));
+  ])("an old row prevents a pass, and excuses no loss: $inputs", async ({ inputs, lines }) => {
+    const gaps = [{ kind: "old-rows", inputs: [2] }] as const;
+    const options = delivered(inputs, { sink: { gaps } });
+    const report = await new Script().audit({ ...options, guarantee: ["exactly-once"] });
     expect(resultOf(report)).toEqual(lines);
   });
 
-  test.for<[string[], string[]]>([
-    [["file:out"], ["failed", "missing 103"]],
-    [["file:out", "file:out"], ["inconclusive"]],
-    [["file:out", "file:dead"], ["inconclusive"]],
-  ])("two inputs with one id and outputs in %j", async ([sinks, lines]) => {
-    const run = new PipelineRun(["file:out", "or file:dead"], { idPointer: "/id" });
+  test.for<[number, string[]]>([
+    [0, ["failed", "missing 103"]],
+    [1, ["inconclusive"]],
+    [2, ["inconclusive"]],
+  ])("a reused id with %i outputs", async ([count, lines]) => {
+    const run = new PipelineRun();
     run.write(run.feed(0, 0));
     run.endBaseline();
     run.feed(0);
-    run.append({ kind: "input", id: "103", partition: 0, offset: 3 });
-    for (const [at, sink] of sinks.entries()) run.write([sink === sinks[0] ? 3 - at : 3], { sink });
-    const gaps = [{ kind: "reused-id", inputs: [2] }] as const;
-    const report = await run.audit({ guarantee: ["exactly-once"] }, new Script(), { gaps });
+    run.append({ kind: "id-reused", input: 2 });
+    run.write(Array<number>(count).fill(2));
+    const report = await run.audit({ guarantee: ["exactly-once"] });
     expect(resultOf(report)).toEqual(lines);
-    for (const { causeCode } of report.findings) expect(causeCode).toBe("id-reused");
+    expect(report.doubts[0]?.reason).toContain("accepted the id 103 more than once");
   });
 
   test.for([
     [{ kind: "rotated" }, ["inconclusive"]],
     [{ kind: "deleted" }, ["inconclusive"]],
     [{ kind: "open-transaction", inputs: [1] }, ["failed", "missing 103"]],
-    [{ kind: "old-rows", inputs: [1] }, ["failed", "missing 103"]],
   ] as const)("the gap %j is a doubt about the absent ids that it covers", async ([gap, lines]) => {
     const report = await new Script().audit(delivered([0, 3], { sink: { gaps: [gap] } }));
     expect(resultOf(report)).toEqual(lines);

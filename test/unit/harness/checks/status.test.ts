@@ -168,26 +168,6 @@ describe("the ids of a record", () => {
 });
 
 test.for([
-  { name: "was never sent", sentCount: 1, verdict: "failed", arrived: 4 },
-  { name: "was compacted", sentCount: 2, verdict: "inconclusive", arrived: 5 },
-])(
-  "in a compacted topic, the first output of a reused id $name",
-  async ({ sentCount, verdict, arrived }) => {
-    const [sink, script] = ["topic:orders", new Script({ isCompacted: true })];
-    for (let count = 0; count < sentCount; count += 1) script.send(["103"]);
-    if (sentCount > 1) script.compactAway(0);
-    const run = new PipelineRun([sink], { topic: null, idPointer: "/id" });
-    run.write(run.feed(0, 0), { sink });
-    run.endBaseline();
-    run.feed(0);
-    run.append({ kind: "input", id: "103", partition: 0 });
-    run.write([3], { sink });
-    const report = await run.audit({}, script, { gaps: [{ kind: "reused-id", inputs: [2] }] });
-    expect(report).toMatchObject({ verdict, totals: { accepted: 5, arrived } });
-  },
-);
-
-test.for([
   [undefined, "failed"],
   ["varies", "passed"],
 ] as const)(

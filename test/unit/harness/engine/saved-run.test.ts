@@ -34,7 +34,7 @@ test("the timeline can be audited before the run has saved its options", async (
 test("a run of an earlier format can be neither replayed nor audited", async () => {
   const { path } = await save();
   const file = join(path, "run.json");
-  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"version": 2', '"version": 1'));
+  fs.writeFileSync(file, fs.readFileSync(file, "utf8").replace('"version": 3', '"version": 1'));
   for (const read of [readSavedRun, openSavedEvidence])
     expect(() => read(path)).toThrow(/format version 1.*Run it again/);
 });
@@ -175,7 +175,7 @@ describe("the saved options", () => {
     [
       "run.json",
       "newer",
-      (text) => text.replace('"version": 2', '"version": 3'),
+      (text) => text.replace('"version": 3', '"version": 4'),
       /Upgrade Holdfast/,
     ],
     [

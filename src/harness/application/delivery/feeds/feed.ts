@@ -45,8 +45,6 @@ export interface Feed {
   send(id: string, variant?: InputVariant, beside?: string): Promise<Receipt>;
   /** Returns the id that must arrive for the input with a fed id, or null if no response had one. Default: the fed id. */
   idOf?(id: string): string | null;
-  /** The ids that the application has assigned to more than one input. */
-  readonly reusedIds?: ReadonlySet<string>;
   /** Returns the body of the last request that has one, for a feed that does not send the option `value`. */
   bodyOf?(id: string): string;
   /** Releases the connections. Inputs in flight are not accepted. */

@@ -13,6 +13,7 @@ export interface FeederOptions {
   readonly firstId: number;
   /** Inputs per second, or null to adapt to the arrivals. */
   readonly rate: number | null;
+  /** If it throws, the input counts as failed. */
   readonly onAccepted: (id: string, receipt: Receipt) => void;
   /** Called for an input without a variant that was not accepted, with the time that the attempt took. */
   readonly onFailed?: (id: string, error: string, latencyMs: number) => void;
@@ -266,8 +267,8 @@ export class Feeder {
     try {
       const receipt = await feed.send(id, variant, beside);
       if (this.#state === "stopped") return;
-      this.#acceptedCount += 1;
       onAccepted(id, { variant, latencyMs: Math.ceil(clock.nowMs() - sentMs), ...receipt });
+      this.#acceptedCount += 1;
       onResult(null);
     } catch (error) {
       if (this.#state === "stopped") return;

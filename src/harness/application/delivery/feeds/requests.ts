@@ -6,9 +6,7 @@ import {
   sendStep,
   withSaved,
 } from "../common/request-step.ts";
-import { hasId } from "../common/templates.ts";
 import { reasonOf } from "../common/text.ts";
-import { AssignedIds } from "./assigned-ids.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import { Exchanges, TIMEOUT_MS } from "./http.ts";
 import type { Inputs } from "./inputs.ts";
@@ -42,7 +40,6 @@ class RequestFeed implements Feed {
   readonly #exchanges = new Exchanges();
   /** The values that the responses of each input have had so far, by its fed id. */
   readonly #saved = new Map<string, SavedValues>();
-  readonly #assignedIds: AssignedIds;
 
   constructor(
     requests: readonly RequestStep[],
@@ -51,32 +48,23 @@ class RequestFeed implements Feed {
   ) {
     this.#requests = requests;
     this.#inputs = inputs;
-    this.#assignedIds = new AssignedIds(hasId(JSON.stringify([requests, inputs.headerTemplates])));
     this.#secrets = savedNamesOf(requests).some((name) => name !== "id") ? secrets : undefined;
     this.#endStart = this.#secrets?.expect();
-  }
-
-  get reusedIds(): ReadonlySet<string> {
-    return this.#assignedIds.reused;
   }
 
   send(id: string): Promise<Receipt> {
     const endWait = this.#secrets?.expect();
     const sending = this.#exchanges.run(async (signal) => {
-      const input = this.#assignedIds.begin();
       for (const [index, request] of this.#requests.entries()) {
         try {
           const values = await this.#sendOne(id, request, signal);
-          const { id: assigned, ...others } = values;
+          const { id: _, ...others } = values;
           this.#secrets?.addSecrets(others);
-          if (assigned !== undefined) input.assign(assigned);
           this.#saved.set(id, { ...this.#saved.get(id), ...values });
         } catch (cause) {
           throw new Error(`request ${index + 1}: ${reasonOf(cause)}`, { cause });
         }
       }
-      const assigned = this.#saved.get(id)?.["id"];
-      if (assigned !== undefined) input.acknowledge(assigned);
       this.#endStart?.();
     });
     return sending.finally(endWait);

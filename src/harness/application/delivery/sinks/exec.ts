@@ -14,7 +14,7 @@ export const EXEC_SINK: EndpointKind<SinkSpec> = {
 
 /** The lines that a shell command prints, such as the rows of a query. */
 export class ExecSink implements Sink {
-  oldLines: readonly string[] = [];
+  readonly isQuery = true;
   readonly #command: () => string;
   readonly #env: EndpointContext["env"];
   readonly #timeoutMs: number;
@@ -24,11 +24,6 @@ export class ExecSink implements Sink {
     this.#command = command;
     this.#env = env;
     this.#timeoutMs = timeoutMs;
-  }
-
-  async prepare(): Promise<void> {
-    // The query may fail until the application has created its table.
-    this.oldLines = (await this.#run(this.#closed.signal).catch(() => "")).split("\n");
   }
 
   async read(visit: Visit, signal: AbortSignal): Promise<void> {

@@ -15,7 +15,7 @@ export const HTTP_SINK: EndpointKind<SinkSpec> = {
 
 /** The lines of the response to a GET request. */
 class HttpSink implements Sink {
-  oldLines: readonly string[] = [];
+  readonly isQuery = true;
   readonly #url: () => string;
   readonly #clock: Clock;
   readonly #closed = new AbortController();
@@ -25,11 +25,6 @@ class HttpSink implements Sink {
   constructor(url: () => string, clock: Clock) {
     this.#url = url;
     this.#clock = clock;
-  }
-
-  async prepare(): Promise<void> {
-    // The server may be the application, which has not started.
-    this.oldLines = (await this.#get(this.#closed.signal).catch(() => "")).split("\n");
   }
 
   async read(visit: Visit, signal: AbortSignal): Promise<void> {

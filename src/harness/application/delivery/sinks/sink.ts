@@ -25,8 +25,8 @@ export interface Sink {
   readonly wasMissing?: boolean;
   /** Creates the topic, unless it exists by now. */
   create?(partitionCount: number): Promise<void>;
-  /** Set for a sink whose every read visits all contents: the lines that it held before the run. */
-  readonly oldLines?: readonly string[];
+  /** Whether every read visits all contents, also those from before the run. */
+  readonly isQuery?: true;
   onOutput?(line: OutputLine): void;
   /** Visits what is new since the last read. `signal` aborts once, before `readFinal`. */
   read(visit: Visit, signal: AbortSignal): Promise<void>;

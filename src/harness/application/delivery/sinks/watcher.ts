@@ -1,15 +1,12 @@
 import type { Clock } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../checks/deliveries.ts";
-import { getOrCreate } from "../../../checks/evidence/collections.ts";
 import type { Content, IdFinder } from "../../../checks/evidence/id-matcher.ts";
 import { OutputCounter } from "../../../checks/outputs.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";
+import { OldRows } from "./old-rows.ts";
 import type { Sink, Visit } from "./sink.ts";
-
-/** The digests of the outputs that a read has given to each input with a reused id. */
-type Shares = Map<number, Set<number>>;
 
 export interface WatcherOptions {
   readonly timeline: EventSink;
@@ -18,6 +15,8 @@ export interface WatcherOptions {
   readonly matcher: IdFinder;
   /** Returns a hash that is the same for an output and its duplicates. */
   readonly digestOf: (content: Content) => number;
+  /** Whether the application chooses the ids. Only those can be in the sink from an earlier run. */
+  readonly hasOwnIds: boolean;
   readonly deliveries: Deliveries;
   readonly clock: Clock;
 }
@@ -31,6 +30,8 @@ const QUICK_QUERY = { minMs: 250, share: 0.15 };
 export class SinkWatcher {
   readonly #options: WatcherOptions;
   readonly #stopped = new AbortController();
+  /** Unset unless the sink is a query that may have the ids of an earlier run. */
+  readonly #oldRows: OldRows | undefined;
   #reading: Promise<void> | null = null;
   /** The reads since the last rewind: when they began, and what they have visited. */
   #scan = newScan(-Infinity);
@@ -41,6 +42,14 @@ export class SinkWatcher {
 
   constructor(options: WatcherOptions) {
     this.#options = options;
+    if (options.hasOwnIds && options.sink.isQuery) this.#oldRows = new OldRows(options.deliveries);
+  }
+
+  /** Notes what the sink holds before the first input. Rejects if that fails, unless the sink is a query. */
+  async prepare(): Promise<void> {
+    const { sink } = this.#options;
+    await sink.prepare?.();
+    await this.#oldRows?.readBeforeRun((visit) => sink.read(visit, this.#stopped.signal));
   }
 
   /** Starts a read unless one is in progress, and resolves when it ends. Never rejects. */
@@ -51,8 +60,8 @@ export class SinkWatcher {
     }));
   }
 
-  /** Records the final contents with the gaps that the feed knows, and closes the sink. Never rejects. */
-  async finish(feedGaps: readonly SinkGap[]): Promise<void> {
+  /** Records the final contents, and closes the sink. Never rejects. */
+  async finish(): Promise<void> {
     const { timeline, name, sink, matcher, digestOf } = this.#options;
     this.#stopped.abort();
     await this.#reading;
@@ -63,20 +72,19 @@ export class SinkWatcher {
       digests: [],
     };
     const ambiguous = new Set<number>();
-    const find = this.#newSearch(ambiguous);
-    const shares: Shares = new Map();
     const visit: Visit = (content, partition, offset) => {
+      this.#oldRows?.add(content);
       let digest: number | undefined;
-      for (const first of find(content)) {
+      for (const input of matcher.find(content, ambiguous)) {
         digest ??= digestOf(content);
-        lists.inputs.push(this.#ownerOf(first, digest, shares));
+        lists.inputs.push(input);
         lists.partitions.push(partition);
         lists.digests.push(digest);
         if (offset !== undefined) lists.offsets.push(offset);
       }
     };
     const inputsIn = (all: readonly Content[]) => all.flatMap((each) => matcher.find(each));
-    const gaps = [...feedGaps];
+    const gaps: SinkGap[] = [];
     let error: string | null = null;
     try {
       gaps.push(...(await sink.readFinal(visit, inputsIn)));
@@ -85,7 +93,7 @@ export class SinkWatcher {
     }
     sink.close?.();
     gaps.push(
-      { kind: "old-rows", inputs: inputsIn(sink.oldLines ?? []) },
+      { kind: "old-rows", inputs: this.#oldRows?.inputsOf(inputsIn) ?? [] },
       { kind: "ambiguous", inputs: [...ambiguous] },
     );
     timeline.append({
@@ -98,8 +106,8 @@ export class SinkWatcher {
   }
 
   async #read(): Promise<void> {
-    const { timeline, name, sink, deliveries, clock, digestOf } = this.#options;
-    const isQuery = sink.oldLines !== undefined;
+    const { timeline, name, sink, matcher, deliveries, clock, digestOf } = this.#options;
+    const isQuery = sink.isQuery === true;
     // The record of a pending id may have been read before the id was accepted, or lie where the log was
     // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
     const hasPendingId = !deliveries.isFlowing || deliveries.firstPending < deliveries.ids.length;
@@ -112,19 +120,18 @@ export class SinkWatcher {
       arrived.push(input);
     };
     const ambiguous = new Set<number>();
-    const [scan, find] = [this.#scan, this.#newSearch(ambiguous)];
+    const scan = this.#scan;
     let error: string | null = null;
     try {
       await sink.read((content) => {
-        const found = find(content);
+        this.#oldRows?.add(content);
+        const found = matcher.find(content, ambiguous);
         const digest = found.length === 0 ? 0 : digestOf(content);
-        for (const first of found) {
-          const input = this.#ownerOf(first, digest, scan.shares);
-          note(input, scan.counter.add(input, digest));
-        }
+        for (const input of found) note(input, scan.counter.add(input, digest));
         scan.textCount += 1;
         scan.arrivalCount += found.length;
       }, this.#stopped.signal);
+      this.#oldRows?.endRead();
     } catch (cause) {
       error = this.#errorOf(cause);
     }
@@ -133,7 +140,7 @@ export class SinkWatcher {
       this.#minRescanMs = Math.min(MIN_RESCAN_MS, Math.max(QUICK_QUERY.minMs, affordableMs));
     }
     // To wait for an id that may be there would look like a stall. The final read raises the doubt.
-    for (const first of ambiguous) for (const input of deliveries.withSameId(first)) note(input, 1);
+    for (const input of ambiguous) note(input, 1);
     const withdrawn = error === null ? this.#findWithdrawn(ambiguous) : undefined;
     // The end of the run has cut this read short.
     if (this.#stopped.signal.aborted) error = null;
@@ -143,7 +150,7 @@ export class SinkWatcher {
 
   /** Returns undefined if there are none. Only a query visits all contents in each read. */
   #findWithdrawn(ambiguous: ReadonlySet<number>): number[] | undefined {
-    if (this.#options.sink.oldLines === undefined) return undefined;
+    if (this.#options.sink.isQuery !== true) return undefined;
     const inputs = [...this.#options.deliveries.unaccepted.keys()].filter(
       (input) =>
         this.#outputCounts.has(input) && !this.#scan.counter.has(input) && !ambiguous.has(input),
@@ -163,60 +170,11 @@ export class SinkWatcher {
     return true;
   }
 
-  /** Returns a function that finds the ids in a record or line, but skips each id as often as the old contents have it. */
-  #newSearch(ambiguous: Set<number>): (content: Content) => readonly number[] {
-    const { sink, matcher, deliveries } = this.#options;
-    let oldCounts: Map<number, number> | undefined;
-    return (content) => {
-      // Ids may be accepted while a query runs, so count when its result is there.
-      const counts = (oldCounts ??= countIds(matcher, sink.oldLines ?? []));
-      const found = matcher.find(content, ambiguous);
-      // An id counts once per record or line, but one that lists many outputs may have a reused id several times.
-      for (const input of found.length > 1 ? found : [])
-        if (deliveries.withSameId(input).length > 1) ambiguous.add(input);
-      if (counts.size === 0) return found;
-      return found.filter((input) => {
-        const count = counts.get(input) ?? 0;
-        if (count > 0) counts.set(input, count - 1);
-        return count === 0;
-      });
-    };
-  }
-
-  /**
-   * Returns the input for which an output counts, given the first input with its id. Each input with a reused id needs its own
-   * output. Inputs that have arrived keep theirs. Next is the newest, because the older one is likely lost.
-   */
-  #ownerOf(first: number, digest: number, shares: Shares): number {
-    const { deliveries, name } = this.#options;
-    const inputs = deliveries.withSameId(first);
-    if (inputs.length === 1) return first;
-    const requiredCount = deliveries.sinks.find((sink) => sink.name === name)?.requiredCount ?? 1;
-    const shareOf = (input: number) => getOrCreate(shares, input, () => new Set<number>());
-    const seen = inputs.filter((input) => this.#outputCounts.has(input));
-    const lacking = [...seen, ...inputs.toReversed()].filter(
-      (input) => !shareOf(input).has(digest),
-    );
-    const owner =
-      lacking.find((input) => shareOf(input).size < requiredCount) ?? lacking[0] ?? first;
-    shareOf(owner).add(digest);
-    return owner;
-  }
-
   #errorOf(cause: unknown): string {
     return `Cannot read ${this.#options.name}: ${reasonOf(cause)}.`;
   }
 }
 
 function newScan(startMs: number) {
-  const shares: Shares = new Map();
-  return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter(), shares };
-}
-
-function countIds(matcher: IdFinder, lines: readonly string[]): Map<number, number> {
-  const counts = new Map<number, number>();
-  for (const line of lines) {
-    for (const input of matcher.find(line)) counts.set(input, (counts.get(input) ?? 0) + 1);
-  }
-  return counts;
+  return { startMs, textCount: 0, arrivalCount: 0, counter: new OutputCounter() };
 }

@@ -92,7 +92,6 @@ test("output waits for the values of the first input, and of those in flight, ev
 test.for<[object | null, string]>([
   [null, "HTTP 503"],
   [{ order: 2 }, "cannot save {id}: the JSON has no value at /orderId, only order"],
-  [{ orderId: 1 }, "the response has the id of an earlier input"],
 ])("an input is not accepted after the response %j", async ([response, error]) => {
   const { tracker, send } = await shop((cart) => (cart === 1 ? { orderId: 1 } : response));
   expect(await send(2)).toEqual([0, null]);
@@ -109,63 +108,12 @@ test.for([
   expect((await finish(tracker)).isLockedOut).toBe(expected);
 });
 
-test("an id that is assigned again is a gap, because its output may be that of the later input", async () => {
-  const { tracker, send, print } = await shop((cart) => ({ orderId: `o-${Math.min(cart, 2)}` }));
-  await send(3);
-  await print(["o-1", "o-2"]);
-  const { sinks } = await finish(tracker);
-  expect(sinks[0]!.contents!.gaps).toEqual([{ kind: "reused-id", inputs: [1] }]);
-});
-
-describe("an id that the application reuses", () => {
-  const UNIQUE = { headers: { "Idempotency-Key": "{uuid}" } };
-  const FIRST = [1, 2, 3, 4, 5];
-
-  test.for<[string, number[], DeliveryOptions, number | null]>([
-    ["another id came in between", [...FIRST, 4], {}, 5],
-    ["the requests differ", [...FIRST, 5], UNIQUE, 5],
-    ["the request may be a retry", [...FIRST, 5], {}, null],
-    ["ids have repeated from the start", [1, 1, 2, 3, 4, 5, 6, 2], UNIQUE, null],
-  ])("if %s, the last of %j", async ([, orders, options, input]) => {
-    const { send } = await shop((cart) => ({ orderId: orders[cart - 1] }), options);
-    expect((await send(orders.length)).at(-1)).toBe(input);
-  });
-
-  test.for<[string[], string[], number[]]>([
-    [[], ["o-4"], [5]],
-    [["o-4"], [], [3]],
-    [["o-4"], ["o-4", "o-6"], [3, 5, 6]],
-  ])(
-    "the outputs %j before and %j after the reuse belong to %j",
-    async ([before, after, inputs]) => {
-      const orders = [...FIRST, 4, 6];
-      const { tracker, send, print } = await shop((cart) => ({ orderId: `o-${orders[cart - 1]}` }));
-      await send(5);
-      await print(before);
-      await send(2);
-      await print(after);
-      expect((await finish(tracker)).sinks[0]!.contents).toMatchObject({
-        inputs,
-        gaps: [{ kind: "reused-id", inputs: [3] }],
-      });
-    },
-  );
-
-  test("a line that lists many outputs may have one for each input with the id", async () => {
-    const orders = [...FIRST, 4].map((order) => `o-${order}`);
-    const { tracker, send, print } = await shop((cart) => ({ orderId: orders[cart - 1] }));
-    await send(6);
-    await print([JSON.stringify(orders)]);
-    expect(tracker.deliveries.arrivedCount).toBe(6);
-    const { sinks } = await finish(tracker);
-    expect(sinks[0]!.contents!.gaps).toContainEqual({ kind: "ambiguous", inputs: [3] });
-  });
-
-  test("inputs that overlap may have the id of their batch", async () => {
-    const { tracker, send } = await shop((cart) => ({ orderId: Math.min(cart, 6) }), UNIQUE);
-    await send(5);
-    expect(new Set(await tracker.feedControl!.send([null, null]))).toEqual(new Set([5, null]));
-  });
+test("an id that is assigned again is recorded as reused, and makes no further input", async () => {
+  const { tracker, send } = await shop((cart) => ({ orderId: `o-${[1, 2, 2, 3][cart - 1]}` }));
+  expect(await send(3)).toEqual([0, 1, null]);
+  expect(tracker.deliveries.inputError).toBe("the response has the id of an earlier input");
+  expect(await send(1)).toEqual([2]);
+  expect((await finish(tracker)).reused).toEqual(new Set([1]));
 });
 
 test("the check gets the assigned ids, and null where no response has told one", async () => {

@@ -185,6 +185,12 @@ describe.each(["feed", "accepted"] as const)("the file of --%s", (option) => {
   });
 });
 
+test("an id is reused if another line reports it again", async () => {
+  const { tracker, accept } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+  accept("a accepted a", "b", "c", "b");
+  expect(await finish(tracker)).toMatchObject({ ids: ["a", "b", "c"], reused: new Set([1]) });
+});
+
 describe("file sink", () => {
   const options = () => ({ accepted, expect: [`file:${path}`] });
 
@@ -231,14 +237,35 @@ describe("exec sink", () => {
     expect(readFileSync(path, "utf8")).toBe("\n\n");
   });
 
-  test("does not count old rows, and has a gap if one may stand for a new one", async () => {
+  test("has a gap for each id that it held before the run", async () => {
     writeFileSync(path, "a\nb\n");
     const { accept, finalSink } = await prepare({ accepted, expect: [`exec:cat ${path}`] });
     accept("a", "b", "c");
     appendFileSync(path, "c\na\n");
-    const sink = await finalSink();
-    expect(sink).toMatchObject({ inputs: [2, 0], partitions: [-1, -1] });
-    expect(sink.gaps).toEqual([{ kind: "old-rows", inputs: [0, 1] }]);
+    expect((await finalSink()).gaps).toEqual([{ kind: "old-rows", inputs: [0, 1] }]);
+  });
+
+  test.for<[string, string, string[], number[]]>([
+    ["has the id of a later input", "a\nc\n", ["c"], [0, 2]],
+    ["has only ids of the baseline", "a\nb\n", ["c"], []],
+    ["is followed by no input", "a\nb\n", [], [0, 1]],
+  ])("fails before the run, and its first result %s", async ([, rows, later, inputs]) => {
+    const { tracker, accept, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [`exec:cat ${path}`],
+    });
+    tracker.deliveries.read({ kind: "phase", phase: "baseline", timeMs: 0 });
+    accept("a");
+    writeFileSync(path, rows);
+    await pollLater();
+    accept("b");
+    await pollLater();
+    tracker.deliveries.read({ kind: "phase", phase: "faults", timeMs: 0 });
+    accept(...later);
+    appendFileSync(path, "c\n");
+    await pollLater();
+    const { gaps } = await finalSink();
+    expect(gaps).toEqual(inputs.length === 0 ? [] : [{ kind: "old-rows", inputs }]);
   });
 
   test("has an error if the command fails", async () => {
