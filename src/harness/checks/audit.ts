@@ -8,6 +8,7 @@ import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
 import type { Arrivals } from "./evidence/arrivals.ts";
 import { distinctUses } from "./evidence/clients.ts";
+import { locationsOf } from "./evidence/id-location.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
@@ -113,7 +114,7 @@ function dependencyScopeOf({ dependencies: { scope } }: CheckedRun) {
 
 function idTotalsOf(
   arrivals: Arrivals | null,
-): Pick<AuditTotals, "accepted" | "arrived" | "outputsPerInput"> {
+): Pick<AuditTotals, "accepted" | "arrived" | "outputsPerInput" | "sinksWithoutPattern"> {
   if (arrivals === null) return {};
   return {
     accepted: arrivals.acceptedCount,
@@ -121,6 +122,9 @@ function idTotalsOf(
     outputsPerInput: arrivals.deliveries.expectedSinks.flatMap(({ name, shape, outputsPerInput }) =>
       shape === null || outputsPerInput !== undefined ? [] : { sink: name, count: shape },
     ),
+    sinksWithoutPattern: arrivals.deliveries.expectedSinks
+      .filter(({ idAt, requiredCount }) => locationsOf(idAt).length < requiredCount)
+      .map(({ name }) => name),
   };
 }
 

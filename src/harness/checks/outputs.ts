@@ -30,7 +30,9 @@ export class SinkOutputs implements SinkDescription {
   readonly name: string;
   readonly topic: string | null;
   readonly isAlternative: boolean;
-  readonly idAt: string | undefined;
+  readonly idAt: SinkDescription["idAt"];
+  /** The names of the kinds of output, if `idAt` has any. Each input needs one output of each. */
+  readonly kinds: readonly string[];
   readonly outputsPerInput: SinkDescription["outputsPerInput"];
   /** The number of different outputs of each input, as described or as in the baseline. Null if it varies, or is not known. */
   shape: number | null = null;
@@ -54,8 +56,9 @@ export class SinkOutputs implements SinkDescription {
     this.topic = topic;
     this.isAlternative = isAlternative;
     this.idAt = idAt;
-    this.outputsPerInput = outputsPerInput;
-    if (typeof outputsPerInput === "number") this.shape = outputsPerInput;
+    this.kinds = typeof idAt === "object" ? Object.keys(idAt) : [];
+    this.outputsPerInput = this.kinds.length > 0 ? this.kinds.length : outputsPerInput;
+    if (typeof this.outputsPerInput === "number") this.shape = this.outputsPerInput;
   }
 
   /** The number of different outputs that each input must have here. */

@@ -83,6 +83,8 @@ export interface AuditTotals {
   readonly outputsPerInput?:
     | readonly { readonly sink: string; readonly count: number }[]
     | undefined;
+  /** The expected sinks in which any record or line with an id has counted, because `idAt` does not describe each output. */
+  readonly sinksWithoutPattern?: readonly string[] | undefined;
 }
 
 /** A default of Holdfast that has protected the application's records, and that Apache Kafka lacks. */

@@ -14,7 +14,8 @@ export class Decoder {
       if (
         event.kind === "description" &&
         event.source.isFed &&
-        event.source.idPointer === undefined
+        event.source.idPointer === undefined &&
+        event.sinks.every(({ idAt }) => idAt === undefined)
       )
         break;
       if (event.kind === "schema") await decoder.add(event);

@@ -127,8 +127,9 @@ function combineAssumptions(all: readonly Assumption[]): Assumption[] {
 }
 
 function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
-  const sumOf = (name: Exclude<keyof AuditTotals, "clientIds" | "outputsPerInput">): number =>
-    (a[name] ?? 0) + (b[name] ?? 0);
+  const sumOf = (
+    name: Exclude<keyof AuditTotals, "clientIds" | "outputsPerInput" | "sinksWithoutPattern">,
+  ): number => (a[name] ?? 0) + (b[name] ?? 0);
   return {
     ...a,
     clientIds: namesIn([a, b], "clientIds"),

@@ -27,6 +27,7 @@ const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], u
  */
 export function describeScope(report: Report): string[] {
   const { skipped = [], untested = [], sparedProcesses = [] } = report.coverage ?? {};
+  const { sinksWithoutPattern = [] } = report.totals;
   return [
     describeBroken(report) +
       (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
@@ -35,6 +36,8 @@ export function describeScope(report: Report): string[] {
     untested.length > 0 &&
       `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
+    sinksWithoutPattern.length > 0 &&
+      `Counted as an output: anything with the id in ${list(sinksWithoutPattern)}. To be stricter, set id-at.`,
     ...describeAvoidedBugs(report),
     ...passLimitsOf(report.target),
     report.scope === "brokers" &&

@@ -421,6 +421,9 @@ export interface DescriptionEvent {
   readonly hasCheck?: boolean | undefined;
 }
 
+/** Where the outputs of a sink have their id: one location, or one for each kind of output, by its name. */
+export type IdAt = string | Readonly<Record<string, string>>;
+
 /** A place where the outputs of the application arrive. */
 export interface SinkDescription {
   /** The option that names it, such as `topic:invoices`. */
@@ -429,7 +432,7 @@ export interface SinkDescription {
   /** Whether an input may arrive here instead of in the other sinks, as in a dead letter topic. */
   readonly isAlternative: boolean;
   /** Its value of the option `idAt`. Without one, an id counts anywhere in an output. */
-  readonly idAt?: string | undefined;
+  readonly idAt?: IdAt | undefined;
   /** Its value of the option `outputsPerInput`. Without one, the baseline shows it. */
   readonly outputsPerInput?: number | "varies" | undefined;
 }
@@ -561,7 +564,7 @@ export interface SinkContentsEvent {
   readonly partitions: readonly number[];
   /** Empty unless the sink is a topic. */
   readonly offsets: readonly number[];
-  /** A hash of the content. */
+  /** A hash of the content. If `idAt` names kinds of output, the position of its kind among those. */
   readonly digests: readonly number[];
   readonly gaps: readonly SinkGap[];
   /** Why it could not be read. */

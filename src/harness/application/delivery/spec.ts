@@ -1,7 +1,8 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { parseIdLocation } from "../../checks/evidence/id-location.ts";
+import { locationsOf, parseIdLocation } from "../../checks/evidence/id-location.ts";
 import { isSerial } from "../../checks/evidence/id-matcher.ts";
 import type { Guarantee } from "../../checks/types.ts";
+import type { IdAt } from "../../timeline/run-events.ts";
 import { withAddresses } from "../address-placeholders.ts";
 import type { DependencyOptions } from "../dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
@@ -62,10 +63,11 @@ export interface DeliveryOptions {
   /** The sinks in any of which an id may arrive instead, such as a dead letter topic. */
   readonly orExpect?: readonly string[] | undefined;
   /**
-   * Where an output has an id that the application chooses: a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. Give one for all
-   * sinks, or one for each of `expect` and then `orExpect`. Required if `feed` saves short numbers as `id`. Default: anywhere.
+   * Where an output has its id: a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. A map has one for each kind of output, such
+   * as `debit` and `credit`, and each input then needs one output of each kind. Give one entry for all sinks, or one for each
+   * of `expect` and then `orExpect`. Required if `feed` saves short numbers as `id`. Default: anywhere.
    */
-  readonly idAt?: readonly string[] | undefined;
+  readonly idAt?: readonly (string | Readonly<Record<string, string>>)[] | undefined;
   /**
    * The number of different outputs that each input has: fewer are missing, and more are duplicates. With `"varies"`, one is
    * enough. Give one value for all of `expect`, or one for each. Default: as in the baseline, before the first fault.
@@ -92,7 +94,7 @@ export interface DeliverySpec {
   readonly check: string | null;
   readonly sinks: readonly (SinkSpec & {
     readonly isAlternative: boolean;
-    readonly idAt: string | undefined;
+    readonly idAt: IdAt | undefined;
     readonly outputsPerInput: number | "varies" | undefined;
     /** Whether it has a value that the option `setup` saves, and so cannot be read before that. */
     readonly needsSetup: boolean;
@@ -296,13 +298,22 @@ function checkDistinct({ feed, accepted, sinks }: DeliverySpec): void {
 
 function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
   if (idAt.length === 0) return;
-  if (!hasOwnIds(spec) || spec.sinks.length === 0)
-    fail("--id-at needs --expect, and ids that the application chooses. Remove --id-at.");
+  if (spec.sinks.length === 0)
+    fail("--id-at describes the sinks of --expect. Add --expect, or remove it.");
   if (idAt.length > 1 && idAt.length !== spec.sinks.length)
     fail(
       `--id-at has ${idAt.length} values. Give one for all sinks, or one for each --expect and then each --or-expect.`,
     );
-  for (const text of idAt) {
+  for (const { name, idAt: kinds, outputsPerInput } of spec.sinks) {
+    const count = locationsOf(kinds).length;
+    if (count === 0)
+      fail(`id-at names no kind of output for ${name}. Add one, or give a location.`);
+    if (typeof kinds === "object" && (outputsPerInput ?? count) !== count)
+      fail(
+        `id-at requires one output of each kind in ${name}, but --outputs-per-input is ${String(outputsPerInput)}. Set it to ${count}, or remove it.`,
+      );
+  }
+  for (const text of idAt.flatMap(locationsOf)) {
     try {
       parseIdLocation(text);
     } catch (error) {

@@ -29,7 +29,7 @@ import { Inputs } from "./feeds/inputs.ts";
 import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
-import { SinkWatcher } from "./sinks/watcher.ts";
+import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
 import { checkAssignedIds, type DeliverySpec, hasOwnIds, showsDualWrites } from "./spec.ts";
 import { TooLargeRecorder } from "./too-large.ts";
 
@@ -76,7 +76,7 @@ export class DeliveryTracker {
   readonly #dependencies: DeliveryTrackerDependencies;
   readonly #matcher: IdMatcher;
   readonly #registry: RegistryClient;
-  /** Unset for fed ids, which are found in any bytes. */
+  /** Unset for fed ids without a location, which are found in any bytes. */
   readonly #schemas: SchemaFetcher | undefined;
   readonly #inputs: Inputs;
   readonly #feed: Feed | null;
@@ -109,7 +109,9 @@ export class DeliveryTracker {
     this.#matcher = matcher;
     this.#registry = new RegistryClient(dependencies.schemaRegistryUrl);
     this.#schemas =
-      origin === "reported" ? new SchemaFetcher(this.#registry, decoder, timeline) : undefined;
+      origin === "reported" || spec.sinks.some(({ idAt }) => idAt !== undefined)
+        ? new SchemaFetcher(this.#registry, decoder, timeline)
+        : undefined;
     this.#inputs = new Inputs(spec.templates, spec.schemas, clock, dependencies.saved);
     this.#feed = spec.feed?.open(this.#inputs, dependencies) ?? null;
     this.#feeder =
@@ -319,13 +321,25 @@ export class DeliveryTracker {
       timeline,
       name,
       sink,
-      matcher: this.#withFailedInputs(this.#matcher.inSink(spec)),
-      digestOf: (content) => digestOf(this.#matcher.withoutIdFields(content)),
+      searches: this.#searchesIn(spec),
       hasOwnIds: hasOwnIds(this.#spec),
       deliveries: this.deliveries,
       clock,
     });
     return { name, sink, watcher };
+  }
+
+  /** Two outputs of one kind are duplicates, whatever else they have. Without kinds, only identical ones are. */
+  #searchesIn({ topic, idAt }: DeliverySpec["sinks"][number]): OutputSearch[] {
+    const matcherAt = (location: string | undefined) =>
+      this.#withFailedInputs(this.#matcher.inSink({ topic, idAt: location }));
+    if (typeof idAt === "object")
+      return Object.values(idAt).map((each, kind) => ({
+        matcher: matcherAt(each),
+        digestOf: () => kind,
+      }));
+    const digestOfContent = (content: Content) => digestOf(this.#matcher.withoutIdFields(content));
+    return [{ matcher: matcherAt(idAt), digestOf: digestOfContent }];
   }
 
   #checkOf(command: string): CheckCommand {

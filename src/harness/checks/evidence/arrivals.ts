@@ -8,6 +8,7 @@ import { TIMES } from "../times.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
+import { locationsOf } from "./id-location.ts";
 import { type IdFinder, IdMatcher, isSerial } from "./id-matcher.ts";
 import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
 import { InputOrder, type OrderedOutputs } from "./order.ts";
@@ -150,21 +151,47 @@ export class Arrivals implements IdSearch {
     return this.deliveries.sinks.some((sink) => sink.topic === topic);
   }
 
-  /** Returns the absent inputs whose outputs only compaction has removed. */
+  /**
+   * Returns the absent inputs whose outputs only compaction has removed. The ledger shows those outputs, unless they were
+   * in a transaction: compaction removes an aborted one too. The run's reads show those, unless the cluster has lost one since.
+   */
   #findCompacted(evidence: Evidence, absent: readonly number[]): Set<number> {
     const compacted = new Set<string | null>(
       evidence.logs.all.filter((log) => log.isCompacted).map(({ topic }) => topic),
     );
     const found = new Set<number>();
     if (!this.deliveries.sinks.some(({ topic }) => compacted.has(topic))) return found;
+    const storedKinds = new Map(
+      this.deliveries.sinks
+        .filter(({ topic, kinds }) => compacted.has(topic) && kinds.length > 0)
+        .map((sink) => [sink, this.#countStoredKinds(sink, absent)]),
+    );
     for (const [input, journey] of journeysOf(evidence, this, absent)) {
       const countIn = (sink: SinkOutputs): number =>
         compacted.has(sink.topic)
-          ? countBeforeCompaction(evidence, sink, input, journey)
+          ? Math.max(
+              storedKinds.get(sink)?.get(input) ?? countStored(sink, journey),
+              isAnyLost(evidence, sink, journey) ? sink.finalCount(input) : sink.seenCount(input),
+            )
           : sink.finalCount(input);
       if (this.deliveries.isComplete(countIn)) found.add(input);
     }
     return found;
+  }
+
+  /** Returns, by input, of how many kinds a sink's topic has stored an output. */
+  #countStoredKinds(sink: SinkOutputs, inputs: readonly number[]): Map<number, number> {
+    const counts = new Map<number, number>();
+    for (const idAt of locationsOf(sink.idAt)) {
+      const finder = this.matcher.inSink({ topic: sink.topic, idAt });
+      const search: IdSearch = {
+        beginPass: () => (topic, records, index) =>
+          topic === sink.topic ? finder.find(records.fieldsAt(index)) : [],
+      };
+      for (const [input, journey] of journeysOf(this.#evidence, search, inputs))
+        counts.set(input, (counts.get(input) ?? 0) + Math.min(1, countStored(sink, journey)));
+    }
+    return counts;
   }
 
   #addGaps(sink: SinkOutputs): void {
@@ -206,7 +233,9 @@ export function finderOf(
   if (sink !== undefined) return matcher.inSink(sink);
   if (source?.idPointer === undefined || !ids.every(isSerial)) return matcher.inRecords;
   const inResponse = source.idPointer === "" ? "column:1" : source.idPointer;
-  return matcher.at([inResponse, ...sinks.flatMap(({ idAt }) => idAt ?? [])], { isTopic: true });
+  return matcher.at([inResponse, ...sinks.flatMap(({ idAt }) => locationsOf(idAt))], {
+    isTopic: true,
+  });
 }
 
 /** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
@@ -219,25 +248,23 @@ function isDelivered(deliveries: Deliveries, input: number): boolean {
   );
 }
 
-/**
- * Returns the number of an input's different outputs, with those that compaction has removed. The ledger shows them, unless
- * they were in a transaction: compaction removes an aborted one too.
- * The run's reads show those, unless the cluster has lost one since.
- */
-function countBeforeCompaction(
-  { logs }: Evidence,
-  sink: SinkOutputs,
-  input: number,
-  { attempts }: Journey,
-): number {
-  const stored = new Set<number>();
-  let isAnyLost = false;
-  for (const { send, index, identity, isMissing } of attempts) {
-    if (send.topic !== sink.topic || send.baseOffset < 0) continue;
-    if (isMissing) isAnyLost ||= logs.of(send)?.slotAt(send.baseOffset + index) !== "aborted";
-    else if (send.transactionalId === null) stored.add(identity);
-  }
-  return Math.max(stored.size, isAnyLost ? sink.finalCount(input) : sink.seenCount(input));
+/** Returns the number of different records that a sink's topic has stored outside of a transaction. */
+function countStored({ topic }: SinkOutputs, { attempts }: Journey): number {
+  const stored = attempts.filter(
+    ({ send, isMissing }) =>
+      send.topic === topic && send.baseOffset >= 0 && !isMissing && send.transactionalId === null,
+  );
+  return new Set(stored.map(({ identity }) => identity)).size;
+}
+
+function isAnyLost({ logs }: Evidence, { topic }: SinkOutputs, { attempts }: Journey): boolean {
+  return attempts.some(
+    ({ send, index, isMissing }) =>
+      send.topic === topic &&
+      send.baseOffset >= 0 &&
+      isMissing &&
+      logs.of(send)?.slotAt(send.baseOffset + index) !== "aborted",
+  );
 }
 
 /**

@@ -1,9 +1,15 @@
-// The option `idAt`. An id such as 17 may also be a quantity or the key of another table, so it counts only where the user says.
+// The option `idAt`. An id may be in an error message, and one such as 17 may be a quantity, so it counts only where the user says.
 import { pointerSegments } from "@hyperjump/json-pointer";
 import { parseJson } from "../../codecs/json.ts";
+import type { IdAt } from "../../timeline/run-events.ts";
 
 /** Returns the texts at one location of an output, which is a text or a decoded value. */
 export type IdLocation = (output: unknown) => string[];
+
+/** Returns the locations in a sink's value of the option. */
+export function locationsOf(idAt: IdAt | undefined): string[] {
+  return typeof idAt === "string" ? [idAt] : Object.values(idAt ?? {});
+}
 
 /** Parses a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. Throws an Error that says what is wrong with the text. */
 export function parseIdLocation(text: string): IdLocation {
@@ -21,7 +27,9 @@ export function parseIdLocation(text: string): IdLocation {
   if (text.startsWith("pattern:")) {
     const pattern = parsePattern(text.slice("pattern:".length));
     return (output) =>
-      [...textOf(output).matchAll(pattern)].flatMap((match) => match.slice(1).find(Boolean) ?? []);
+      [...(textOf(output) || jsonOf(output)).matchAll(pattern)].flatMap(
+        (match) => match.slice(1).find(Boolean) ?? [],
+      );
   }
   throw new Error("Use a JSON Pointer such as /order_id, column:NUMBER (from 1) or pattern:REGEX");
 }
@@ -50,4 +58,11 @@ function membersOf(parents: unknown[], segment: string): unknown[] {
 
 function textOf(value: unknown): string {
   return ["string", "number", "bigint"].includes(typeof value) ? String(value) : "";
+}
+
+/** Returns a decoded record as JSON, so that a pattern can tell its kind by another field. */
+function jsonOf(value: unknown): string {
+  return JSON.stringify(value ?? null, (_, each: unknown) =>
+    typeof each === "bigint" ? String(each) : each,
+  );
 }

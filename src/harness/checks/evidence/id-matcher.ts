@@ -1,6 +1,7 @@
 import type { Decoder } from "../../codecs/decoder.ts";
+import type { IdAt } from "../../timeline/run-events.ts";
 import { fedIdsIn } from "./fed-ids.ts";
-import { parseIdLocation } from "./id-location.ts";
+import { locationsOf, parseIdLocation } from "./id-location.ts";
 
 /** The control characters but white space, and the replacement for a byte that is not UTF-8. */
 const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
@@ -34,7 +35,7 @@ export class IdMatcher {
   /** The distinct lengths of the ids, longest first, by the code of their first character. */
   readonly #lengths: (number[] | undefined)[] = Array.from({ length: 256 });
 
-  /** Only reported ids need the decoder: a short number cannot be told from other bytes. */
+  /** Only reported ids and the option `idAt` need the decoder: a short number cannot be told from other bytes. */
   constructor(origin: "fed" | "reported", decoder?: Decoder) {
     this.#decoder = decoder;
     this.#areFed = origin === "fed";
@@ -106,9 +107,9 @@ export class IdMatcher {
     idAt,
   }: {
     readonly topic?: string | null | undefined;
-    readonly idAt?: string | undefined;
+    readonly idAt?: IdAt | undefined;
   }): IdFinder {
-    if (idAt !== undefined) return this.at([idAt], { isTopic: topic !== null });
+    if (idAt !== undefined) return this.at(locationsOf(idAt), { isTopic: topic !== null });
     return topic === null ? this : this.inRecords;
   }
 
@@ -127,7 +128,9 @@ export class IdMatcher {
         const fields = isTopic
           ? fieldsOf(content).slice(VALUE_FIELD, VALUE_FIELD + 1)
           : fieldsOf(content);
-        return [...new Set(fields.flatMap(textsIn))].flatMap((id) => this.indexOf(id) ?? []);
+        const texts = fields.flatMap(textsIn);
+        const ids = this.#areFed ? texts.flatMap((text) => fedIdsIn(text)) : texts;
+        return [...new Set(ids)].flatMap((id) => this.indexOf(id) ?? []);
       },
     };
   }

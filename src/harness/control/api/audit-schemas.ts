@@ -160,6 +160,7 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     accepted: z.int().optional(),
     arrived: z.int().optional(),
     outputsPerInput: z.array(z.object({ sink: z.string(), count: z.int() })).optional(),
+    sinksWithoutPattern: texts.optional(),
   }),
   timeline: z.object({
     startMs: timeMs,

@@ -144,9 +144,9 @@ export const APPLICATION_OPTIONS = {
     save: save.asIs,
   },
   idAt: {
-    type: values.texts,
+    type: values.idLocations,
     flag: "--id-at <location>",
-    help: "Where an output has a serial id: a JSON Pointer, column:NUMBER or pattern:REGEX, for all sinks or for each",
+    help: "Where an output has its id: a JSON Pointer, column:NUMBER or pattern:REGEX, for all sinks or for each",
     save: save.asIs,
   },
   outputsPerInput: {

@@ -125,6 +125,20 @@ export const outputCounts: ValueType<readonly (number | "varies")[]> = {
   collects: "list",
 };
 
+const ID_AT = "must be a location such as /order_id, or a map with one for each kind of output";
+const idLocation = (kit: SchemaKit) =>
+  kit.z.union([nonEmpty(kit), kit.z.record(kit.z.string(), nonEmpty(kit))], ID_AT);
+
+export const idLocations: ValueType<readonly (string | Strings)[]> = {
+  schema: (kit) => kit.z.array(idLocation(kit)),
+  file: (kit) =>
+    kit.z
+      .union([idLocation(kit), kit.z.array(idLocation(kit))], ID_AT)
+      .transform((value) => [value].flat()),
+  parse: (argument, earlier = []) => [...earlier, argument],
+  collects: "list",
+};
+
 export const positiveNumber = {
   schema: ({ z }) => z.number().positive(),
   parse: (argument) =>

@@ -214,9 +214,12 @@ function describeDisplaced(log: LogIndex, offset: number): string {
 }
 
 function describeArrivals({ sinks }: Deliveries, index: number): string {
-  const arrivals = sinks.flatMap(({ name, contents }) => {
-    const count = contents?.inputs.filter((each) => each === index).length ?? 0;
-    return count === 0 ? [] : `${count === 1 ? "once" : `${count} times`} in ${name}`;
+  const arrivals = sinks.flatMap(({ name, kinds, contents }) => {
+    const digests = contents?.digests.filter((_, at) => contents.inputs[at] === index) ?? [];
+    if (digests.length === 0) return [];
+    const lacking = kinds.filter((_, kind) => !digests.includes(kind));
+    const remark = lacking.length === 0 ? "" : ` (not as ${lacking.join(" or ")})`;
+    return `${digests.length === 1 ? "once" : `${digests.length} times`} in ${name}${remark}`;
   });
   if (arrivals.length > 0) return `It arrived ${list(arrivals)}.`;
   return `It did not arrive in ${list(sinks.map(({ name }) => name))}.`;

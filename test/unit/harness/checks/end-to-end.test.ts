@@ -139,6 +139,7 @@ describe("missing", () => {
       accepted: 4,
       arrived: 4,
       outputsPerInput: [],
+      sinksWithoutPattern: [expect.any(String)],
     });
   });
 

@@ -8,13 +8,18 @@ import { reasonOf } from "../common/text.ts";
 import { OldRows } from "./old-rows.ts";
 import type { Sink, Visit } from "./sink.ts";
 
+/** The search for one kind of output. */
+export interface OutputSearch {
+  readonly matcher: IdFinder;
+  /** Returns a number that is the same for an output and its duplicates. */
+  readonly digestOf: (content: Content) => number;
+}
+
 export interface WatcherOptions {
   readonly timeline: EventSink;
   readonly name: string;
   readonly sink: Sink;
-  readonly matcher: IdFinder;
-  /** Returns a hash that is the same for an output and its duplicates. */
-  readonly digestOf: (content: Content) => number;
+  readonly searches: readonly OutputSearch[];
   /** Whether the application chooses the ids. Only those can be in the sink from an earlier run. */
   readonly hasOwnIds: boolean;
   readonly deliveries: Deliveries;
@@ -62,7 +67,7 @@ export class SinkWatcher {
 
   /** Records the final contents, and closes the sink. Never rejects. */
   async finish(): Promise<void> {
-    const { timeline, name, sink, matcher, digestOf } = this.#options;
+    const { timeline, name, sink, searches } = this.#options;
     this.#stopped.abort();
     await this.#reading;
     const lists: Record<"inputs" | "partitions" | "offsets" | "digests", number[]> = {
@@ -73,17 +78,15 @@ export class SinkWatcher {
     };
     const ambiguous = new Set<number>();
     const visit: Visit = (content, partition, offset) => {
-      this.#oldRows?.add(content);
-      let digest: number | undefined;
-      for (const input of matcher.find(content, ambiguous)) {
-        digest ??= digestOf(content);
+      this.#visitOutputs(content, ambiguous, (input, digest) => {
         lists.inputs.push(input);
         lists.partitions.push(partition);
         lists.digests.push(digest);
         if (offset !== undefined) lists.offsets.push(offset);
-      }
+      });
     };
-    const inputsIn = (all: readonly Content[]) => all.flatMap((each) => matcher.find(each));
+    const inputsIn = (all: readonly Content[]) =>
+      searches.flatMap(({ matcher }) => all.flatMap((each) => matcher.find(each)));
     const gaps: SinkGap[] = [];
     let error: string | null = null;
     try {
@@ -106,7 +109,7 @@ export class SinkWatcher {
   }
 
   async #read(): Promise<void> {
-    const { timeline, name, sink, matcher, deliveries, clock, digestOf } = this.#options;
+    const { timeline, name, sink, deliveries, clock } = this.#options;
     const isQuery = sink.isQuery === true;
     // The record of a pending id may have been read before the id was accepted, or lie where the log was
     // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
@@ -124,12 +127,11 @@ export class SinkWatcher {
     let error: string | null = null;
     try {
       await sink.read((content) => {
-        this.#oldRows?.add(content);
-        const found = matcher.find(content, ambiguous);
-        const digest = found.length === 0 ? 0 : digestOf(content);
-        for (const input of found) note(input, scan.counter.add(input, digest));
         scan.textCount += 1;
-        scan.arrivalCount += found.length;
+        this.#visitOutputs(content, ambiguous, (input, digest) => {
+          note(input, scan.counter.add(input, digest));
+          scan.arrivalCount += 1;
+        });
       }, this.#stopped.signal);
       this.#oldRows?.endRead();
     } catch (cause) {
@@ -146,6 +148,19 @@ export class SinkWatcher {
     if (this.#stopped.signal.aborted) error = null;
     const arrivalCount = (this.#arrivalCount = Math.max(this.#arrivalCount, scan.arrivalCount));
     timeline.append({ kind: "sink-read", sink: name, arrived, withdrawn, arrivalCount, error });
+  }
+
+  #visitOutputs(
+    content: Content,
+    ambiguous: Set<number>,
+    visit: (input: number, digest: number) => void,
+  ): void {
+    this.#oldRows?.add(content);
+    for (const { matcher, digestOf } of this.#options.searches) {
+      let digest: number | undefined;
+      for (const input of matcher.find(content, ambiguous))
+        visit(input, (digest ??= digestOf(content)));
+    }
   }
 
   /** Returns undefined if there are none. Only a query visits all contents in each read. */

@@ -191,6 +191,35 @@ test("an id is reused if another line reports it again", async () => {
   expect(await finish(tracker)).toMatchObject({ ids: ["a", "b", "c"], reused: new Set([1]) });
 });
 
+describe("a fed id with a location", () => {
+  const KINDS = {
+    debit: String.raw`pattern:debit (\S+)`,
+    credit: String.raw`pattern:credit (\S+)`,
+  };
+
+  test.for<[NonNullable<DeliveryOptions["idAt"]>[number], string[], boolean]>([
+    ["/id", ['{"id":ID}'], true],
+    ["/id", ['{"id":"UUID"}'], true],
+    ["/id", ['ERROR gave up on {"id":ID}'], false],
+    [KINDS, ["debit ID at 1", "credit ID at 1"], true],
+    [KINDS, ["debit ID and credit ID"], true],
+    [KINDS, ["debit ID at 1", "debit ID at 2"], false],
+  ])("at %j of %j has arrived: %s", async ([idAt, lines, hasArrived]) => {
+    const sent: string[] = [];
+    const { tracker, print, poll } = await prepare(
+      { feed: "stdin", value: "{id} {uuid}", expect: ["stdout:(.*)"], idAt: [idAt] },
+      (line) => Promise.resolve(sent.push(line) > 0),
+    );
+    tracker.startFeed();
+    await tracker.stopFeed();
+    const [id = "", uuid = ""] = sent[0]!.trim().split(" ");
+    for (const line of lines)
+      print(line.replaceAll(/(UU)?ID/g, (name) => (name === "ID" ? id : uuid)));
+    expect((await poll()).hasArrived(0)).toBe(hasArrived);
+    expect((await finish(tracker)).isComplete((sink) => sink.finalCount(0))).toBe(hasArrived);
+  });
+});
+
 describe("file sink", () => {
   const options = () => ({ accepted, expect: [`file:${path}`] });
 
