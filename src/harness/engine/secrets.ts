@@ -284,6 +284,8 @@ function redactBeginning(event: RunBeginEvent, redact: Redact): RunBeginEvent {
 }
 
 function redactError(fact: RunFact, redact: Redact): RunFact {
+  if (fact.kind === "input" && fact.response !== undefined)
+    return { ...fact, response: redact(fact.response) };
   if (fact.kind === "input" && fact.failure !== undefined)
     return { ...fact, failure: { ...fact.failure, error: redact(fact.failure.error) } };
   return "error" in fact && fact.error !== null ? { ...fact, error: redact(fact.error) } : fact;

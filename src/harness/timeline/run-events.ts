@@ -447,6 +447,8 @@ export interface InputEvent {
   readonly offset?: number | undefined;
   /** The time from sending the input to this event. Set if the feed has sent it. */
   readonly latencyMs?: number | undefined;
+  /** The beginning of the HTTP response that has accepted it, on one line. Absent if that has no body. */
+  readonly response?: string | undefined;
   /** Set for an input that a scenario has made differently from the description. */
   readonly variant?: InputVariant | undefined;
   /** Set for a valid input that was not accepted. It is recorded when its id is first found in one of several sinks. */

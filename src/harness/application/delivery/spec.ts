@@ -53,6 +53,11 @@ export interface DeliveryOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Inputs per second. Default: 10, and fewer for an application that cannot keep up with that. */
   readonly rate?: number | undefined;
+  /**
+   * For an HTTP feed that reports a failure with a 2xx status: a regular expression that the body of a response must match
+   * to accept the input. Of several requests, it applies to the last. Default: any body.
+   */
+  readonly acceptedBody?: string | undefined;
   /** Instead of `feed`, the ids for which the application has taken responsibility: `stdout:REGEX` or `file:PATH`. */
   readonly accepted?: string | undefined;
   /**
@@ -89,6 +94,7 @@ export interface DeliverySpec {
   readonly schemas: Schemas;
   /** Inputs per second, or null to adapt to the application. */
   readonly rate: number | null;
+  readonly acceptedBody: RegExp | undefined;
   readonly accepted: AcceptedSpec | null;
   /** The command of the option `check`. */
   readonly check: string | null;
@@ -123,6 +129,7 @@ export function deliverySpecOf(
     templates: { key, value, headers },
     schemas: schemasOf(feed, options),
     rate,
+    acceptedBody: acceptedBodyOf(feed, options),
     accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
     check: options.check === undefined ? null : withAddresses(options.check, options.dependencies),
     sinks: [
@@ -163,6 +170,20 @@ function feedSpecOf({ feed }: Pick<DeliveryOptions, "feed">): FeedSpec | null {
     return requestFeedOf(feed);
   } catch (error) {
     return fail(`Invalid feed. ${messageOf(error)}.`);
+  }
+}
+
+function acceptedBodyOf(
+  feed: FeedSpec | null,
+  { acceptedBody }: DeliveryOptions,
+): RegExp | undefined {
+  if (acceptedBody === undefined) return undefined;
+  if (feed?.carries !== "request")
+    fail("--accepted-body needs an HTTP URL as --feed. Remove --accepted-body.");
+  try {
+    return new RegExp(acceptedBody);
+  } catch (error) {
+    return fail(`Invalid --accepted-body "${acceptedBody}". ${messageOf(error)}.`);
   }
 }
 
@@ -304,6 +325,17 @@ function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
     fail(
       `--id-at has ${idAt.length} values. Give one for all sinks, or one for each --expect and then each --or-expect.`,
     );
+  checkKinds(spec);
+  for (const text of idAt.flatMap(locationsOf)) {
+    try {
+      parseIdLocation(text);
+    } catch (error) {
+      fail(`Invalid --id-at "${text}". ${messageOf(error)}.`);
+    }
+  }
+}
+
+function checkKinds(spec: DeliverySpec): void {
   for (const { name, idAt: kinds, outputsPerInput } of spec.sinks) {
     const count = locationsOf(kinds).length;
     if (count === 0)
@@ -312,13 +344,6 @@ function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
       fail(
         `id-at requires one output of each kind in ${name}, but --outputs-per-input is ${String(outputsPerInput)}. Set it to ${count}, or remove it.`,
       );
-  }
-  for (const text of idAt.flatMap(locationsOf)) {
-    try {
-      parseIdLocation(text);
-    } catch (error) {
-      fail(`Invalid --id-at "${text}". ${messageOf(error)}.`);
-    }
   }
 }
 

@@ -113,7 +113,7 @@ export class DeliveryTracker {
         ? new SchemaFetcher(this.#registry, decoder, timeline)
         : undefined;
     this.#inputs = new Inputs(spec.templates, spec.schemas, clock, dependencies.saved);
-    this.#feed = spec.feed?.open(this.#inputs, dependencies) ?? null;
+    this.#feed = spec.feed?.open(this.#inputs, dependencies, spec.acceptedBody) ?? null;
     this.#feeder =
       this.#feed &&
       new Feeder({

@@ -109,7 +109,7 @@ export class Setup {
         fill(this.#routed(text, "direct"), saved.values);
       // A body configures the application, as that of a connector does, so its addresses are those that get faults.
       const body = step.body && this.#routed(step.body, "relayed");
-      return await sendStep({ ...step, body }, render, { timeoutMs, signal });
+      return savedFrom(await sendStep({ ...step, body }, render, { timeoutMs, signal }), step.save);
     }
     const span = { startMs: timeline.nowMs(), endMs: Infinity };
     this.#spans.push(span);

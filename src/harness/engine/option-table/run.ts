@@ -114,6 +114,12 @@ export const APPLICATION_OPTIONS = {
     defaultHelp: "10",
     save: save.asIs,
   },
+  acceptedBody: {
+    type: values.text,
+    flag: "--accepted-body <regex>",
+    help: "What the body of a 2xx response must have to accept an input",
+    save: save.asIs,
+  },
   accepted: {
     type: values.text,
     flag: "--accepted <from>",
@@ -127,6 +133,7 @@ export const APPLICATION_OPTIONS = {
       "wireFormat",
       "headers",
       "rate",
+      "acceptedBody",
       "check",
     ],
     save: save.asIs,

@@ -47,7 +47,7 @@ export function traceFindings(
       deliveries,
       { ...subject.tally.incident.explanation, input: index },
       [
-        ...acceptanceOf(deliveries, index),
+        ...acceptanceOf(evidence, deliveries, index),
         ...(ledgerSteps.get(subject.journey) ?? []),
         ...stallSteps(subject.tally),
         ...checkSteps(subject.tally),
@@ -105,7 +105,11 @@ function labelOf({ id, key, offset, tally }: Subject): string {
   return `the record ${key === null ? "" : `with key ${quote(key)} `}${place}`;
 }
 
-function acceptanceOf(deliveries: Deliveries | null, index: number | undefined): TraceStep[] {
+function acceptanceOf(
+  evidence: Evidence,
+  deliveries: Deliveries | null,
+  index: number | undefined,
+): TraceStep[] {
   if (deliveries === null || deliveries.source === null || index === undefined) return [];
   if (deliveries.variants.get(index) === "aborted") return [];
   const { acceptedMs, source } = deliveries;
@@ -114,8 +118,17 @@ function acceptanceOf(deliveries: Deliveries | null, index: number | undefined):
     const text = `It was sent (${source.name}), but not accepted: ${failure.error}.`;
     return [{ kind: "accepted", timeMs: failure.timeMs, text }];
   }
-  const text = `It was accepted (${source.name}).`;
+  const response = source.isFed && source.topic === null ? responseOf(evidence, index) : undefined;
+  const text = `It was accepted (${source.name})${response === undefined ? "." : ` with the response ${response}`}`;
   return [{ kind: "accepted", timeMs: acceptedMs[index] ?? 0, text }];
+}
+
+/** A response may say that the input has failed, in spite of its status. Few are quoted, so none is kept in memory. */
+function responseOf({ source }: Evidence, input: number): string | undefined {
+  let count = 0;
+  for (const event of source.runEvents())
+    if (event.kind === "input" && count++ === input) return event.response;
+  return undefined;
 }
 
 /** Returns the finding's fault, and the last others that were in force during the record's own steps. */

@@ -327,3 +327,14 @@ describe("the order of each key", () => {
     expect(resultOf(await written("aabb").audit(swapped))).toEqual(["passed"]);
   });
 });
+
+test("the trace of a missing input quotes the response that has accepted it", async () => {
+  const run = new PipelineRun(["file:out"], { name: "http://localhost/", topic: null });
+  run.write(run.feed(0, 0));
+  run.endBaseline();
+  run.append({ kind: "input", id: "103", partition: 0, response: '{"error":"NOT_STORED"}' });
+  const { findings } = await run.audit();
+  expect(findings[0]?.trace.steps[0]?.text).toBe(
+    'It was accepted (http://localhost/) with the response {"error":"NOT_STORED"}',
+  );
+});

@@ -23,7 +23,7 @@ test("an input that lacks one kind of output is missing, and its trace names tha
   const { findings } = await run.audit();
   const missing = findings.find(({ kind }) => kind === "missing");
   expect(missing).toMatchObject({ severity: "error", sampleIds: ["103"] });
-  expect(missing?.trace?.outcome).toContain("2 times in topic:orders (not as credit)");
+  expect(missing?.trace.outcome).toContain("2 times in topic:orders (not as credit)");
 });
 
 test.for([
@@ -33,7 +33,8 @@ test.for([
   "if compaction has removed %s before a debit, the run has %s",
   async ([first, verdict]) => {
     const script = new Script({ isCompacted: true });
-    for (const value of [first, "debit 103 at 2"]) script.send([value]);
+    for (const value of [first, "debit 103 at 2"])
+      script.send([{ key: Buffer.from("account"), value: Buffer.from(value) }]);
     script.compactAway(0);
     const run = runWith(KINDS, [0, 1]);
     run.write(run.feed(0), { sink: SINK });

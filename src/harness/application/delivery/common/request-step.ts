@@ -27,25 +27,24 @@ export interface RequestStep {
   readonly save?: Pointers | undefined;
 }
 
-/** Sends a request whose templates `render` fills in, and resolves with the values that it saves. Rejects as `httpRequest` and `savedFrom` do. */
-export async function sendStep(
+/** Sends a request whose templates `render` fills in, and resolves with the body of its response. Rejects as `httpRequest` does. */
+export function sendStep(
   step: RequestStep,
   render: (template: string, fill?: Fill) => string,
   options: { readonly timeoutMs: number; readonly signal: AbortSignal },
-): Promise<SavedValues> {
+): Promise<string> {
   const body = step.body === undefined ? undefined : render(step.body);
   const headers: Record<string, string> = {};
   if (body !== undefined) headers["content-type"] = contentTypeOf(body);
   for (const [name, value] of Object.entries(step.header ?? {}))
     headers[name.toLowerCase()] = render(value);
   const method = step.method ?? (body === undefined ? "GET" : "POST");
-  const response = await httpRequest(render(step.url, urlWithSaved), {
+  return httpRequest(render(step.url, urlWithSaved), {
     ...options,
     method,
     headers,
     body,
   });
-  return savedFrom(response, step.save);
 }
 
 export function contentTypeOf(body: string): string {

@@ -7,15 +7,18 @@ const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
 const MAX_QUOTED_CHARACTERS = 200;
 const END_OF_FIELD = -1;
 
-/**
- * Returns a colon and the beginning of an error's text on one line, or nothing for an empty text. It leaves out a word
- * that has lost its end: the rest of a secret would not be recognized.
- */
-export function excerptOf(text: string): string {
+/** Returns the beginning of a text on one line. It leaves out a word that has lost its end: the rest of a secret would not be recognized. */
+export function beginningOf(text: string): string {
   const whole = text.trim();
   const head = whole.slice(0, MAX_QUOTED_CHARACTERS);
   const excerpt = head === whole ? whole : head.replace(/[^\s"]*$/, "…");
-  return excerpt === "" ? "" : `: ${printable(excerpt.replaceAll(/\s+/g, " "))}`;
+  return printable(excerpt.replaceAll(/\s+/g, " "));
+}
+
+/** Returns a colon and the beginning of an error's text, or nothing for an empty text. */
+export function excerptOf(text: string): string {
+  const excerpt = beginningOf(text);
+  return excerpt === "" ? "" : `: ${excerpt}`;
 }
 
 /** Returns an error's message. A failed connection to a host with several addresses has one per address. */

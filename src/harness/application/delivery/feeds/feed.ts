@@ -6,7 +6,7 @@ import type { Inputs } from "./inputs.ts";
 /** The position at which an input was accepted, its variant, and how long that took. */
 export type Receipt = Pick<
   InputEvent,
-  "partition" | "offset" | "variant" | "latencyMs" | "failure"
+  "partition" | "offset" | "variant" | "latencyMs" | "response" | "failure"
 >;
 
 /** A parsed `feed` option, with the traits of its kind. */
@@ -23,7 +23,8 @@ export interface FeedSpec extends Endpoint {
   readonly requests?: readonly RequestStep[];
   /** Set if the application assigns the id that must arrive: its JSON Pointer in a response. */
   readonly idPointer?: string | undefined;
-  open(inputs: Inputs, context: EndpointContext): Feed;
+  /** `acceptedBody` is the option of that name, for a feed of requests. */
+  open(inputs: Inputs, context: EndpointContext, acceptedBody?: RegExp): Feed;
 }
 
 /** A way to supply input to the application. */

@@ -4,6 +4,7 @@ import { isInvalid } from "../../../timeline/variants.ts";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { HttpError, httpRequest } from "../common/http-request.ts";
 import { contentTypeOf, urlWithSaved } from "../common/request-step.ts";
+import { beginningOf, excerptOf } from "../common/text.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";
 import { valueOf, valueVariantsOf } from "./variants.ts";
@@ -21,29 +22,34 @@ export const HTTP_FEED: EndpointKind<FeedSpec> = {
     ...parseUrl(url),
     carries: "request",
     isPiped: false,
-    open: (inputs) => new HttpFeed(url, inputs),
+    open: (inputs, _, acceptedBody) => new HttpFeed(url, inputs, new Exchanges(acceptedBody)),
   }),
 };
 
 /** The inputs that an HTTP feed has in flight. */
 export class Exchanges {
   readonly #closed = new AbortController();
+  readonly #acceptedBody: RegExp | undefined;
   #startedCount = 0;
   #inFlightCount = 0;
 
-  constructor() {
+  constructor(acceptedBody: RegExp | undefined) {
+    this.#acceptedBody = acceptedBody;
     // Each request listens to the signal.
     setMaxListeners(0, this.#closed.signal);
   }
 
-  /** Sends one input. It has an order only if it overlaps no other. */
-  async run(send: (signal: AbortSignal) => Promise<unknown>): Promise<Receipt> {
+  /** Sends one input, which has an order only if it overlaps no other. `send` resolves with the body of its last response. */
+  async run(send: (signal: AbortSignal) => Promise<string>): Promise<Receipt> {
     const wasIdle = this.#inFlightCount === 0;
     const number = ++this.#startedCount;
     this.#inFlightCount += 1;
     try {
-      await send(this.#closed.signal);
-      return { partition: wasIdle && number === this.#startedCount ? 0 : -1 };
+      const body = await send(this.#closed.signal);
+      if (this.#acceptedBody?.test(body) === false)
+        throw new Error(`the response does not match --accepted-body${excerptOf(body)}`);
+      const partition = wasIdle && number === this.#startedCount ? 0 : -1;
+      return { partition, response: beginningOf(body) || undefined };
     } finally {
       this.#inFlightCount -= 1;
     }
@@ -54,14 +60,15 @@ export class Exchanges {
   }
 }
 
-/** Sends each input as a POST request. A 2xx response accepts it. */
+/** Sends each input as a POST request. A 2xx response accepts it, if its body matches the option `acceptedBody`. */
 class HttpFeed implements Feed {
   readonly maxInFlight = 8;
   readonly #url: string;
   readonly #inputs: Inputs;
-  readonly #exchanges = new Exchanges();
+  readonly #exchanges: Exchanges;
 
-  constructor(url: string, inputs: Inputs) {
+  constructor(url: string, inputs: Inputs, exchanges: Exchanges) {
+    this.#exchanges = exchanges;
     this.#url = url;
     this.#inputs = inputs;
   }

@@ -2,6 +2,7 @@ import { type EndpointContext, parseUrl } from "../common/endpoint.ts";
 import {
   type RequestStep,
   type SavedValues,
+  savedFrom,
   savedNamesOf,
   sendStep,
   withSaved,
@@ -24,7 +25,8 @@ export function requestFeedOf(requests: readonly RequestStep[]): FeedSpec {
     idPointer: idPointers[0],
     carries: "request",
     isPiped: false,
-    open: (inputs, { secrets }) => new RequestFeed(requests, inputs, secrets),
+    open: (inputs, { secrets }, acceptedBody) =>
+      new RequestFeed(requests, inputs, secrets, new Exchanges(acceptedBody)),
   };
 }
 
@@ -37,7 +39,7 @@ class RequestFeed implements Feed {
   readonly #secrets: EndpointContext["secrets"];
   /** Ends the wait for the first input's values. The application may print a token while it starts. */
   readonly #endStart: (() => void) | undefined;
-  readonly #exchanges = new Exchanges();
+  readonly #exchanges: Exchanges;
   /** The values that the responses of each input have had so far, by its fed id. */
   readonly #saved = new Map<string, SavedValues>();
 
@@ -45,7 +47,9 @@ class RequestFeed implements Feed {
     requests: readonly RequestStep[],
     inputs: Inputs,
     secrets: EndpointContext["secrets"],
+    exchanges: Exchanges,
   ) {
+    this.#exchanges = exchanges;
     this.#requests = requests;
     this.#inputs = inputs;
     this.#secrets = savedNamesOf(requests).some((name) => name !== "id") ? secrets : undefined;
@@ -55,9 +59,11 @@ class RequestFeed implements Feed {
   send(id: string): Promise<Receipt> {
     const endWait = this.#secrets?.expect();
     const sending = this.#exchanges.run(async (signal) => {
+      let body = "";
       for (const [index, request] of this.#requests.entries()) {
         try {
-          const values = await this.#sendOne(id, request, signal);
+          body = await this.#sendOne(id, request, signal);
+          const values = savedFrom(body, request.save);
           const { id: _, ...others } = values;
           this.#secrets?.addSecrets(others);
           this.#saved.set(id, { ...this.#saved.get(id), ...values });
@@ -66,6 +72,7 @@ class RequestFeed implements Feed {
         }
       }
       this.#endStart?.();
+      return body;
     });
     return sending.finally(endWait);
   }
@@ -83,7 +90,7 @@ class RequestFeed implements Feed {
     this.#endStart?.();
   }
 
-  #sendOne(id: string, request: RequestStep, signal: AbortSignal): Promise<SavedValues> {
+  #sendOne(id: string, request: RequestStep, signal: AbortSignal): Promise<string> {
     return sendStep(
       { ...request, header: { ...this.#inputs.headerTemplates, ...request.header } },
       (template, fill) => this.#render(template, id, fill),

@@ -12,6 +12,7 @@ import {
 } from "../../../../../src/harness/application/delivery/spec.ts";
 import { Saved } from "../../../../../src/harness/application/delivery/common/saved.ts";
 import { describeDoubt } from "../../../../../src/harness/report/doubts.ts";
+import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";
 
@@ -40,8 +41,13 @@ async function shop(
     { url, body: "{}", save: { cart: "/id" } },
     { url: `${url}/{cart}`, method: "PUT", body: "cart {cart}", save: { id: "/orderId" } },
   ];
+  const events: RunEvent[] = [];
   const [clock, secrets] = [new ManualClock(), new Saved()];
-  const tracker = trackerOf({ feed, expect: ["stdout:(.+)"], ...options }, { clock, secrets });
+  const tracker = trackerOf(
+    { feed, expect: ["stdout:(.+)"], ...options },
+    { clock, secrets },
+    events,
+  );
   await tracker.prepare();
   tracker.pauseFeed(true);
   tracker.startFeed();
@@ -56,7 +62,7 @@ async function shop(
     await clock.advance(1_000);
     await tracker.poll();
   };
-  return { tracker, requests, secrets, send, print };
+  return { tracker, events, requests, secrets, send, print };
 }
 
 test("a saved value goes into the later requests, and a saved id is the one that must arrive", async () => {
@@ -68,6 +74,17 @@ test("a saved value goes into the later requests, and a saved id is the one that
   await print(["o-2 done", "o-11 done"]);
   const { ids, sinks } = await finish(tracker);
   expect([ids, sinks[0]!.contents!.inputs]).toEqual([["o-1", "o-2"], [1]]);
+});
+
+test("an input has the last response, and acceptedBody applies only to that", async () => {
+  const { tracker, events, send } = await shop((cart) => ({ orderId: `o-${cart}`, ok: cart > 1 }), {
+    acceptedBody: '"ok":true',
+  });
+  expect(await send(2)).toEqual([null, 0]);
+  await tracker.finish();
+  expect(events.filter(({ kind }) => kind === "input")).toMatchObject([
+    { response: '{"orderId":"o-2","ok":true}' },
+  ]);
 });
 
 test("each saved value but the id is a secret", async () => {
@@ -180,6 +197,8 @@ describe("a serial number as the id", () => {
 const ASSIGNING = { url: "http://localhost:{port}/orders", save: { id: "/id" } };
 
 test.for<[DeliveryOptions, string]>([
+  [{ feed: "stdin", acceptedBody: "ok" }, "needs an HTTP URL"],
+  [{ feed: [ASSIGNING], acceptedBody: "(" }, "Invalid --accepted-body"],
   [{ feed: [] }, "has no request"],
   [{ feed: [{ url: "localhost/orders" }] }, "Use a URL"],
   [{ feed: [{ url: "http://localhost/orders" }] }, "No request of feed has {id}"],

@@ -9,16 +9,18 @@ import {
   type DeliveryTrackerDependencies,
 } from "../../../../../src/harness/application/delivery/tracker.ts";
 import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
+import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
 import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 
-/** Returns a tracker whose timeline has only live readers. */
+/** Returns a tracker whose timeline has only live readers, and adds its events to `events`. */
 export function trackerOf(
   options: DeliveryOptions,
   dependencies: Partial<DeliveryTrackerDependencies> = {},
+  events: RunEvent[] = [],
 ): DeliveryTracker {
   const { clock = new SystemClock() } = dependencies;
   const deliveries = new Deliveries();
-  const readers: EventReader[] = [deliveries];
+  const readers: EventReader[] = [deliveries, { read: (event) => void events.push(event) }];
   return new DeliveryTracker(deliverySpecOf(options), {
     deliveries,
     timeline: {

@@ -343,6 +343,20 @@ describe("HTTP", () => {
     await expect(httpRequest(url, { timeoutMs: 1, signal })).rejects.toThrow("within 1 ms");
   });
 
+  test("a 2xx response accepts an input only if it matches acceptedBody", async () => {
+    const bodies = ['{"error":"NOT_STORED"}', '{"offset":7}'];
+    const server = createHttpServer((_, response) => response.end(bodies.shift()));
+    const feed = `http://127.0.0.1:${await listen(server)}/`;
+    const { tracker, clock, poll } = await prepare({ feed, acceptedBody: '"offset":' });
+    tracker.startFeed();
+    await until(async () => (await poll()).inputError !== null, "the input fails");
+    expect(tracker.deliveries.inputError).toBe(
+      'the response does not match --accepted-body: {"error":"NOT_STORED"}',
+    );
+    await clock.advance(100);
+    expect((await finish(tracker)).ids).toHaveLength(1);
+  });
+
   test("only a 2xx response accepts an input", async () => {
     const requests: string[] = [];
     const server = createHttpServer((request, response) => {
