@@ -12,7 +12,6 @@ import { deliverySpecOf } from "../../src/harness/application/delivery/spec.ts";
 import { DeliveryTracker } from "../../src/harness/application/delivery/tracker.ts";
 import { Deliveries } from "../../src/harness/checks/deliveries.ts";
 import { SUPERVISOR_FILE, TimelineFiles } from "../../src/harness/timeline/files.ts";
-import { liveLedgerOf } from "../../src/harness/timeline/open.ts";
 import { TimelineWriter } from "../../src/harness/timeline/writer.ts";
 import { startCluster } from "../../src/index.ts";
 
@@ -36,7 +35,6 @@ try {
     clock,
     timeline,
     deliveries: timeline.follow(new Deliveries()),
-    ledger: liveLedgerOf(directory),
     connect: (clientId) => new ClusterClient({ bootstrapServers, clientId, timeoutMs: 10_000 }),
     schemaRegistryUrl: cluster.schemaRegistryUrl,
     hasDriver: false,

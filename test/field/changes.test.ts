@@ -67,14 +67,11 @@ describe("a correct librdkafka pipeline", { timeout: 5 * 60_000 }, () => {
     );
   });
 
-  test("passes a write that is too large, with a warning if it drops the record", async () => {
+  test("passes a write that is too large, unless it drops the record", async () => {
     const careful = await play("careful_pipeline", ["record-too-large"]);
-    expect([careful.summary, careful.findings.includes("warning missing")]).toEqual([
-      "passed:",
-      false,
-    ]);
+    expect(careful.summary).toBe("passed:");
     const dropping = await play("pipeline", ["record-too-large"], { recoveryTimeoutMs: 10_000 });
-    expect([dropping.summary, dropping.findings]).toEqual(["passed:", ["warning missing"]]);
+    expect(dropping.findings).toContain("error missing");
   });
 
   test("passes expired SASL sessions", async () => {

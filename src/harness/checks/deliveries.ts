@@ -9,7 +9,6 @@ import type {
   SinkGap,
 } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
-import { FatalExits } from "./fatal-exits.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
@@ -60,8 +59,6 @@ export class Deliveries implements InputFacts {
   readonly offsets: number[] = [];
   readonly variants = new Map<number, InputVariant>();
   readonly unaccepted = new Map<number, InputFailure>();
-  /** The inputs of the latest `InputsTooLargeEvent`, which replaces the earlier ones. */
-  tooLarge: ReadonlySet<number> = new Set();
   /** The inputs that a scenario has removed from the feed's topic before the groups had committed them. */
   readonly removed = new Set<number>();
   /** The inputs that the feed has sent a second time. */
@@ -71,7 +68,6 @@ export class Deliveries implements InputFacts {
   /** The number of inputs by partition. */
   readonly inputCounts = new Map<number, number>();
   readonly irregular: IrregularInputs = new IrregularInputs(this);
-  readonly fatalExits = new FatalExits();
   /** The inputs that the last event has completed. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
@@ -138,7 +134,6 @@ export class Deliveries implements InputFacts {
     if (this.#isInBaseline && event.kind === "request") this.#readRequest(event);
     if (this.#isInBaseline && event.kind === "step-begin") this.#probes?.trustPositions();
     this.irregular.read(event);
-    this.fatalExits.read(event);
   }
 
   #readOwn(event: RunEvent): void {
@@ -151,10 +146,6 @@ export class Deliveries implements InputFacts {
       this.#readInput(event);
     } else if (event.kind === "input-repeat") {
       this.repeated.add(event.input);
-    } else if (event.kind === "inputs-too-large") {
-      this.tooLarge = new Set(event.inputs);
-      // An input that was written again is required again.
-      this.#firstPending = 0;
     } else if (event.kind === "inputs-removed") {
       this.#readRemoval();
     } else if (event.kind === "id-reused") {

@@ -1,7 +1,7 @@
 import type { NoRelayReason, Obstacle } from "../timeline/run-events.ts";
 import type { AggregateDoubt } from "./aggregate.ts";
 import type { Coded } from "./cause.ts";
-import type { Deliveries, DeliveryDoubt } from "./deliveries.ts";
+import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
 
 /** A reason why neither a pass nor harm is shown. report/doubts.ts has the words for each code. */
@@ -42,29 +42,4 @@ export interface MissedDependency {
   readonly needsFault: boolean;
   readonly wasCalled: boolean;
   readonly noRelay?: NoRelayReason | undefined;
-}
-
-/** The exit code has reported the abandoned writes. If nothing has arrived, the check for missing ids still runs. */
-const CODES_OF_EXIT: ReadonlySet<CodedDoubt["code"]> = new Set([
-  "failed-writes",
-  "unused-group",
-  "no-traffic",
-  "nothing-arrived",
-  "no-ordered-pair",
-]);
-
-/** Returns the doubts that remain if a command was right to exit at a fatal error. */
-export function withoutEffectsOfExit(
-  doubts: readonly CodedDoubt[],
-  { fatalExits }: Deliveries,
-): CodedDoubt[] {
-  return doubts.filter((doubt) => !fatalExits.hasEndedCommand || !followsFromExit(doubt));
-}
-
-/** Whether a doubt says only that a command has failed, or has not got far. Any other may hide harm. */
-function followsFromExit(doubt: CodedDoubt): boolean {
-  if (doubt.code === "no-input") return doubt.error === null;
-  if (doubt.code !== "run-broke") return CODES_OF_EXIT.has(doubt.code);
-  const { cause } = doubt.breakdown;
-  return cause === "application-failed" || cause === "application-idle";
 }

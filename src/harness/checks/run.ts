@@ -4,7 +4,7 @@ import type { WrongOutput } from "./aggregate.ts";
 import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { DependencyUse } from "./dependency-use.ts";
-import { type CodedDoubt, withoutEffectsOfExit } from "./doubt.ts";
+import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
@@ -59,10 +59,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
   if (arrivals !== null) markFinal(arrivals, liveness);
-  const doubts = withoutEffectsOfExit(
-    [...liveness.doubts, ...obstacles, ...deliveries.doubts()],
-    deliveries,
-  );
+  const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
   // An obstacle or a past rejection of input keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
@@ -87,8 +84,6 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
 function markFinal(arrivals: Arrivals, liveness: LivenessResult): void {
   if (arrivals.isFinal) arrivals.timedOut = new Set(liveness.timedOutInputs);
   arrivals.isFinal &&= liveness.hasRecoveryEnded;
-  // A fatal error may end a command before its first output.
-  arrivals.isFinal ||= arrivals.deliveries.fatalExits.hasEndedCommand && arrivals.areAllRead;
 }
 
 /** Adds the result of the option `check`, which ends a run early unless it passes. */

@@ -16,10 +16,8 @@ type OptionalReason =
   | "invalid-or-unusual"
   | "behind-invalid"
   | "not-accepted"
-  | "too-large"
   | "removed"
-  | "after-last-wait"
-  | "in-memory";
+  | "after-last-wait";
 
 /** A sink, or the output without ids that the option `check` reads. */
 export type Destination = SinkOutputs | "check";
@@ -29,10 +27,8 @@ export interface InputFacts {
   readonly expectedSinks: readonly SinkOutputs[];
   readonly variants: ReadonlyMap<number, InputVariant>;
   readonly unaccepted: ReadonlyMap<number, unknown>;
-  readonly tooLarge: ReadonlySet<number>;
   readonly removed: ReadonlySet<number>;
   readonly irregular: { isHeldUp(input: number): boolean };
-  readonly fatalExits: { wasInMemory(input: number, destination: Destination): boolean };
   isProbe(input: number): boolean;
   mayBeInOpenWindow(input: number): boolean;
 }
@@ -55,16 +51,9 @@ export function statusOf(
   if (isOnItsWay && facts.irregular.isHeldUp(input)) return optional("behind-invalid");
   if (facts.unaccepted.has(input))
     return isInAnySink(facts, input) ? DUAL_WRITE : optional("not-accepted");
-  if (isOnItsWay && facts.tooLarge.has(input)) return optional("too-large");
   if (isOnItsWay && facts.removed.has(input)) return optional("removed");
-  if (isOnItsWay && facts.fatalExits.wasInMemory(input, sink)) return optional("in-memory");
   if (isOnItsWay && facts.mayBeInOpenWindow(input)) return optional("after-last-wait");
   return ACCEPTED;
-}
-
-/** Whether a fault has made an ordinary, accepted input optional. Its loss is no error, but the user gets a warning. */
-export function isExcused({ reason }: InputStatus): boolean {
-  return reason === "too-large" || reason === "in-memory";
 }
 
 const ACCEPTED: InputStatus = { status: "required", reason: "accepted" };

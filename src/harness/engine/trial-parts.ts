@@ -17,8 +17,6 @@ import type { RunViews } from "../checks/views.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { RunPhase } from "../report/reporter.ts";
 import { withCount } from "../report/warnings.ts";
-import { timelineDirectoryOf } from "../timeline/files.ts";
-import { liveLedgerOf } from "../timeline/open.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
 import { operatorOf } from "./operator.ts";
@@ -321,9 +319,6 @@ function trackerOf(
     clock,
     timeline,
     deliveries: views.deliveries,
-    ledger: liveLedgerOf(
-      timelineDirectoryOf(cluster.owned.cluster.dataDir, cluster.directory?.evidence),
-    ),
     catchUp,
     env: routes.direct({ command: [], env: spec.env }).env,
     saved: saved.values,
@@ -356,7 +351,6 @@ function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
   return {
     kind: "run-begin",
     isService: situation.isService,
-    survivesKill: situation.survivesKill,
     securityProtocol: owned.cluster.security.protocol,
     containerAddress: stack?.brokerAddress ?? null,
     startTimeoutMs: finite(startTimeoutMs),

@@ -207,8 +207,6 @@ function passingHeadline({ findings, totals, scope }: AuditReport): string {
     return `No error other than the accepted findings: ${titlesOf(accepted)}`;
   const but = findings.length > 0 ? `, but with ${titlesOf(findings)}` : "";
   const missing = findings.filter(({ kind }) => kind === "missing");
-  if (missing.some(({ causeCode }) => causeCode === "dropped-too-large"))
-    return `No loss other than what may be on purpose${but}`;
   if (missing.length > 0) return `No loss that the application could have prevented${but}`;
   if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
   if (scope === "aggregate") return `The output is right according to --check${but}`;

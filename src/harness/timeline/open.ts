@@ -59,17 +59,6 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
   };
 }
 
-/** The ledger of a cluster that is still running. Its faults are much cheaper to read than its requests. */
-export interface LiveLedger {
-  faults(): AuditSource["faults"];
-  requests(): Pick<AuditSource, "topics" | "events">;
-}
-
-export function liveLedgerOf(directory: string): LiveLedger {
-  const read = () => new TimelineReader({ directory, endMs: Infinity, omitsRun: true });
-  return { faults: () => read().cluster.faults, requests: () => sourceOf(read(), null) };
-}
-
 /** Returns the part of a cluster that clients have used through the proxy. */
 function findUsed(timeline: TimelineReader): {
   readonly partitions: readonly UsedPartition[];

@@ -43,7 +43,6 @@ export type RunFact =
   | InputRepeatEvent
   | IdReusedEvent
   | InputErrorEvent
-  | InputsTooLargeEvent
   | InputsRemovedEvent
   | CheckResultEvent
   | SchemaEvent
@@ -57,8 +56,6 @@ export interface RunBeginEvent {
   readonly kind: "run-begin";
   /** Whether the application runs until it is stopped. Otherwise it is a command, which ends by itself. */
   readonly isService: boolean;
-  /** Whether the source of the input can deliver it again, or has got a response, so that SIGKILL need lose none. */
-  readonly survivesKill: boolean;
   /** Such as `PLAINTEXT` or `SASL_SSL`. */
   readonly securityProtocol: string;
   /** The address at which the containers of a Compose project reach the brokers. */
@@ -291,8 +288,6 @@ export interface StepEndEvent {
   /** More than one for faults that were in force together. */
   readonly steps: readonly StepIdentity[];
   readonly outcome: StepOutcome;
-  /** Whether its fault is an error that clients do not retry, or an outage that outlasts their retries. */
-  readonly isFatal?: boolean | undefined;
 }
 
 /** A step has `missed` if no request to aim at arrived in time. One replica leaves a leader move `nothing-to-test`. */
@@ -460,12 +455,6 @@ export interface InputFailure {
   readonly timeMs: number;
   /** For example "HTTP 500". */
   readonly error: string;
-}
-
-/** A broker has rejected records with the ids of these inputs, because a fault had lowered `max.message.bytes`. */
-export interface InputsTooLargeEvent {
-  readonly kind: "inputs-too-large";
-  readonly inputs: readonly number[];
 }
 
 /** A scenario removes all input so far from the feed's topic. */

@@ -3,7 +3,6 @@ import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
 import type { Deliveries } from "../../checks/deliveries.ts";
-import { finderOf } from "../../checks/evidence/arrivals.ts";
 import {
   type Content,
   type IdFinder,
@@ -12,7 +11,6 @@ import {
 } from "../../checks/evidence/id-matcher.ts";
 import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
-import type { LiveLedger } from "../../timeline/open.ts";
 import type { InputFailure, OutputLine, RunEvent } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { withPlaceholder } from "../dependency-option.ts";
@@ -31,13 +29,11 @@ import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
 import { checkAssignedIds, type DeliverySpec, hasOwnIds, showsDualWrites } from "./spec.ts";
-import { TooLargeRecorder } from "./too-large.ts";
 
 export interface DeliveryTrackerDependencies extends EndpointContext {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   /** It must follow `timeline`. */
   readonly deliveries: Deliveries;
-  readonly ledger: LiveLedger;
   /** The cluster as the command of the option `check` gets it: in `{brokers}`, and in its variables. */
   readonly checkContext?: { readonly brokers: string; readonly env: EndpointContext["env"] };
   /** Whether a process that only supplies input is part of the application. */
@@ -85,7 +81,6 @@ export class DeliveryTracker {
   readonly #fedInputs = new Map<string, number>();
   /** By id, the inputs that were not accepted, and that no sink has had so far. */
   readonly #failedInputs = new Map<string, InputFailure & { readonly sentMs: number }>();
-  readonly #tooLarge: TooLargeRecorder;
   readonly #accepted: AcceptedIds | null;
   readonly #sinks: readonly { name: string; sink: Sink; watcher: SinkWatcher }[];
   /** The names of the sinks that wait for the values of the option `setup`. */
@@ -139,13 +134,6 @@ export class DeliveryTracker {
         if (id !== "" && !this.#recordIfReused(id)) this.#accept(id, { partition });
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => this.#openSink(each));
-    this.#tooLarge = timeline.follow(
-      new TooLargeRecorder({
-        timeline,
-        ledger: dependencies.ledger,
-        finderOf: (topic) => finderOf(deliveries, matcher, topic),
-      }),
-    );
     timeline.follow({ read: (event) => this.#holdRateDuringSteps(event) });
     this.#waitingSinks = spec.sinks.flatMap(({ name, needsSetup }) => (needsSetup ? name : []));
     this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
@@ -287,7 +275,6 @@ export class DeliveryTracker {
       Promise.all(this.#readableSinks.map(({ watcher }) => watcher.poll())),
     );
     await within(POLL_TIMEOUT_MS, reading, this.#dependencies.clock);
-    await this.#tooLarge.poll();
     this.#adaptFeed();
   }
 
@@ -302,7 +289,6 @@ export class DeliveryTracker {
   async #finish(): Promise<void> {
     await this.stopFeed();
     await this.#readAccepted();
-    await this.#tooLarge.finish();
     await Promise.all(this.#readableSinks.map(({ watcher }) => watcher.finish()));
     await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;

@@ -3,7 +3,7 @@ import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
 import { isInvalid } from "../../timeline/variants.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
-import { type InputStatus, isExcused, statusOf } from "../status.ts";
+import { type InputStatus, statusOf } from "../status.ts";
 import { TIMES } from "../times.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
@@ -28,13 +28,11 @@ export class Arrivals implements IdSearch {
   readonly sinks: readonly SinkArrivals[];
   /** The required inputs whose outputs were not found, ascending, without those that compaction has removed. */
   readonly absent: readonly number[];
-  /** The same for the inputs that a fault has made optional. */
-  readonly excused: readonly number[];
   /** The reasons why absent inputs may have arrived nevertheless. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
   /** The absent inputs that a gap concerns. */
   readonly uncertain = new Set<number>();
-  /** The number of accepted inputs that have arrived, and of those that have arrived, are absent or are excused. */
+  /** The number of accepted inputs that have arrived, and of those that have arrived or are absent. */
   readonly arrivedCount: number;
   readonly acceptedCount: number;
   /** The newest input whose outputs are in the sinks, or -1. */
@@ -69,12 +67,11 @@ export class Arrivals implements IdSearch {
       if (isDelivered(deliveries, input)) {
         this.newestArrived = input;
         foundCount += Number(isAccepted(input));
-      } else if (isRequired(input) || isExcused(this.statusOf(input))) unfound.push(input);
+      } else if (isRequired(input)) unfound.push(input);
     }
     const compacted = this.#findCompacted(evidence, unfound);
     const lacking = unfound.filter((input) => !compacted.has(input));
-    this.absent = lacking.filter(isRequired);
-    this.excused = lacking.filter((input) => !isRequired(input));
+    this.absent = lacking;
     this.arrivedCount =
       foundCount + unfound.filter((input) => compacted.has(input) && isAccepted(input)).length;
     // An ignored probe is left out only once the application has shown that it works.

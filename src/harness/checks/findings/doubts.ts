@@ -7,7 +7,7 @@ import type { LogIndex } from "../evidence/log-index.ts";
 import { doubtOrder } from "./reordered.ts";
 import { stallsOf } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
-import { type CodedDoubt, withoutEffectsOfExit } from "../doubt.ts";
+import type { CodedDoubt } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
@@ -69,7 +69,7 @@ export function findDoubts(
   ];
   // Any other doubt says more precisely why nothing was checked.
   if (run === undefined) return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options);
-  return [...withoutEffectsOfExit(doubts, run.deliveries), ...doubtAccepted(results.findings, run)];
+  return [...doubts, ...doubtAccepted(results.findings, run)];
 }
 
 /** A lasting stall or block leaves steps and input unchecked. A run that does not fail for it must not pass either. */
@@ -173,7 +173,6 @@ function doubtReusedIds({ reused, ids }: Deliveries): CodedDoubt[] {
 function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {
   const count = findings
     .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
-    .filter(({ cause }) => cause.code !== "dropped-too-large")
     .reduce((sum, finding) => sum + finding.count, 0);
   return count === 0 ? [] : [{ code: "failed-writes", count, mayRetry: false }];
 }

@@ -24,12 +24,10 @@ const SAMPLE_COUNT = 20;
 interface Placed extends Absentee, Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
   readonly timeMs: number;
-  /** Whether that is a record which a group has fetched and committed. */
-  readonly isCommitted: boolean;
 }
 
 /**
- * Accounts for each required or excused id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
+ * Accounts for each required id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
  * application, or as an input that the cluster has `lost`.
  */
 export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
@@ -79,9 +77,9 @@ function addAbsentIds(
   findings: Findings,
 ): void {
   const { deliveries, uncertain, isFinal, timedOut } = arrivals;
-  const certain = [...arrivals.absent, ...arrivals.excused]
-    .filter((input) => (isFinal || timedOut.has(input)) && !uncertain.has(input))
-    .sort((a, b) => a - b);
+  const certain = arrivals.absent.filter(
+    (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input),
+  );
   if (certain.length === 0) return;
   const trails = new Trails(evidence, arrivals);
   const stallTallies = new Map<Stall, Tally>();
@@ -154,7 +152,6 @@ function place(trails: Trails, input: number, journey: Journey, findings: Findin
     clientId: null,
     group: null,
     known: undefined,
-    isCommitted: false,
   };
   const isCommitted = source?.commitMs !== undefined && source.fetchesMs.length > 0;
   const isInterrupted =
@@ -165,7 +162,7 @@ function place(trails: Trails, input: number, journey: Journey, findings: Findin
   if (source === undefined) return nowhere;
   const { log, offset, clientId, progress } = source;
   const known = findings.tallyAt(log, "skipped", offset);
-  return { ...nowhere, log, offset, clientId, group: progress?.group ?? null, known, isCommitted };
+  return { ...nowhere, log, offset, clientId, group: progress?.group ?? null, known };
 }
 
 function lacksResponse({ outcome, error }: Send): boolean {
@@ -195,12 +192,10 @@ function addMissing(
 ): void {
   const { trail, fate, log, clientId, group, offset, timeMs, unnamedTopic, explanation } = placed;
   const [id, lacking] = [arrivals.deliveries.ids[trail.input], arrivals.sinksLacking(trail.input)];
-  const { status, reason } = arrivals.statusOf(trail.input);
+  const { reason } = arrivals.statusOf(trail.input);
   // An application may give up the write of an input that it does not accept. The harm of a dual write is the other write.
   const known = explanation.cause.code === "dual-write" ? undefined : placed.known?.incident;
-  // Only the ledger shows that an input had left the memory for a topic on the way, where a group has committed past it.
-  const wasInKafka = reason === "in-memory" && placed.isCommitted;
-  const severity = status === "required" || wasInKafka ? "error" : "warning";
+  const severity = "error";
   const tally = findings.tally({
     kind: "missing",
     severity,

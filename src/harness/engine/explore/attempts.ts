@@ -12,8 +12,6 @@ export interface Attempt {
   /** One for each step that has ended. */
   readonly outcomes: StepOutcome[];
   readonly requests: RequestSample;
-  /** Whether the application has exited at a fatal error. */
-  hasExited: boolean;
   /** When the application worked again, and all input so far had reached the sink. Null if it never did. */
   recoveredMs: number | null;
 }
@@ -44,7 +42,6 @@ export class Attempts implements Strategy {
     if (attempt === null) return;
     if (event.kind === "step-begin") attempt.startMs ??= event.timeMs;
     if (attempt.startMs === null) return;
-    attempt.hasExited = this.#liveness.deliveries.fatalExits.hasJustExited;
     if (event.kind === "step-end") attempt.outcomes.push(event.outcome);
     else if (event.kind === "request" && event.request.timestampMs >= attempt.startMs)
       attempt.requests.add(event.request);
@@ -63,7 +60,6 @@ export class Attempts implements Strategy {
       startMs: null,
       outcomes: [],
       requests: new RequestSample(),
-      hasExited: false,
       recoveredMs: null,
     };
     if (this.#current === null) return [];

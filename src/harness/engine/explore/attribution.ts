@@ -1,6 +1,5 @@
 // Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
 import type { Doubt, Finding } from "../../report/types.ts";
-import { describeRemark } from "../../report/exploration/doubts.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import { acceptedIn, errorsIn } from "../../report/verdict.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
@@ -51,9 +50,7 @@ export class Attribution {
     if (acceptedIn(this.#report).some((finding) => this.#suspectOf(finding) === attempt))
       return { state: "accepted" };
     if (!hasHit(attempt)) return { state: "not-reached" };
-    return attempt.hasExited
-      ? { state: "survived", note: describeRemark({ code: "fatal-exit" }) }
-      : { state: "survived" };
+    return { state: "survived" };
   }
 
   /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */

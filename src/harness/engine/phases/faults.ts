@@ -257,16 +257,12 @@ export class FaultPhase {
 
   /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
   async #lookForHarm(signal: AbortSignal): Promise<boolean> {
-    const [{ likely, waitForCheck }, { bails, catchUp, situation }] = [
-      this.#dependencies,
-      this.#config,
-    ];
+    const [{ likely }, { bails, catchUp }] = [this.#dependencies, this.#config];
     const suspicion = bails ? likely.current?.kind : undefined;
     // An output cannot be taken back, but a missing input may still arrive.
     if (suspicion !== undefined && suspicion !== "missing") return this.#bail();
     if (suspicion === "missing" || catchUp) return await this.#endStage(signal);
-    // A fatal exit excuses the piped input since the last pass, which must not hide the harm of earlier faults.
-    return situation.survivesKill || (await waitForCheck(signal));
+    return true;
   }
 
   #bail(): false {

@@ -1,5 +1,3 @@
-import { COMBINATIONS } from "../../faults/combinations/table.ts";
-import { isFatalStep } from "../../faults/outcomes/catalogue.ts";
 import { isFaultStep, type PlanStep } from "../../faults/plan.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
 import type { StepOutcome } from "../../timeline/run-events.ts";
@@ -49,7 +47,6 @@ export class StepLog {
       name: result.name,
       steps: ended.map(({ id, name }) => ({ id, name })),
       outcome,
-      isFatal: ended.some(({ step }) => isFatalStep(step) || isOutage(step)),
     });
   }
 
@@ -62,11 +59,6 @@ export class StepLog {
       [...this.#ended.values()].some(({ id, outcome }) => id === end.id && outcome !== "missed")
     );
   }
-}
-
-/** An outage is meant to outlast the retries, after which it is correct to exit. */
-function isOutage(step: PlanStep): boolean {
-  return "scenario" in step && COMBINATIONS.get(step.scenario)?.durationMs === "outage";
 }
 
 function outcomeOf({ metTraffic, isSkipped }: ScenarioResult): StepOutcome {

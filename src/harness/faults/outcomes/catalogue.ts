@@ -28,7 +28,7 @@ import {
   END_TXN,
   INIT_PRODUCER_ID,
 } from "./transactions.ts";
-import { type FaultStep, isFaultStep, type PlanStep } from "../plan.ts";
+import type { FaultStep } from "../plan.ts";
 import type { Outcome, RequestTraits } from "./types.ts";
 
 const LIKELIHOODS: readonly Outcome["likelihood"][] = ["routine", "occasional", "rare"];
@@ -82,16 +82,6 @@ export function stepsOfOutcome(name: string): FaultStep[] {
     .flat()
     .filter((row) => row.name === name)
     .map((row) => stepOf(row, ANY_REQUEST));
-}
-
-/** Whether a step gives its request an error that clients do not retry. */
-export function isFatalStep(step: PlanStep): boolean {
-  if (!isFaultStep(step) || step.trigger === undefined) return false;
-  const keyOf = ({ fault }: FaultStep): string =>
-    "error" in fault ? `${fault.kind} ${fault.error}` : fault.kind;
-  return CATALOGUE[step.trigger.operation].some(
-    (row) => row.isFatal === true && keyOf(stepOf(row, ANY_REQUEST)) === keyOf(step),
-  );
 }
 
 export function byLikelihood(rows: readonly Row[]): Row[] {

@@ -1,6 +1,6 @@
 // Scenarios with an error that the client library does not retry, so that the application's own error path runs.
 import { isKillable, partitionOf, WRITES } from "../steps.ts";
-import type { Scenario, Situation } from "../types.ts";
+import type { Scenario } from "../types.ts";
 
 /** The size of a transaction marker. The topic must go on accepting those, or a transaction could never end. */
 const MARKER_BYTES = 78;
@@ -30,9 +30,9 @@ export const RECORD_TOO_LARGE: Scenario = {
   estimatedMs: 3_000,
   apis: WRITES,
   needs: ["admin", "application"],
-  isDefault: mayDropRecords,
-  isExplored: mayDropRecords,
-  appliesTo: mayDropRecords,
+  isDefault: isKillable,
+  isExplored: isKillable,
+  appliesTo: isKillable,
   async play(run, write) {
     const { topic } = write;
     if (topic === run.feed?.topic) {
@@ -50,8 +50,3 @@ export const RECORD_TOO_LARGE: Scenario = {
     });
   },
 };
-
-/** The ids of a write that is rejected as too large need not arrive. Which inputs that leaves out of an aggregate is not known. */
-function mayDropRecords(situation: Situation): boolean {
-  return isKillable(situation) && !situation.hasCheck;
-}

@@ -20,7 +20,6 @@ export type Remark = Coded<{
   resumed: { directory: string; triedCount: number };
   /** `path` is the file that has changed, or null if the options have. */
   "begun-again": { directory: string; path: string | null };
-  "fatal-exit": object;
   "failed-after": { ids: readonly string[] };
 }>;
 
@@ -29,7 +28,6 @@ const REMARKS: WordsByCode<Remark, string> = {
     `Resuming the exploration in ${directory}, which has tried ${countOf(triedCount, "point")}. If the application has changed since, pass --fresh.`,
   "begun-again": ({ directory, path }) =>
     `${path === null ? "The options have" : `${path} has`} changed, so the unfinished exploration in ${directory} begins again.`,
-  "fatal-exit": () => "The application exited with an error, which is right for a fatal one.",
   "failed-after": ({ ids }) => `It has failed only after ${formatIds(ids)}.`,
 };
 

@@ -108,7 +108,6 @@ export class SimTrial {
     this.#timeline.append({
       kind: "run-begin",
       isService: true,
-      survivesKill: true,
       securityProtocol: "PLAINTEXT",
       containerAddress: null,
       startTimeoutMs: RECOVERY_TIMEOUT_MS,

@@ -15,7 +15,6 @@ function useOf(
     kind: "run-begin",
     timeMs: 0,
     isService: true,
-    survivesKill: true,
     securityProtocol: "PLAINTEXT",
     containerAddress: null,
     startTimeoutMs: 1,

@@ -1,6 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { TooLargeRecorder } from "../../../../src/harness/application/delivery/too-large.ts";
-import { IdMatcher } from "../../../../src/harness/checks/evidence/id-matcher.ts";
 import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
@@ -53,71 +51,35 @@ describe("a record that is too large", () => {
     return script;
   }
 
-  /** Audits a run that has looked up the rejected inputs in the ledger. */
-  async function auditOf(script: Script, arrived: readonly number[], { areIdsLate = false } = {}) {
-    let ids = areIdsLate ? [] : IDS;
-    const [{ runEvents }, source] = [delivered(arrived), script.source()];
-    const recorder = new TooLargeRecorder({
-      timeline: {
-        append: (fact) => void runEvents.push({ timeMs: runEvents.at(-1)!.timeMs, ...fact }),
-      },
-      ledger: { faults: () => source.faults, requests: () => source },
-      finderOf: () => IdMatcher.of(ids),
-    });
-    for (const event of runEvents) recorder.read(event);
-    await recorder.poll();
-    ids = IDS;
-    if (areIdsLate) await recorder.finish();
-    return script.audit({ runEvents });
-  }
-
-  test("excuses an id that the application reports only after the fault", async () => {
+  test("is missing, and leaves a run without a sink in doubt", async () => {
     const script = rejected("MESSAGE_TOO_LARGE", true);
-    expect((await auditOf(script, [0, 2, 3], { areIdsLate: true })).verdict).toBe("passed");
-  });
-
-  test("does not excuse a record whose retry has passed the limit", async () => {
-    const script = rejected("MESSAGE_TOO_LARGE", true);
-    script.send(["102"]);
-    expect((await auditOf(script, [0, 2, 3])).verdict).toBe("failed");
-  });
-
-  test("is pending again when a later list omits it", () => {
-    const run = new ScriptedRun();
-    run.accept(0);
-    run.append({ kind: "inputs-too-large", inputs: [0] });
-    expect(run.liveness.deliveries.firstPending).toBe(1);
-    run.append({ kind: "inputs-too-large", inputs: [] });
-    expect(run.liveness.deliveries.firstPending).toBe(0);
-  });
-
-  test("makes the loss a warning, with or without a sink", async () => {
-    const report = await auditOf(rejected("MESSAGE_TOO_LARGE", true), [0, 2, 3]);
-    expect([report.verdict, ...linesOf(report)]).toEqual(["passed", "warning missing write 1 102"]);
-    expect((await rejected("MESSAGE_TOO_LARGE", true).audit()).verdict).toBe("passed");
+    expect((await script.audit(delivered([0, 2, 3]))).findings).toMatchObject([
+      { kind: "missing", severity: "error", causeCode: "dropped-too-large", sampleIds: ["102"] },
+    ]);
+    expect((await script.audit()).verdict).toBe("inconclusive");
   });
 
   test.for([
-    ["a record that was not rejected", "MESSAGE_TOO_LARGE", true, [0, 2]],
-    ["a record that is too large for the real limit", "MESSAGE_TOO_LARGE", false, [0, 2, 3]],
-    ["another error", "INVALID_RECORD", true, [0, 2, 3]],
-  ] as const)("does not excuse %s", async ([, error, isDuring, arrived]) => {
-    const report = await auditOf(rejected(error, isDuring), arrived);
-    expect(report.verdict).toBe("failed");
+    ["a record that is too large for the real limit", "MESSAGE_TOO_LARGE", false],
+    ["another error", "INVALID_RECORD", true],
+  ] as const)("is not the cause of %s", async ([, error, isDuring]) => {
+    const { findings } = await rejected(error, isDuring).audit(delivered([0, 2, 3]));
+    expect(findings[0]?.causeCode).toBe("dropped-after-error");
   });
 
   test.for([
     ["between two faults", UNDO, LOW, "orders"],
     ["during a fault on another topic", LOW, UNDO, "invoices"],
     ["during a fault on another config", { "flush.ms": "5" }, { "flush.ms": null }, "orders"],
-  ] as const)("does not excuse a rejection %s", async ([, before, after, topic]) => {
+  ] as const)("is not the cause of a rejection %s", async ([, before, after, topic]) => {
     const script = new Script();
     script.send(["101"]);
     script.configure(before, topic);
     script.send(["102"], { result: "MESSAGE_TOO_LARGE" });
     script.configure(after, topic);
     script.send(["103", "104"]);
-    expect((await auditOf(script, [0, 2, 3])).verdict).toBe("failed");
+    const { findings } = await script.audit(delivered([0, 2, 3]));
+    expect(findings[0]?.causeCode).toBe("dropped-after-error");
   });
 });
 

@@ -117,13 +117,6 @@ describe("a likely finding", () => {
     expect(run.likely).toEqual([]);
   });
 
-  test("is no record that may be dropped for its size", () => {
-    const run = new Pipeline();
-    run.lose("record-too-large", () => run.append({ kind: "inputs-too-large", inputs: [1] }));
-    run.workFor(10);
-    expect(run.likely).toEqual([]);
-  });
-
   test.for<[AuditOptions["failOn"], string[]]>([
     [[], []],
     [["duplicated"], ["duplicated"]],

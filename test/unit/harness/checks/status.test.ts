@@ -41,16 +41,6 @@ describe("statusOf", () => {
     expect(statusesOf(started(), 0)).toEqual(["optional probe", "optional probe"]);
   });
 
-  test("no wait is for an input that was too large, but a sink that has had it must keep it", () => {
-    const run = started();
-    run.feed(0, 0);
-    run.write([2], { sink: "file:rows" });
-    expect(run.deliveries.firstPending).toBe(2);
-    run.append({ kind: "inputs-too-large", inputs: [2] });
-    expect(statusesOf(run, 2)).toEqual(["required accepted", "optional too-large"]);
-    expect(run.deliveries.firstPending).toBe(3);
-  });
-
   test("removed input is optional, unless the group had committed it or a sink has had it", () => {
     const run = started();
     for (const offset of [2, 3])
@@ -81,18 +71,6 @@ describe("statusOf", () => {
     run.append({ kind: "inputs-removed" });
     expect(new Set(statusesOf(run, lost!))).toEqual(new Set(["required accepted"]));
   });
-
-  test.for([true, false])(
-    "after a fatal exit, input is pending if its source can deliver it again: %s",
-    (survivesKill) => {
-      const run = started({ survivesKill });
-      run.append({ kind: "step-begin", names: [] });
-      run.feed(0);
-      run.append({ kind: "step-end", name: "error", steps: [], outcome: "hit", isFatal: true });
-      run.append({ kind: "crash" });
-      expect(run.deliveries.isPending(2)).toBe(survivesKill);
-    },
-  );
 });
 
 describe("an input that was not accepted", () => {

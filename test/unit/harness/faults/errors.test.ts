@@ -1,12 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import type { FeedControl } from "../../../../src/harness/faults/application.ts";
 import { playScenario } from "../../../../src/harness/faults/play.ts";
-import { RECORD_TOO_LARGE } from "../../../../src/harness/faults/scenarios/errors.ts";
 import { SCENARIOS } from "../../../../src/harness/faults/scenarios/table.ts";
 import type { TargetSession } from "../../../../src/harness/faults/target.ts";
 import type { WriteSummary } from "../../../../src/harness/faults/traffic-summary.ts";
 import { FakeTarget } from "./fake-target.ts";
-import { COMMAND } from "./situation.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -45,12 +43,6 @@ async function play(
 }
 
 describe("record-too-large", () => {
-  test("does not apply to an aggregate, of which a dropped write may be any part", () => {
-    const service = { ...COMMAND, isService: true, survivesKill: true };
-    expect(RECORD_TOO_LARGE.appliesTo?.(service)).toBe(true);
-    expect(RECORD_TOO_LARGE.appliesTo?.({ ...service, hasCheck: true })).toBe(false);
-  });
-
   test("lowers the limit for one write only, and leaves a producer alone that goes on", async () => {
     const calls = await play("record-too-large", new FakeTarget(["Produce", "Produce"]));
     expect(calls).toContain(

@@ -5,19 +5,18 @@ import {
 } from "../../../../../src/harness/application/delivery/check-command.ts";
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
 import { redactFact, redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
-import type { RunEvent, RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { PipelineRun } from "../../checks/support/pipeline-run.ts";
 
 const inputOf = (id: string, input?: number): SentInput => ({ id, key: null, value: id, input });
 
 /** Runs a command after a probe, a required input and an aborted one, and resolves with its result. */
-async function resultOf(command: string, sent: readonly SentInput[] = [], events: RunEvent[] = []) {
+async function resultOf(command: string, sent: readonly SentInput[] = []) {
   const run = new PipelineRun([]);
   run.feed(0);
   run.send("Fetch");
   run.feed(0);
   run.append({ kind: "input", id: "103", partition: 0, offset: 2, variant: "aborted" });
-  for (const event of events) run.deliveries.read(event);
   const facts: RunFact[] = [];
   const timeline = {
     append: (fact: RunFact) => void facts.push(fact),
@@ -37,23 +36,6 @@ test("the command reads each input with its status", async () => {
     { status: "aborted" },
     { id: "104", status: "uncertain" },
   ]);
-});
-
-test.for([
-  { survivesKill: false, checkedMs: 0, status: "uncertain" },
-  { survivesKill: true, checkedMs: 0, status: "accepted" },
-  { survivesKill: false, checkedMs: Infinity, status: "accepted" },
-])("a fatal exit excuses piped input that no pass has covered: %o", async (each) => {
-  const facts = [
-    { kind: "run-begin", isService: true, survivesKill: each.survivesKill },
-    { kind: "check-result", startMs: each.checkedMs, code: 0 },
-    { kind: "step-begin" },
-    { kind: "step-end", outcome: "hit", isFatal: true },
-    { kind: "crash" },
-  ];
-  const events = facts.map((fact) => ({ timeMs: 0, ...fact }) as RunEvent);
-  const { lines } = await resultOf("cat", [inputOf("102", 1)], events);
-  expect(lines[0]).toContain(`"status":"${each.status}"`);
 });
 
 test("the command need not read more input than a pipe holds", async () => {

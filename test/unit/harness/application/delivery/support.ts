@@ -34,7 +34,6 @@ export function trackerOf(
       },
     },
     clock,
-    ledger: { faults: () => [], requests: () => expect.unreachable() },
     env: {},
     instanceCount: 1,
     hasDriver: false,

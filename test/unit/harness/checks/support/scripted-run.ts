@@ -67,7 +67,6 @@ const SINK = { name: "sink", topic: null, isAlternative: false };
 const SERVICE: RunBeginEvent = {
   kind: "run-begin",
   isService: true,
-  survivesKill: true,
   securityProtocol: "PLAINTEXT",
   containerAddress: null,
   startTimeoutMs: 60_000,

@@ -10,7 +10,6 @@ const MISSING = { kind: "missing", severity: "error", fault: null, startMs: 15, 
 interface Played {
   /** Whether each of its steps has hit. */
   readonly hits?: readonly boolean[];
-  readonly hasExited?: boolean;
   readonly hasRecovered?: boolean;
 }
 
@@ -21,15 +20,12 @@ function statesOf(
   run: { findings?: object[]; doubts?: object[]; exitCode?: number; isInterrupted?: boolean },
 ): string[] {
   const { findings = [], exitCode = 0, isInterrupted = false } = run;
-  const attempts = played.map(
-    ({ hits = [true], hasExited = false, hasRecovered = true }, index) => ({
-      point: { steps: hits },
-      outcomes: hits.map((hasHit) => (hasHit ? "hit" : "missed")),
-      startMs: 10 * (index + 1),
-      recoveredMs: hasRecovered ? 10 * (index + 2) : null,
-      hasExited,
-    }),
-  ) as unknown as Attempt[];
+  const attempts = played.map(({ hits = [true], hasRecovered = true }, index) => ({
+    point: { steps: hits },
+    outcomes: hits.map((hasHit) => (hasHit ? "hit" : "missed")),
+    startMs: 10 * (index + 1),
+    recoveredMs: hasRecovered ? 10 * (index + 2) : null,
+  })) as unknown as Attempt[];
   const doubts = exitCode === 0 ? [] : [{ reason: "The command exited with code 1.", remedy: "" }];
   const report = {
     findings,
@@ -77,9 +73,10 @@ describe("a service", () => {
 
   test("has survived if the checks allow the loss that has ended the trial", () => {
     const findings = [{ ...MISSING, severity: "warning" }];
-    expect(statesOf(SERVICE, [{}, { hasExited: true, hasRecovered: false }], { findings })).toEqual(
-      ["survived", "survived"],
-    );
+    expect(statesOf(SERVICE, [{}, { hasRecovered: false }], { findings })).toEqual([
+      "survived",
+      "survived",
+    ]);
   });
 
   test("keeps the points from which it had recovered before an interruption", () => {
@@ -93,13 +90,6 @@ describe("a service", () => {
 describe("a command", () => {
   test("is harmed by the point during which the records were accepted", () => {
     expect(statesOf(COMMAND, [{}, {}], { findings: [MISSING] })).toEqual(["failed", "survived"]);
-  });
-
-  test("that exits at a fatal error has survived it unless the checks have any doubt", () => {
-    const played = [{ hasExited: true, hasRecovered: false }];
-    expect(statesOf(COMMAND, played, {})).toEqual(["survived"]);
-    const doubts = [{ code: "sink-unreadable" }];
-    expect(statesOf(COMMAND, played, { doubts })).toEqual(["inconclusive"]);
   });
 
   test("that fails at its end, as a test suite does, leaves every point in doubt", () => {
