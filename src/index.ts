@@ -29,6 +29,7 @@ export type { FaultCoverage } from "./harness/checks/coverage.ts";
 export type { MissedDependency } from "./harness/checks/doubt.ts";
 export type { DependencyScope } from "./harness/checks/dependency-use.ts";
 export type {
+  AbsenceTerm,
   AuditOptions,
   AuditTotals,
   ClientUse,

@@ -17,6 +17,7 @@ import { sortHistories } from "./evidence/retries.ts";
 import type { AuditOptions, AuditTotals, ClientUse, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
+import { sumOf } from "./sum.ts";
 import { verdictOf } from "./verdict.ts";
 
 const CUT_SHORT =
@@ -82,7 +83,10 @@ export async function runChecks(
       acknowledged: evidence.producers.acknowledgedCount,
       stored: evidence.storedCount(),
       delivered: evidence.consumers.deliveredCount,
-      ...idTotalsOf(arrivals),
+      ...(arrivals && {
+        ...sumOf(arrivals, findings, collected.byInput),
+        ...shapesOf(arrivals),
+      }),
     },
     timeline: timelineOf(evidence),
     evidence,
@@ -112,13 +116,10 @@ function dependencyScopeOf({ dependencies: { scope } }: CheckedRun) {
   return scope && { dependencies: scope };
 }
 
-function idTotalsOf(
-  arrivals: Arrivals | null,
-): Pick<AuditTotals, "accepted" | "arrived" | "outputsPerInput" | "sinksWithoutPattern"> {
-  if (arrivals === null) return {};
+function shapesOf(
+  arrivals: Arrivals,
+): Pick<AuditTotals, "outputsPerInput" | "sinksWithoutPattern"> {
   return {
-    accepted: arrivals.acceptedCount,
-    arrived: arrivals.arrivedCount,
     outputsPerInput: arrivals.deliveries.expectedSinks.flatMap(({ name, shape, outputsPerInput }) =>
       shape === null || outputsPerInput !== undefined ? [] : { sink: name, count: shape },
     ),

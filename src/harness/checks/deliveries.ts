@@ -8,6 +8,7 @@ import type {
   SinkDescription,
   SinkGap,
 } from "../timeline/run-events.ts";
+import { isInvalid } from "../timeline/variants.ts";
 import type { Coded } from "./cause.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
@@ -39,6 +40,8 @@ export type DeliveryDoubt = Coded<{
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
   /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
   "ended-early": { pendingCount: number };
+  /** Absent inputs that are neither known to be lost nor to be safe. `Absence` defines the reasons. */
+  undecided: { reason: "held-up" | "unread"; count: number };
   "no-ordered-pair": object;
 }>;
 
@@ -108,6 +111,11 @@ export class Deliveries implements InputFacts {
     return this.sinks.find(({ error }) => error !== null)?.error ?? null;
   }
 
+  /** Whether the feed writes lines. Unlike a topic or a response, they do not show when the application began to read. */
+  get feedsLines(): boolean {
+    return /^(?:file:|tcp:|stdin$)/.test(this.source?.name ?? "");
+  }
+
   /** The oldest pending input, or the number of inputs if there is none. */
   get firstPending(): number {
     // Until the baseline has ended, an input can become required, or need more outputs.
@@ -168,6 +176,15 @@ export class Deliveries implements InputFacts {
   partitionOf(input: number): number {
     const { source } = this;
     return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
+  }
+
+  /** Returns how a report counts an input. Only an ordinary one is in its sum. */
+  kindOf(input: number): "ordinary" | "unaccepted" | "invalid" | "aborted" | "unusual" {
+    const variant = this.variants.get(input);
+    if (this.unaccepted.has(input)) return "unaccepted";
+    if (variant === undefined || variant === "committed") return "ordinary";
+    if (variant === "aborted") return variant;
+    return isInvalid(variant) ? "invalid" : "unusual";
   }
 
   isProbe(input: number): boolean {
@@ -259,8 +276,9 @@ export class Deliveries implements InputFacts {
     const passed = new Set<number>();
     for (let input = this.ids.length - 1; input >= 0; input -= 1) {
       const partition = this.partitionOf(input);
-      if (!passed.has(partition) && this.irregular.isCommitted(input) !== true)
-        this.removed.add(input);
+      const isWaiting = !passed.has(partition) && this.irregular.isCommitted(input) !== true;
+      // A deleted topic no longer shows where its consumer began.
+      if (isWaiting || this.isProbe(input)) this.removed.add(input);
       if (this.hasArrived(input)) passed.add(partition);
     }
   }
@@ -273,7 +291,10 @@ export class Deliveries implements InputFacts {
       else if (this.source.topic === null) this.#probes.onPosition(0);
     }
     if (this.#isInBaseline) {
-      this.#probes?.onBaselineEnd();
+      // Only a consumer or a reader of lines can have begun after an accepted input.
+      this.#probes?.onBaselineEnd({
+        maySkip: this.source?.topic !== null || this.fetchedTopics.size > 0 || this.feedsLines,
+      });
       for (const sink of this.sinks) sink.learnShape();
       this.arrivedCount = this.ids.filter((_, input) => this.hasArrived(input)).length;
     }

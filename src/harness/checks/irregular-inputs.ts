@@ -11,10 +11,8 @@ interface Deliveries {
   readonly partitions: readonly number[];
   readonly offsets: readonly number[];
   readonly justArrived: readonly number[];
-  readonly fetchedTopics: ReadonlySet<string>;
   partitionOf(input: number): number;
   isRequired(input: number): boolean;
-  hasArrived(input: number): boolean;
   isPending(input: number): boolean;
 }
 
@@ -40,8 +38,6 @@ export class IrregularInputs {
   readonly #offsets = new Map<string, readonly CommittedOffset[]>();
   /** The inputs past which the run has moved a group. */
   readonly #skipped = new Set<number>();
-  /** The inputs that the application had dropped when the run gave up on it. */
-  #dropped: ReadonlySet<number> = new Set();
   #step = { first: 0, end: Infinity };
   #inputCountAtWait = 0;
   /** The inputs before this one are no longer in the topic, whose offsets may have started again at zero. */
@@ -100,33 +96,12 @@ export class IrregularInputs {
     else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
     else if (event.kind === "inputs-removed") this.#firstRetained = inputCount;
     else if (event.kind === "group-moved") this.#skipped.add(event.input);
-    else if (event.kind === "given-up") this.#giveUp(this.find(event.input));
+    else if (event.kind === "given-up") this.#giveUp(event.input);
     this.#noteOvertaken();
   }
 
-  #giveUp(block: IrregularInput | undefined): void {
-    if (this.givenUpAt !== null || block === undefined) return;
-    this.#dropped = this.#findDropped(block);
-    this.givenUpAt = block;
-  }
-
-  /**
-   * Returns the pending inputs from before the last wait that are committed, and that a later input of their partition
-   * has overtaken. A commit alone shows nothing, because the input may wait in an outbox.
-   */
-  #findDropped(block: IrregularInput): Set<number> {
-    const [deliveries, dropped] = [this.#deliveries, new Set<number>()];
-    // A later stage, even one without commits or outside Kafka, may hold up some inputs of a partition and deliver others.
-    const isSingleStage = !this.hasLaterStage && deliveries.fetchedTopics.size <= 1;
-    if (!isSingleStage || this.isCommitted(block.input) !== false) return dropped;
-    const advanced = new Set<number>();
-    for (let input = deliveries.ids.length - 1; input >= block.firstUnsettled; input -= 1) {
-      const partition = deliveries.partitionOf(input);
-      const isPassed = advanced.has(partition) && this.isCommitted(input) === true;
-      if (deliveries.hasArrived(input)) advanced.add(partition);
-      else if (isPassed && input < this.#inputCountAtWait) dropped.add(input);
-    }
-    return dropped;
+  #giveUp(input: number): void {
+    this.givenUpAt ??= this.find(input) ?? null;
   }
 
   #noteOvertaken(): void {
@@ -179,13 +154,10 @@ export class IrregularInputs {
     );
   }
 
-  /**
-   * Whether an input that has not arrived may be waiting in an application that the run
-   * has given up on. One that the application had moved past before the block is lost instead.
-   */
+  /** Whether an input that has not arrived may be waiting in an application that the run has given up on. */
   isHeldUp(input: number): boolean {
     const { givenUpAt } = this;
-    if (givenUpAt === null || this.#dropped.has(input)) return false;
+    if (givenUpAt === null) return false;
     // A later stage may have stopped at an earlier one on only some of its partitions.
     const first = this.all.find(({ step }) => this.hasLaterStage && step === givenUpAt.step);
     if (input >= (first ?? givenUpAt).firstUnsettled) return true;

@@ -1,6 +1,6 @@
 /**
- * The first inputs of a feed, which need not arrive: an application may rightly ignore what was
- * sent before it was ready, as a new group does with auto.offset.reset=latest. A consumer gets its position on each
+ * The first inputs of a feed, which the waits leave out: a new group may rightly begin after them, as with
+ * auto.offset.reset=latest. The audit checks that it has (`explainAbsences`). A consumer gets its position on each
  * partition at another time, so the probes end on each partition separately. An input is known by its number.
  */
 export class Probes {
@@ -54,7 +54,8 @@ export class Probes {
     this.#firstTrusted = 0;
   }
 
-  onBaselineEnd(): void {
-    this.#firstAfterBaseline = this.#inputCount;
+  /** Unless the application `maySkip` its first inputs, they are required from now on. */
+  onBaselineEnd({ maySkip }: { maySkip: boolean }): void {
+    this.#firstAfterBaseline = maySkip ? this.#inputCount : 0;
   }
 }

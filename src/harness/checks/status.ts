@@ -1,5 +1,6 @@
 // Rule `required-arrives`: required input arrives, and forbidden input does not. The checks, the waits and the option
-// `check` all learn from `statusOf` which is which. The statuses are Jepsen's `ok`, `info` and `fail`.
+// `check` all learn from `statusOf` which is which. The statuses are Jepsen's `ok`, `info` and `fail`. No wait is for an
+// optional input, but if that is ordinary and absent in the end, `explainAbsences` must find the reason.
 import type { InputVariant } from "../timeline/run-events.ts";
 import { isIrregular } from "../timeline/variants.ts";
 import type { SinkOutputs } from "./outputs.ts";
@@ -14,7 +15,7 @@ type OptionalReason =
   | "aborted"
   | "probe"
   | "invalid-or-unusual"
-  | "behind-invalid"
+  | "given-up"
   | "not-accepted"
   | "removed"
   | "after-last-wait";
@@ -46,12 +47,15 @@ export function statusOf(
   const isOnItsWay = sink === "check" || sink.seenCount(input) < sink.requiredCount;
 
   if (variant === "aborted") return isExactlyOnce ? FORBIDDEN : optional("aborted");
-  if (facts.isProbe(input)) return optional("probe");
   if (isIrregular(variant)) return optional("invalid-or-unusual");
-  if (isOnItsWay && facts.irregular.isHeldUp(input)) return optional("behind-invalid");
-  if (facts.unaccepted.has(input))
-    return isInAnySink(facts, input) ? DUAL_WRITE : optional("not-accepted");
+  const isHeldUp = isOnItsWay && facts.irregular.isHeldUp(input);
+  if (facts.unaccepted.has(input)) {
+    const isDue = !isHeldUp && !facts.isProbe(input) && isInAnySink(facts, input);
+    return isDue ? DUAL_WRITE : optional("not-accepted");
+  }
   if (isOnItsWay && facts.removed.has(input)) return optional("removed");
+  if (isOnItsWay && facts.isProbe(input)) return optional("probe");
+  if (isHeldUp) return optional("given-up");
   if (isOnItsWay && facts.mayBeInOpenWindow(input)) return optional("after-last-wait");
   return ACCEPTED;
 }

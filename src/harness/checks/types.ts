@@ -63,6 +63,22 @@ export interface AuditOptions {
 export type Verdict = (typeof VERDICTS)[number];
 export const VERDICTS = ["passed", "failed", "inconclusive"] as const;
 
+/**
+ * What has become of an accepted input that has not arrived. A run with a `missing` or `stalled` input fails, and one
+ * with an `undecided` input cannot pass. docs/reference/verdict.md defines each term.
+ */
+export type AbsenceTerm = (typeof ABSENCE_TERMS)[number];
+export const ABSENCE_TERMS = [
+  "pending",
+  "unchecked",
+  "beforeStart",
+  "removed",
+  "known",
+  "missing",
+  "stalled",
+  "undecided",
+] as const;
+
 /** Counts of the application's traffic. All but `clientIds` are numbers of records. */
 export interface AuditTotals {
   /** The client ids that produced, fetched or committed. */
@@ -75,10 +91,19 @@ export interface AuditTotals {
   readonly stored: number;
   /** Delivered to consumers, including redeliveries. */
   readonly delivered: number;
-  /** The ids that the application has accepted, without the probes that it has ignored, if the scope is `end-to-end`. */
+  /**
+   * The ordinary inputs that the application has accepted, if the scope is `end-to-end`. It is the sum of `arrived`,
+   * `alternatives` and `absent`.
+   */
   readonly accepted?: number | undefined;
-  /** The accepted ids that have arrived wherever they are required. */
+  /** The accepted inputs that have arrived in every sink of the option `expect`, without a stall. */
   readonly arrived?: number | undefined;
+  /** The accepted inputs that have arrived in each sink of the option `orExpect` instead. */
+  readonly alternatives?: readonly { readonly sink: string; readonly count: number }[] | undefined;
+  /** The other accepted inputs. An input that has arrived only after a stall counts as `stalled`. */
+  readonly absent?: Readonly<Record<AbsenceTerm, number>> | undefined;
+  /** The inputs that a step has made invalid, aborted or unusual. Correct applications drop them, so `accepted` leaves them out. */
+  readonly apart?: Readonly<Record<"invalid" | "aborted" | "unusual", number>> | undefined;
   /** The number of different outputs that each input must have, in the sinks for which the baseline has decided that. */
   readonly outputsPerInput?:
     | readonly { readonly sink: string; readonly count: number }[]

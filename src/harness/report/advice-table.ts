@@ -472,7 +472,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "spare-neighbours":
     "Handle an error for each record, not for its whole batch. Commit a batch only after its other records have been processed.",
   "report-rejected":
-    "Process such a record or, if the application does not support it, log it or keep it in a dead letter topic (--or-expect).",
+    "Process such a record or, if the application does not support it, keep it in a dead letter topic (--or-expect).",
   "resume-or-exit":
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
     "If the process is only slow, raise --recovery-timeout.",

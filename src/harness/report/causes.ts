@@ -87,7 +87,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
     "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
     "application did not send them again. If that is on purpose, because such a record never fits, accept this finding.",
   "unusual-passed-over": ({ variant }) =>
-    `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application went on without a sign of having rejected it.`,
+    `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application dropped it, and went on.`,
 
   blocked: ({ sign, isCompacted }) =>
     [

@@ -128,8 +128,12 @@ function combineAssumptions(all: readonly Assumption[]): Assumption[] {
 
 function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
   const sumOf = (
-    name: Exclude<keyof AuditTotals, "clientIds" | "outputsPerInput" | "sinksWithoutPattern">,
+    name: "sent" | "acknowledged" | "stored" | "delivered" | "accepted" | "arrived",
   ): number => (a[name] ?? 0) + (b[name] ?? 0);
+  const alternatives = groupBy(
+    [a, b].flatMap((each) => each.alternatives ?? []),
+    ({ sink }) => sink,
+  );
   return {
     ...a,
     clientIds: namesIn([a, b], "clientIds"),
@@ -140,8 +144,24 @@ function addTotals(a: AuditTotals, b: AuditTotals): AuditTotals {
     ...((a.accepted ?? b.accepted) !== undefined && {
       accepted: sumOf("accepted"),
       arrived: sumOf("arrived"),
+      alternatives: Array.from(alternatives, ([sink, same]) => ({
+        sink,
+        count: same.reduce((sum, { count }) => sum + count, 0),
+      })),
+      absent: addCounts(a.absent, b.absent),
+      apart: addCounts(a.apart, b.apart),
     }),
   };
+}
+
+function addCounts<Key extends string>(
+  a: Readonly<Record<Key, number>> | undefined,
+  b: Readonly<Record<Key, number>> | undefined,
+): Readonly<Record<Key, number>> | undefined {
+  if (a === undefined || b === undefined) return a ?? b;
+  const sums: Record<Key, number> = { ...a };
+  for (const key in b) sums[key] += b[key];
+  return sums;
 }
 
 /** Returns the union of one list of each owner. */

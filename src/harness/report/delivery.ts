@@ -1,7 +1,7 @@
 import type { DeliveryDoubt } from "../checks/deliveries.ts";
 import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
-import { formatCount, list, records, type WordsByCode } from "./text.ts";
+import { agree, formatCount, list, records, type WordsByCode } from "./text.ts";
 
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
 
@@ -74,6 +74,18 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     reason: `${pendingCount === 0 ? "The command of --check had not passed" : `${records(pendingCount, "accepted")} had not arrived`} when the run ended, before the application had its time to recover.`,
     remedy: "Let the run finish.",
   }),
+  undecided: ({ reason, count }) =>
+    reason === "held-up"
+      ? {
+          reason: `The application stopped at an invalid or unusual input. For ${records(count, "accepted")} without an output, no committed offset shows that the application could still deliver ${agree(count, "it", "them")}.`,
+          remedy:
+            "Make the application set such an input aside and go on. If it stops there on purpose, leave out that step, as with --skip invalid-input.",
+        }
+      : {
+          reason: `${records(count, "accepted")} from the start of the feed never arrived. The application may not have been reading yet.`,
+          remedy:
+            'Make the application read its input from the beginning, or say with "ready" in holdfast.yaml when it reads.',
+        },
   "no-ordered-pair": () => ({
     reason:
       "The order could not be checked: no two ids with one key have a defined order both where they were accepted and in a sink.",

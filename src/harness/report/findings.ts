@@ -62,7 +62,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
       if (cause.code !== "blocked") return "";
       const outcome = cause.isSkipped
         ? "It went on after Holdfast had moved its group past that record."
-        : "The run ended there, and the input that was pending is not required.";
+        : "The run ended there.";
       return `The application stopped at ${IRREGULAR_INPUTS[cause.variant]}${log === null ? "" : ` in ${place}`}. ${outcome}`;
     },
   },
@@ -179,13 +179,12 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
   );
 }
 
-/** Explains why a run fails although its summary counts the pending records as arrived. */
+/** Explains why a run fails although the sinks have the pending records. */
 function describeLateArrival(
   count: number,
   { count: timedOutCount = 0, lateCount = 0, isRestarted = false }: Partial<Stall> = {},
 ): string {
   if (lateCount === 0) return "";
-  // The finding of a lasting stall counts only the records that have never arrived.
   const subject =
     lateCount < Math.max(count, timedOutCount)
       ? `Of the ${records(timedOutCount)} pending at the timeout, ${lateCount}`

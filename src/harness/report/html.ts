@@ -26,6 +26,7 @@ import {
   trialsOf,
   durationMsOf,
   recordCountsOf,
+  termsOf,
 } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { COVERAGE_STYLES, renderCoverage } from "./exploration/coverage-map.ts";
@@ -108,7 +109,9 @@ function renderTotals(report: Report): Markup {
   return tiles({
     ...(totals.accepted !== undefined && {
       "Ids accepted": formatCount(totals.accepted),
-      Arrived: formatCount(totals.arrived ?? 0),
+      ...Object.fromEntries(
+        Object.entries(termsOf(totals)).map(([term, count]) => [`Ids ${term}`, formatCount(count)]),
+      ),
       ...Object.fromEntries(
         (totals.outputsPerInput ?? []).map(({ sink, count }) => [
           `Outputs per id in ${sink}`,

@@ -31,7 +31,8 @@ import {
   durationMsOf,
   recordCountsOf,
   titlesOf,
-  totalOf,
+  termsOf,
+  withoutZeros,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
 import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
@@ -44,11 +45,6 @@ export interface SummaryOptions {
 /** The number of steps that a trace keeps at each end, in each of its forms. */
 const TRACE_END_STEPS = [5, 3, 1];
 const MAX_LISTED_ITEMS = 3;
-const MISSING_WORDS: Readonly<Record<Finding["severity"], string>> = {
-  error: "missing",
-  accepted: "in accepted findings",
-  warning: "with only a warning",
-};
 
 /** Formats a report for a file or a test's failure message. The first line is the verdict. */
 export function formatSummary(report: Report, { color }: SummaryOptions = {}): string {
@@ -88,10 +84,19 @@ export function formatDoubt(doubt: Doubt): string {
 
 function totalsOf(report: Report): string[] {
   const { totals, timeline, run, exploration } = report;
-  const { accepted, arrived = 0, outputsPerInput = [] } = totals;
-  const [noun, counts] =
-    accepted === undefined ? ["Records", recordCountsOf(totals)] : ["Ids", { accepted, arrived }];
-  const traffic = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
+  const { accepted, apart = {}, outputsPerInput = [] } = totals;
+  const listOf = (counts: Readonly<Record<string, number>>, separator: string): string =>
+    Object.entries(counts)
+      .map(([name, count]) => `${formatCount(count)} ${name}`)
+      .join(separator);
+  const [noun, traffic] =
+    accepted === undefined
+      ? ["Records", listOf(recordCountsOf(totals), ", ")]
+      : [
+          "Ids",
+          `${formatCount(accepted)} accepted = ${listOf(termsOf(totals), " + ") || "0 arrived"}`,
+        ];
+  const others = listOf(withoutZeros(apart), ", ");
   const duration = formatSeconds(durationMsOf(report));
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
@@ -102,33 +107,10 @@ function totalsOf(report: Report): string[] {
       ({ sink, count }) =>
         `Outputs per input in ${sink}: ${count}, as in the baseline (see --outputs-per-input).`,
     ),
-    (traffic.length === 0
-      ? ""
-      : `${noun}${exploration ? " (all runs)" : ""}: ${traffic.join(", ")}. `) +
+    ...(others === "" ? [] : [`Counted apart, because an application may drop them: ${others}.`]),
+    (traffic === "" ? "" : `${noun}${exploration ? " (all runs)" : ""}: ${traffic}. `) +
       `${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}.`,
-    // An exploration counts the ids of all its runs, and the findings of only some.
-    ...(accepted === undefined || exploration ? [] : describeAbsent(report, accepted - arrived)),
   ];
-}
-
-/** Accounts for the accepted ids that have not arrived, if only some of them are in the count of the missing ones. */
-function describeAbsent({ findings, doubts }: Report, absentCount: number): string[] {
-  // The input of a dual write was not accepted.
-  const missing = findings.filter(
-    ({ kind, causeCode }) => kind === "missing" && causeCode !== "dual-write",
-  );
-  const parts = Array.from(
-    groupBy(missing, ({ severity }) => severity),
-    ([severity, some]) => `${formatCount(totalOf(some))} ${MISSING_WORDS[severity]}`,
-  );
-  const restCount = absentCount - totalOf(missing);
-  const fates = new Set([
-    ...findings.flatMap(({ kind }) => (kind === "stalled" || kind === "lost" ? kind : [])),
-    ...(doubts.length > 0 ? ["undecided"] : []),
-  ]);
-  if (restCount > 0)
-    parts.push(`${formatCount(restCount)} ${[...fates].join(" or ") || "undecided"}`);
-  return parts.length > 1 ? [`Not arrived: ${parts.join(", ")}.`] : [];
 }
 
 /** The main cause has a trace and is never reduced to a line. */

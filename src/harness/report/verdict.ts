@@ -1,5 +1,12 @@
 import { groupBy } from "../../base/group-by.ts";
-import { type AuditTotals, FINDING_KINDS, SEVERITIES, type Verdict } from "../checks/types.ts";
+import {
+  ABSENCE_TERMS,
+  type AbsenceTerm,
+  type AuditTotals,
+  FINDING_KINDS,
+  SEVERITIES,
+  type Verdict,
+} from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "./assumptions.ts";
 import { nounOf, FINDING_WORDS } from "./findings.ts";
@@ -180,6 +187,30 @@ export function recordCountsOf({
   return { ...(sent > 0 && { sent, acknowledged, stored }), ...(delivered > 0 && { delivered }) };
 }
 
+const TERM_WORDS: Readonly<Partial<Record<AbsenceTerm, string>>> = {
+  beforeStart: "before the consumer's start",
+  removed: "removed by a step",
+};
+
+/** Returns the terms that add up to the accepted inputs, by their words. Empty ones are left out. */
+export function termsOf({
+  arrived = 0,
+  alternatives = [],
+  absent,
+}: AuditTotals): Record<string, number> {
+  return withoutZeros({
+    arrived,
+    ...Object.fromEntries(alternatives.map(({ sink, count }) => [`in ${sink}`, count])),
+    ...Object.fromEntries(
+      ABSENCE_TERMS.map((term) => [TERM_WORDS[term] ?? term, absent?.[term] ?? 0]),
+    ),
+  });
+}
+
+export function withoutZeros(counts: Readonly<Record<string, number>>): Record<string, number> {
+  return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+}
+
 /**
  * For example "12 acknowledged records lost, 3 records duplicated". Records that are `missing` and in
  * another finding too are counted once, as missing.
@@ -205,12 +236,23 @@ function passingHeadline({ findings, totals, scope }: AuditReport): string {
   const accepted = acceptedIn({ findings });
   if (accepted.length > 0)
     return `No error other than the accepted findings: ${titlesOf(accepted)}`;
-  const but = findings.length > 0 ? `, but with ${titlesOf(findings)}` : "";
-  const missing = findings.filter(({ kind }) => kind === "missing");
-  if (missing.length > 0) return `No loss that the application could have prevented${but}`;
-  if (scope === "end-to-end") return `Every accepted record arrived (end to end)${but}`;
+  // Only the loss of an unusual input is a `missing` that lets a run pass.
+  const dropped = findings.filter(({ kind }) => kind === "missing");
+  const titles = [
+    dropped.length > 0 ? `${countOf(totalOf(dropped), "unusual record")} dropped` : "",
+    titlesOf(findings.filter(({ kind }) => kind !== "missing")),
+  ].filter(Boolean);
+  const but = titles.length > 0 ? `, but with ${titles.join(", ")}` : "";
+  if (scope === "end-to-end") return `${describeArrivals(totals, findings)} (end to end)${but}`;
   if (scope === "aggregate") return `The output is right according to --check${but}`;
   const isIdle = findings.length + totals.sent + totals.delivered === 0;
   const fact = isIdle ? "No record was produced or consumed" : "No acknowledged record lost";
   return `${fact} (at the brokers only)${but}`;
+}
+
+function describeArrivals({ absent }: AuditTotals, findings: readonly Finding[]): string {
+  if (findings.some(({ kind }) => kind === "missing" || kind === "blocked"))
+    return "No ordinary record is missing";
+  const haveAllArrived = Object.values(absent ?? {}).every((count) => count === 0);
+  return haveAllArrived ? "Every accepted record arrived" : "No accepted record is missing";
 }

@@ -5,6 +5,7 @@ import type { Deliveries } from "../deliveries.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { type InputStatus, statusOf } from "../status.ts";
 import { TIMES } from "../times.ts";
+import { type Absence, explainAbsences } from "./absences.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
@@ -28,13 +29,12 @@ export class Arrivals implements IdSearch {
   readonly sinks: readonly SinkArrivals[];
   /** The required inputs whose outputs were not found, ascending, without those that compaction has removed. */
   readonly absent: readonly number[];
+  /** The other accepted inputs that have not arrived, with the reason. Invalid, aborted and unusual ones are in neither. */
+  readonly absences: ReadonlyMap<number, Absence>;
   /** The reasons why absent inputs may have arrived nevertheless. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
   /** The absent inputs that a gap concerns. */
   readonly uncertain = new Set<number>();
-  /** The number of accepted inputs that have arrived, and of those that have arrived or are absent. */
-  readonly arrivedCount: number;
-  readonly acceptedCount: number;
   /** The newest input whose outputs are in the sinks, or -1. */
   readonly newestArrived: number = -1;
   /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
@@ -43,10 +43,10 @@ export class Arrivals implements IdSearch {
   timedOut: ReadonlySet<number> = new Set();
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
+  /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */
+  readonly shared: Set<number>;
   readonly #evidence: Evidence;
   readonly #decoder: Decoder;
-  /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */
-  readonly #shared: Set<number>;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
   readonly #finders = new Map<string, IdFinder>();
@@ -58,30 +58,22 @@ export class Arrivals implements IdSearch {
     this.deliveries = deliveries;
     this.#evidence = evidence;
     this.#decoder = decoder;
-    this.#shared = new Set(deliveries.reused);
+    this.shared = new Set(deliveries.reused);
     const unfound: number[] = [];
-    const isAccepted = (input: number): boolean => !deliveries.unaccepted.has(input);
     const isRequired = (input: number): boolean => this.statusOf(input).status === "required";
-    let foundCount = 0;
     for (let input = 0; input < ids.length; input += 1) {
-      if (isDelivered(deliveries, input)) {
-        this.newestArrived = input;
-        foundCount += Number(isAccepted(input));
-      } else if (isRequired(input)) unfound.push(input);
+      if (isDelivered(deliveries, input)) this.newestArrived = input;
+      else if (deliveries.kindOf(input) === "ordinary" || isRequired(input)) unfound.push(input);
     }
     const compacted = this.#findCompacted(evidence, unfound);
     const lacking = unfound.filter((input) => !compacted.has(input));
-    this.absent = lacking;
-    this.arrivedCount =
-      foundCount + unfound.filter((input) => compacted.has(input) && isAccepted(input)).length;
-    // An ignored probe is left out only once the application has shown that it works.
-    this.acceptedCount = deliveries.hasComeThrough
-      ? this.arrivedCount + lacking.filter(isAccepted).length
-      : ids.length - deliveries.unaccepted.size;
+    const unawaited = lacking.filter((input) => !isRequired(input));
+    this.absences = explainAbsences(evidence, this, unawaited);
+    this.absent = lacking.filter((input) => !this.absences.has(input));
     for (const sink of sinks) this.#addGaps(sink);
     // No guarantee covers what an application makes of an invalid input, such as an error record for each attempt.
     const isComparable = (input: number): boolean =>
-      !isInvalid(deliveries.variants.get(input)) && !this.#shared.has(input);
+      !isInvalid(deliveries.variants.get(input)) && !this.shared.has(input);
     this.sinks = sinks.flatMap((sink) =>
       sink.contents?.error === null
         ? sinkArrivalsOf(sink, onlyOf(sink.contents, isComparable))
@@ -199,7 +191,7 @@ export class Arrivals implements IdSearch {
     // An old row may hide a loss but no output: it is always a doubt, and an absent input is still missing.
     if (gap.kind === "old-rows") {
       this.gaps.push({ sink: sink.name, gap });
-      for (const input of gap.inputs) this.#shared.add(input);
+      for (const input of gap.inputs) this.shared.add(input);
       return;
     }
     if (gap.kind === "server-stopped") {

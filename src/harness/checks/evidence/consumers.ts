@@ -209,6 +209,17 @@ export class Consumers {
     return readers.filter((reader) => reader.fetchedCount > 0 || reader.vanished.size > 0);
   }
 
+  /**
+   * Returns the lowest offset that any client has fetched from a partition. The ledger lacks the fetches without records,
+   * so if there are only those, it returns the lowest end offset that a client has looked up, or else 0.
+   */
+  firstOffsetOf(log: LogIndex): number {
+    const readers = [...(this.#readers.get(log)?.values() ?? [])];
+    const firsts = readers.flatMap(({ fetched }) => fetched.ranges()[0]?.first ?? []);
+    const lookups = readers.flatMap(({ latestLookups }) => [...latestLookups.keys()]);
+    return (firsts.length > 0 ? firsts : lookups).sort((a, b) => a - b)[0] ?? 0;
+  }
+
   /** Whether a group's last commit before `timeMs` was past a record. */
   hadCommitted(
     group: string,
@@ -333,6 +344,21 @@ export class Consumers {
 /** Returns the commit with which a group moved past `offset`. */
 export function commitPast({ commits }: GroupProgress, offset: number): Commit | undefined {
   return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];
+}
+
+/** Returns the offset from which on a group was reading. */
+export function firstPositionOf(progress: GroupProgress): number {
+  const { commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
+  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
+  // The fetches and lookups may be those of another group.
+  if (hasSharedReaders) return lowestCommit;
+  return readers
+    .flatMap(({ latestLookups }) => [...latestLookups])
+    .filter(([, timeMs]) => timeMs > joinedMs)
+    .reduce(
+      (lowest, [offset]) => Math.min(lowest, offset),
+      Math.min(lowestCommit, fetched.ranges()[0]?.first ?? Infinity),
+    );
 }
 
 /** Returns the median time from one commit of a group to its next. */

@@ -1,16 +1,11 @@
 // The findings about invalid and unusual inputs.
 import { type IrregularVariant, isInvalid } from "../../timeline/variants.ts";
 import type { Fix } from "../cause.ts";
-import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { journeysOf } from "../evidence/journeys.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { messagesIn } from "../output/messages.ts";
-import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import { Trails } from "../evidence/trails.ts";
 
 /** Reports the blocks that the liveness check has found. Every reader of a compacted topic must expect tombstones. */
 export function findBlocked(
@@ -54,7 +49,7 @@ function fixOf(evidence: Evidence, log: LogIndex | null, variant: IrregularVaria
   return clientFix(evidence, reader?.clientId ?? null, ["set-aside-invalid"]);
 }
 
-/** Warns of each valid, unusual input that the application has passed over in silence. */
+/** Warns of each valid, unusual input that the application has dropped. */
 export function findPassedOver(
   evidence: Evidence,
   { blocks, arrivals }: RunEvidence,
@@ -63,12 +58,11 @@ export function findPassedOver(
   if (arrivals?.isFinal !== true) return;
   const { deliveries } = arrivals;
   const passed = deliveries.irregular.all.filter(
-    ({ input, variant, isOvertaken }) =>
-      isOvertaken &&
-      !isInvalid(variant) &&
+    ({ input }) =>
+      deliveries.kindOf(input) === "unusual" &&
       !deliveries.hasArrived(input) &&
-      !blocks.some((block) => block.input === input) &&
-      !isRejected(evidence, arrivals, input),
+      !deliveries.irregular.isHeldUp(input) &&
+      !blocks.some((block) => block.input === input),
   );
   for (const { input, variant } of passed) {
     const tally = findings.tally({
@@ -89,20 +83,4 @@ export function findPassedOver(
     const [offset = null, timeMs = 0] = [deliveries.offsets[input], deliveries.acceptedMs[input]];
     tally.addId(deliveries.ids[input], offset, timeMs);
   }
-}
-
-/** Whether the application has complained about an input, or has written it to a topic such as one for dead letters. */
-function isRejected(evidence: Evidence, arrivals: Arrivals, input: number): boolean {
-  const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
-  for (const message of messagesIn(evidence.source.runEvents())) {
-    if (message.kind === "routine" || message.kind === "client-noise") continue;
-    const delayMs = message.timeMs - acceptedMs;
-    const isNear = -TIMES.recordingLagMs <= delayMs && delayMs <= TIMES.complaintMs;
-    if (isNear && message.kind !== "stderr") return true;
-    if (arrivals.matcher.find(message.lines.join("\n")).includes(input)) return true;
-  }
-  const trails = new Trails(evidence, arrivals);
-  return [...journeysOf(evidence, arrivals, [input])].some(
-    ([, journey]) => trails.unnamedTopicOf(journey) !== undefined,
-  );
 }

@@ -69,7 +69,25 @@ export function findDoubts(
   ];
   // Any other doubt says more precisely why nothing was checked.
   if (run === undefined) return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options);
-  return [...doubts, ...doubtAccepted(results.findings, run)];
+  return [...doubts, ...doubtUndecided(run, arrivals), ...doubtAccepted(results.findings, run)];
+}
+
+/** Other doubts cover the required inputs that are undecided: those in a gap of a sink, or of a run that ended early. */
+function doubtUndecided(run: RunResults, arrivals: Arrivals | null): CodedDoubt[] {
+  const { ids, irregular, hasComeThrough } = run.deliveries;
+  // The option `check` gets held-up input as uncertain, so only a commit can show that it is safe.
+  const isUnproven = (input: number): boolean =>
+    run.deliveries.kindOf(input) === "ordinary" &&
+    irregular.isHeldUp(input) &&
+    irregular.isCommitted(input) === null;
+  const absences =
+    arrivals === null
+      ? ids.flatMap((_, input) => (run.hasCheck && isUnproven(input) ? "held-up" : []))
+      : [...(hasComeThrough ? arrivals.absences.values() : [])];
+  return (["held-up", "unread"] as const).flatMap((reason) => {
+    const count = absences.filter((each) => each === reason).length;
+    return count === 0 ? [] : { code: "undecided", reason, count };
+  });
 }
 
 /** A lasting stall or block leaves steps and input unchecked. A run that does not fail for it must not pass either. */

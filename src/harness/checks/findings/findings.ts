@@ -183,6 +183,8 @@ export class Tally {
 
 /** Groups incidents into findings. */
 export class Findings {
+  /** For each input of a run that is missing, lost or stalled, the one tally that counts it. */
+  readonly byInput = new Map<number, Tally>();
   readonly #tallies = new Map<LogIndex | null, Map<string, Tally>>();
   /** The tallies of `#tallies` that are not end to end. */
   readonly #atBrokers = new Map<LogIndex | null, Tally[]>();

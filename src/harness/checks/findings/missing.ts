@@ -96,6 +96,7 @@ function addAbsentIds(
         tallyOfStall(evidence, run, stall, findings),
       );
       tally.addId(deliveries.ids[input], null, placed.timeMs);
+      findings.byInput.set(input, tally);
     }
   }
   const explain = explainerOf(trails, missing, areIdsVisible(trails, certain));
@@ -127,7 +128,8 @@ function stallOf(
   const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
   // The restart of a stalled process loses the input that was waiting in its memory.
   const ended = onHealthyCluster.find(
-    ({ firstWaiting = Infinity, resumedAt = 0 }) => firstWaiting <= input && input < resumedAt,
+    ({ isRestarted = false, firstWaiting = Infinity, resumedAt = 0 }) =>
+      isRestarted && firstWaiting <= input && input < resumedAt,
   );
   if (ended !== undefined) return ended;
   const lasting = onHealthyCluster.find(({ resumedAt }) => resumedAt === undefined);
@@ -212,6 +214,7 @@ function addMissing(
     unnamedTopic,
   });
   tally.addId(id, offset, timeMs);
+  findings.byInput.set(trail.input, tally);
   if (known?.kind !== "abandoned" || failOn.includes("abandoned")) return;
   findings.tally({ ...known, severity, explanation, isEndToEnd: true }).addId(id, null, timeMs);
 }
@@ -228,6 +231,7 @@ function addIfLostInput(
   const [{ send }, offset] = [write, write.send.baseOffset + write.index];
   const tally = tallyOfLostInput(evidence, findings, { log, send, offset });
   tally.addId(arrivals.deliveries.ids[input], offset, send.arrivalMs);
+  findings.byInput.set(input, tally);
   return true;
 }
 

@@ -1,5 +1,10 @@
 import type { FaultKind } from "../../faults/faults.ts";
-import { type Commit, commitPast, type GroupProgress } from "../evidence/consumers.ts";
+import {
+  type Commit,
+  commitPast,
+  firstPositionOf,
+  type GroupProgress,
+} from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { GroupCommits } from "./check.ts";
@@ -33,7 +38,7 @@ export function findSkipped(
   // Records that are older than this cluster may have been consumed before it started.
   const firstAcknowledged = evidence.firstAcknowledgedOffsets.get(log) ?? Infinity;
   const first = Math.max(firstAcknowledged, log.retainedFrom());
-  const start = firstPositionOf(evidence, progress);
+  const start = firstDueOffsetOf(evidence, progress);
   const spans = [
     { severity: "warning", first, last: start - 1 },
     { severity: "error", first: Math.max(first, start), last: Infinity },
@@ -56,20 +61,9 @@ export function findSkipped(
   }
 }
 
-/** Returns the offset from which on the group was reading. A new group may leave out the records below it. */
-function firstPositionOf(evidence: Evidence, progress: GroupProgress): number {
-  const { log, commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
-  if (wasAddedAfter(evidence, log, joinedMs)) return 0;
-  const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
-  // The fetches and lookups may be those of another group.
-  if (hasSharedReaders) return lowestCommit;
-  return readers
-    .flatMap(({ latestLookups }) => [...latestLookups])
-    .filter(([, timeMs]) => timeMs > joinedMs)
-    .reduce(
-      (lowest, [offset]) => Math.min(lowest, offset),
-      Math.min(lowestCommit, fetched.ranges()[0]?.first ?? Infinity),
-    );
+/** Returns the offset from which on the group had to read. A new group may leave out the records below it. */
+function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
+  return wasAddedAfter(evidence, progress.log, progress.joinedMs) ? 0 : firstPositionOf(progress);
 }
 
 /** Whether a partition was added to its topic after `timeMs`. The first sample of a whole topic may be late. */
@@ -102,7 +96,7 @@ function explain(
   if (lookupMs === undefined)
     return { fault: null, cause: { code: "sought-past" }, fix: generalFix("check-seeks") };
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
-  const hasStartedEarlier = firstPositionOf(evidence, progress) <= gap.first;
+  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)

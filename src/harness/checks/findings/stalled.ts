@@ -15,16 +15,24 @@ import { faultsTouching, mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
 import { failedWriteOf, secondAttemptOf, type Sighting } from "./writes.ts";
 
-/** Reports the stalls that the liveness check has found. With final arrivals, `findMissing` counts the pending ids. */
+/** Reports the stalls that the liveness check has found. `findMissing` has already counted the inputs that never arrived. */
 export function findStalled(evidence: Evidence, run: RunEvidence, findings: Findings): void {
+  const { byInput } = findings;
+  const isLost = (input: number): boolean =>
+    (byInput.get(input)?.incident.kind ?? "stalled") !== "stalled";
   for (const stall of run.stalls) {
+    const { inputs = [], downNode } = stall;
+    // Skipped input looks as if it were waiting, until the consumer commits a later offset.
+    if (inputs.length > 0 && inputs.every(isLost)) continue;
     const tally = tallyOfStall(evidence, run, stall, findings);
-    // Work that has waited for a node is no longer pending once the node is back.
-    const isCounted =
-      run.arrivals?.isFinal === true && stall.resumedAt === undefined && tally.count > 0;
-    if (!isCounted && stall.downNode === undefined)
-      tally.count = Math.max(tally.count, stall.count);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
+    // Work that has waited for a node is no longer pending once the node is back.
+    if (downNode !== undefined) continue;
+    if (inputs.length === 0) tally.count = Math.max(tally.count, stall.count);
+    for (const input of inputs.filter((each) => !byInput.has(each))) {
+      byInput.set(input, tally);
+      tally.count += 1;
+    }
   }
 }
 

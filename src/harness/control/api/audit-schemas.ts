@@ -1,5 +1,11 @@
 import * as z from "zod";
-import { ASSUMPTION_CODES, FINDING_KINDS, SEVERITIES, VERDICTS } from "../../checks/types.ts";
+import {
+  ABSENCE_TERMS,
+  ASSUMPTION_CODES,
+  FINDING_KINDS,
+  SEVERITIES,
+  VERDICTS,
+} from "../../checks/types.ts";
 import {
   type Advice,
   type AuditReport,
@@ -159,6 +165,9 @@ export const auditReport: z.ZodType<AuditReport> = z.object({
     delivered: z.int(),
     accepted: z.int().optional(),
     arrived: z.int().optional(),
+    alternatives: z.array(z.object({ sink: z.string(), count: z.int() })).optional(),
+    absent: z.record(z.enum(ABSENCE_TERMS), z.int()).optional(),
+    apart: z.object({ invalid: z.int(), aborted: z.int(), unusual: z.int() }).optional(),
     outputsPerInput: z.array(z.object({ sink: z.string(), count: z.int() })).optional(),
     sinksWithoutPattern: texts.optional(),
   }),

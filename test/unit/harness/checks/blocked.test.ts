@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
 import type { IrregularVariant } from "../../../../src/harness/timeline/variants.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
 import { Script } from "./support/script.ts";
@@ -176,7 +177,10 @@ describe("blocked", () => {
       run.crashLoop();
       run.giveUp();
       run.append({ kind: "application-exit", status: "exited", code: 1, hasStarted: true });
-      return run.audit({ guarantee });
+      const script = new Script();
+      script.send(run.deliveries.ids, { clientId: FEED_CLIENT_ID });
+      script.commit(0);
+      return run.audit({ guarantee }, script);
     };
     const report = await audit([]);
     expect(report).toMatchObject({ verdict: "passed", doubts: [] });
@@ -233,7 +237,7 @@ describe("of two records that were sent together", () => {
 });
 
 describe("input behind a block", () => {
-  test("pending input is not required after the run has given up, but an earlier loss is", () => {
+  test("no wait is for pending input after the run has given up, but an earlier loss stays required", () => {
     const run = new IrregularRun();
     run.crashLoop();
     const required = () =>
@@ -244,53 +248,6 @@ describe("input behind a block", () => {
     // The group would receive the earlier input again.
     run.commitUpTo([0, 1]);
     expect(required()).toEqual([false, false, false]);
-  });
-
-  describe("when the run gives up, a neighbour in another partition", () => {
-    function blockedBeside({ isCommitted = true, isOvertaken = true, isBlockCommitted = false }) {
-      const run = new IrregularRun();
-      const [neighbour, next] = [run.feed(1)[0]!, run.feed(1)[0]!];
-      run.write([run.earlier, run.before, ...(isOvertaken ? [next] : [])]);
-      run.crashLoop();
-      const last = isBlockCommitted ? run.after : run.before;
-      run.commitUpTo([last, isCommitted ? next : run.earlier]);
-      return { run, neighbour };
-    }
-
-    test("is missing if it is committed and overtaken", async () => {
-      const { run, neighbour } = blockedBeside({});
-      run.giveUp();
-      expect((await run.audit()).findings).toMatchObject([
-        { kind: "missing", severity: "error", sampleIds: [run.deliveries.ids[neighbour]] },
-        { kind: "blocked" },
-      ]);
-    });
-
-    test.for([
-      ["it is not committed", { isCommitted: false }],
-      ["it may wait in an outbox", { isOvertaken: false }],
-      ["the block is behind the consumer", { isBlockCommitted: true }],
-    ] as const)("is not required if %s", ([, options]) => {
-      const { run, neighbour } = blockedBeside(options);
-      run.giveUp();
-      expect(run.deliveries.isRequired(neighbour)).toBe(false);
-    });
-
-    test("is not required if a later stage without commits may have it", () => {
-      const { run, neighbour } = blockedBeside({});
-      run.deliveries.fetchedTopics.add("orders").add("parsed");
-      run.giveUp();
-      expect(run.deliveries.isRequired(neighbour)).toBe(false);
-    });
-
-    test("is not required if it was sent during the wait, and may be in flight", () => {
-      const { run } = blockedBeside({});
-      const [recent, next] = [run.feed(1)[0]!, run.feed(1)[0]!];
-      run.write([next]);
-      run.commitUpTo([run.before, next]);
-      run.giveUp();
-      expect(run.deliveries.isRequired(recent)).toBe(false);
-    });
   });
 
   test("a group is moved only if that skips no other pending input", () => {
@@ -332,8 +289,7 @@ describe("input behind a block", () => {
 describe("unusual input", () => {
   test.for([
     ["a valid record that is passed over in silence is a warning", "no-key", "", 1],
-    ["one that the application complains about is nothing", "no-key", "error: no key", 0],
-    ["a client's noise is no complaint", "no-key", "%4|1.0|SESSTMOUT| rejoining group", 1],
+    ["so is one that the application complains about", "no-key", "error: no key", 1],
     ["an invalid record is nothing", "empty", "", 0],
   ] as const)("%s", async ([, variant, text, count]) => {
     const run = new IrregularRun(variant);

@@ -55,7 +55,11 @@ describe("probes", () => {
     run.endBaseline();
     const report = await run.audit({ failOn: ["skipped"] }, script);
     expect(resultOf(report)).toEqual(["failed", "missing 104"]);
-    expect(report.totals).toMatchObject({ accepted: 3, arrived: 2 });
+    expect(report.totals).toMatchObject({
+      accepted: 5,
+      arrived: 2,
+      absent: { beforeStart: 2, missing: 1 },
+    });
   });
 
   test("end with the baseline on a partition that is never read", () => {

@@ -92,7 +92,7 @@ describe("missing", () => {
       findings: [],
       warnings: [],
     });
-    expect(report.totals).toEqual({
+    expect(report.totals).toMatchObject({
       clientIds: ["reader"],
       sent: 0,
       acknowledged: 0,
@@ -300,7 +300,7 @@ describe("stalled", () => {
       delivered([0, 1, 2], { input: { isTopic: true }, runEvents: run.events }),
     );
     expect(findings.find(({ kind }) => kind === "stalled")?.message).toMatch(
-      /with 1 record pending.* Of the 2 records pending at the timeout, 1 arrived only after/,
+      /with 2 records pending.* Of the 2 records pending at the timeout, 1 arrived only after/,
     );
   });
 

@@ -76,6 +76,7 @@ describe("statusOf", () => {
 describe("an input that was not accepted", () => {
   function failedWith(sinks: readonly string[]): PipelineRun {
     const run = started();
+    for (const sink of SINKS) run.write([0], { sink });
     run.append({
       kind: "input",
       id: "103",
@@ -90,7 +91,7 @@ describe("an input that was not accepted", () => {
   test.for([[[]], [SINKS]])("may be in the sinks %j", async ([sinks = []]) => {
     expect(await failedWith(sinks).audit()).toMatchObject({
       verdict: "passed",
-      totals: { accepted: 2, arrived: 2 },
+      totals: { accepted: 3, arrived: 3 },
     });
   });
 

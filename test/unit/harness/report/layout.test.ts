@@ -100,17 +100,15 @@ test("a cause that the requests prove precedes a more frequent one that they onl
   expect(screenOf([vague, LOST]).match(/(?<=Cause: ).*/g)).toEqual([LOST.cause, "Vague."]);
 });
 
-test("a failed run accounts for each id that has not arrived, and says that it was interrupted", () => {
+test("a failed run says that it was interrupted", () => {
   const missing = { ...WORDY, kind: "missing", count: 20 } as const;
   const reason = "The run was interrupted by SIGINT.";
   const report = auditReport({
-    findings: [missing, { ...missing, severity: "warning", count: 1 }],
+    findings: [missing],
     doubts: [{ code: "run-broke", reason, remedy: "Run it again." }],
-    totals: { ...auditReport({}).totals, accepted: 100, arrived: 70 },
   });
-  const { conclusion, totals } = summaryOf(report);
+  const { conclusion } = summaryOf(report);
   expect(conclusion).toMatchObject({ label: "failed", notes: [reason] });
-  expect(totals).toContain("Not arrived: 20 missing, 1 with only a warning, 9 undecided.");
 });
 
 test("a cause with several errors counts each, and has the words of the most costly", () => {

@@ -1,0 +1,212 @@
+import { describe, expect, test } from "vitest";
+import { combine } from "../../../../src/harness/report/combine.ts";
+import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import type { AuditReport } from "../../../../src/harness/report/types.ts";
+import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
+import { PipelineRun } from "./support/pipeline-run.ts";
+import { Script } from "./support/script.ts";
+
+const FED = { clientId: FEED_CLIENT_ID };
+const HTTP = { name: "http://localhost/", topic: null };
+
+/** For example "passed: 3 accepted = 2 arrived + 1 pending". The last input is the one that `PipelineRun.audit` adds. */
+function sumIn(report: AuditReport): string {
+  return `${report.verdict}: ${/^Ids: (.*?)\. /m.exec(summaryOf(report).totals.join("\n"))?.[1]}`;
+}
+
+function headlineOf(report: AuditReport): string {
+  return summaryOf(report).conclusion.headline;
+}
+
+/** Returns a run whose input 101 has come through. */
+function started(...args: ConstructorParameters<typeof PipelineRun>): PipelineRun {
+  const run = new PipelineRun(...args);
+  run.write(run.feed(0));
+  run.endBaseline();
+  return run;
+}
+
+/** Returns a ledger in which the topic has these ids, and a group has fetched them and committed up to an offset. */
+function consumed(ids: readonly string[], committedOffset: number | null, writer = FED): Script {
+  const script = new Script();
+  script.send(ids, writer);
+  script.join();
+  script.fetch(0, ids.length - 1);
+  if (committedOffset !== null) script.commit(committedOffset);
+  return script;
+}
+
+describe("a probe that never arrives", () => {
+  /** The probe 101 is absent, and 102 has come through. */
+  function probed(source = {}, { isConsumer = true } = {}): PipelineRun {
+    const run = new PipelineRun(undefined, source);
+    run.feed(0);
+    if (isConsumer) run.send("Fetch");
+    run.write(run.feed(0));
+    run.endBaseline();
+    return run;
+  }
+
+  test.for([
+    ["a topic", {}, FED],
+    ["a gateway", HTTP, { clientId: "gateway" }],
+  ] as const)("of %s is missing unless the consumer began after it", async ([, source, writer]) => {
+    const sumFrom = async (firstOffset: number) => {
+      const script = new Script();
+      script.send(["101", "102"], writer);
+      script.fetch(firstOffset, 1);
+      return sumIn(await probed(source).audit({}, script));
+    };
+    expect(await sumFrom(1)).toBe("passed: 3 accepted = 2 arrived + 1 before the consumer's start");
+    expect(await sumFrom(0)).toBe("failed: 3 accepted = 2 arrived + 1 missing");
+  });
+
+  test("may be in a partition from whose end the consumer has fetched nothing", async () => {
+    const script = new Script();
+    script.send(["101"], FED);
+    script.lookUpLatest();
+    expect(sumIn(await probed().audit({}, script))).toContain("1 before the consumer's start");
+  });
+
+  test.for([true, false])(
+    "is missing if it is an accepted request in no topic, with a consumer: %s",
+    async (isConsumer) => {
+      const run = probed(HTTP, { isConsumer });
+      expect(run.deliveries.isPending(0)).toBe(!isConsumer);
+      expect(sumIn(await run.audit())).toBe("failed: 3 accepted = 2 arrived + 1 missing");
+    },
+  );
+
+  test("is undecided if it is a line, which the application may not have read", async () => {
+    const report = await probed({ name: "file:in", topic: null }, { isConsumer: false }).audit();
+    expect(sumIn(report)).toBe("inconclusive: 3 accepted = 2 arrived + 1 undecided");
+    expect(report.doubts).toMatchObject([{ code: "undecided" }]);
+  });
+});
+
+describe("input behind an invalid record at which the run has given up", () => {
+  const IDS = ["101", "102", "103"];
+
+  /** 102 is invalid, and 103 never arrives. */
+  function givenUp(run: PipelineRun): PipelineRun {
+    run.append({ kind: "step-begin", names: ["invalid-input"] });
+    const input = run.feedVariant("truncated", 0);
+    run.feed(0);
+    run.wait("input");
+    run.append({ kind: "given-up", input });
+    return run;
+  }
+
+  test.for([
+    ["has not passed it", 1, "passed: 3 accepted = 2 arrived + 1 pending"],
+    ["has committed past it", 3, "inconclusive: 3 accepted = 2 arrived + 1 undecided"],
+    ["never commits", null, "inconclusive: 3 accepted = 2 arrived + 1 undecided"],
+  ] as const)("with a group that %s", async ([, committedOffset, sum]) => {
+    expect(sumIn(await givenUp(started()).audit({}, consumed(IDS, committedOffset)))).toBe(sum);
+  });
+
+  test("is pending in a later topic too", async () => {
+    const script = consumed(IDS, 1, { clientId: "gateway" });
+    const report = await givenUp(started(undefined, HTTP)).audit({}, script);
+    expect(sumIn(report)).toBe("passed: 3 accepted = 2 arrived + 1 pending");
+    expect(headlineOf(report)).not.toContain("Every");
+  });
+
+  test("is pending in a partition without a commit if the group commits another", async () => {
+    const script = consumed(IDS.slice(0, 2), 1);
+    script.send(["103"], { ...FED, partition: 1 });
+    expect(sumIn(await givenUp(started()).audit({}, script))).toContain("+ 1 pending");
+  });
+
+  test("is not pending if retention has removed it", async () => {
+    const script = consumed(IDS, 1);
+    script.trim(3);
+    expect(sumIn(await givenUp(started()).audit({}, script))).toContain("+ 1 undecided");
+  });
+
+  test("says how to settle it if it is undecided", async () => {
+    const { doubts } = await givenUp(started()).audit({}, consumed(IDS, 3));
+    expect(doubts.map(({ remedy }) => remedy)).toEqual([
+      expect.stringContaining("--skip invalid-input"),
+    ]);
+  });
+});
+
+test.for([
+  [1, "pending"],
+  [null, "unchecked"],
+] as const)(
+  "with the committed offset %s, input after the last wait is %s",
+  async ([committedOffset, term]) => {
+    const run = started();
+    run.wait("catch-up");
+    run.feed(1);
+    const report = await run.audit({}, consumed(["101", "102"], committedOffset));
+    expect(sumIn(report)).toBe(`passed: 3 accepted = 2 arrived + 1 ${term}`);
+    expect(headlineOf(report)).toBe("No accepted record is missing (end to end)");
+  },
+);
+
+test("input that a step has deleted from its topic has a term of its own", async () => {
+  const run = started();
+  run.feed(0);
+  run.append({ kind: "inputs-removed" });
+  expect(sumIn(await run.audit())).toBe("passed: 3 accepted = 2 arrived + 1 removed by a step");
+});
+
+test("an output does not show that an input has arrived if another input has its id", async () => {
+  const run = started();
+  run.append({ kind: "id-reused", input: 0 });
+  expect(sumIn(await run.audit())).toBe("inconclusive: 2 accepted = 1 arrived + 1 undecided");
+});
+
+test("a dead letter has a term of its own, also in the sum of several trials", async () => {
+  const run = started(["file:out", "or file:dead"]);
+  run.write(run.feed(0), { sink: "file:dead" });
+  const report = await run.audit();
+  expect(sumIn(report)).toBe("passed: 3 accepted = 2 arrived + 1 in file:dead");
+  const lossy = started();
+  lossy.feed(0);
+  expect(sumIn(combine([report, await lossy.audit(), report]))).toBe(
+    "failed: 9 accepted = 6 arrived + 2 in file:dead + 1 missing",
+  );
+});
+
+test("invalid, aborted and unusual input is counted apart", async () => {
+  const run = started();
+  for (const variant of ["empty", "aborted", "no-key"] as const) run.feedVariant(variant, 0);
+  run.append({ kind: "output", process: "application", stream: "stderr", text: "ERROR: no key" });
+  const report = await run.audit();
+  expect(sumIn(report)).toBe("passed: 2 accepted = 2 arrived");
+  expect(report.totals.apart).toEqual({ invalid: 1, aborted: 1, unusual: 1 });
+  expect(headlineOf(report)).toBe(
+    "No ordinary record is missing (end to end), but with 1 unusual record dropped",
+  );
+});
+
+describe("input that is uncommitted when a wait runs out", () => {
+  /** The wait for 102 runs out, and later input comes through. */
+  function overdue(run: PipelineRun): PipelineRun {
+    run.feed(0);
+    run.lags.set("billing", { pending: 1, committed: 1 });
+    expect(run.wait({ goal: "idle" }).state).toBe("stalled");
+    run.lags.clear();
+    run.wait("recovery", () => run.write(run.feed(0)));
+    return run;
+  }
+
+  test("is only missing if the consumer has skipped it", async () => {
+    const report = await overdue(started()).audit({}, consumed(["101", "102", "103"], 3));
+    expect(report.findings).toMatchObject([{ kind: "missing", count: 1 }]);
+    expect(sumIn(report)).toMatch(/ arrived \+ 1 missing$/);
+  });
+
+  test.for([
+    [[], "failed", "stalled"],
+    [[{ finding: "stalled", cause: "silent-without-output", reason: "Known." }], "passed", "known"],
+  ] as const)("and arrives later, with the entries %j", async ([accept, verdict, term]) => {
+    const run = overdue(started(undefined, {}, { accept }));
+    run.write([1]);
+    expect(sumIn(await run.audit())).toMatch(new RegExp(`^${verdict}: .* arrived \\+ 1 ${term}$`));
+  });
+});
