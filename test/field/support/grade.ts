@@ -1,5 +1,5 @@
 // Grades one run of a variant, and compares two grades. README.md defines the outcomes.
-import type { FindingKind, RunOptions, Verdict } from "../../../src/index.ts";
+import type { RunOptions, Verdict } from "../../../src/index.ts";
 import type { Variant } from "./cases.ts";
 import type { CheckedRun } from "./truth-reporter.ts";
 import { type Harm, hasHarm, type Truth } from "./truth.ts";
@@ -118,7 +118,7 @@ function isAccepted(harm: Harm, { report, truth }: CheckedRun): boolean {
     (each) => each.severity === "accepted" && each.kind === kind,
   );
   if (harm === "stalled") return accepted.length > 0;
-  return accepted.reduce((sum, { count }) => sum + count, 0) >= (truth[harm] ?? 0);
+  return totalOf(accepted) >= (truth[harm] ?? 0);
 }
 
 function outcomeOf(
@@ -140,18 +140,27 @@ function hasTrueCounts(
   truth: Truth,
   outputs: readonly string[],
 ): boolean {
+  const { accepted, arrived = 0, alternatives = [], absent } = totals;
+  if (absent === undefined) return false;
+  const inSinks = arrived + totalOf(alternatives);
+  // The inputs of a stall, also of a known one, may have arrived later, and the truth does not tell them from lost ones.
+  const inStalls = absent.stalled + absent.known;
   // The report also counts the duplicates in other topics, such as a changelog, which the truth does not read.
-  const inOutputs = findings.filter(
-    ({ topic }) => topic === null || outputs.includes(`topic:${topic}`),
+  const duplicates = findings.filter(
+    ({ kind, topic }) =>
+      kind === "duplicated" && (topic === null || outputs.includes(`topic:${topic}`)),
   );
-  const count = (kind: FindingKind, among = findings) =>
-    among.reduce((sum, each) => sum + (each.kind === kind ? each.count : 0), 0);
   return (
-    totals.accepted === truth.accepted &&
-    totals.arrived === truth.arrived &&
-    // The inputs of a stall that was cured have arrived.
-    count("missing") <= truth.missing &&
-    truth.missing <= count("missing") + count("stalled") &&
-    count("duplicated", inOutputs) === truth.duplicated
+    accepted === truth.accepted &&
+    inSinks <= truth.arrived &&
+    truth.arrived <= inSinks + inStalls &&
+    // The truth dates the last wait from its phase, which begins a little earlier.
+    absent.missing <= truth.missing + truth.unchecked &&
+    truth.missing <= absent.missing + inStalls + absent.undecided &&
+    totalOf(duplicates) === truth.duplicated
   );
+}
+
+function totalOf(items: readonly { readonly count: number }[]): number {
+  return items.reduce((sum, { count }) => sum + count, 0);
 }

@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { readRunFile } from "../../../src/cli/run/run-file.ts";
 import { ENDINGS, EVENTS } from "../../../src/harness/checks/fate.ts";
 import { CODES } from "../../../src/harness/checks/repetition.ts";
+import { ABSENCE_TERMS } from "../../../src/harness/checks/types.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
 import { gradeOf, regressionOf, type Result } from "../../field/support/grade.ts";
@@ -32,6 +33,8 @@ const CLEAN: Truth = {
   idleMs: 0,
   isStalled: false,
 };
+const NONE = Object.fromEntries(ABSENCE_TERMS.map((term) => [term, 0]));
+const TOTALS = { accepted: 9, arrived: 8, absent: { ...NONE, missing: 1 } };
 const LOSS = "missing committed-after-error";
 
 /** A run whose report counts one missing input. Each error is "KIND CAUSE", or "KIND CAUSE TOPIC". */
@@ -45,7 +48,7 @@ function runOf(
     const [kind, causeCode, topic = null] = each.split(" ");
     return { severity: "error", kind, causeCode, topic, count: 1 };
   });
-  const report = { verdict, findings, totals: { accepted: 9, arrived: 8 }, run: { isInterrupted } };
+  const report = { verdict, findings, totals: TOTALS, run: { isInterrupted } };
   return checkReport(report as unknown as RunReport, { ...CLEAN, ...truth });
 }
 
@@ -106,9 +109,26 @@ describe("a grade", () => {
     expect(gradeOf(variant, runOf(verdict, errors, truth), {}).outcome).toBe(outcome);
   });
 
-  test("has true counts if the inputs of a cured stall have arrived", () => {
-    const run = runOf("failed", [LOSS, "stalled stall"], { missing: 1, isStalled: true });
-    expect(gradeOf(FAULTY, run, {}).hasTrueCounts).toBe(true);
+  test.for([
+    ["a cured stall", true, { stalled: 1 }, { arrived: 9 }],
+    ["a stall that lasts", true, { stalled: 1 }, { missing: 1 }],
+    ["pending input", true, { pending: 1 }, { pending: 1 }],
+    ["a loss as pending", false, { pending: 1 }, { missing: 1 }],
+    ["a loss as before the start", false, { beforeStart: 1 }, { missing: 1 }],
+    ["pending input as missing", false, { missing: 1 }, { pending: 1 }],
+    ["an arrival as pending", false, { pending: 1 }, { arrived: 9 }],
+    ["too few accepted inputs", false, { pending: 1 }, { accepted: 10, pending: 2 }],
+  ] as const)("of a report that counts %s has true counts: %s", ([, isTrue, absent, truth]) => {
+    const run = runOf("passed", [], truth);
+    Object.assign(run.report, { totals: { ...TOTALS, absent: { ...NONE, ...absent } } });
+    expect(gradeOf(CORRECT, run, {}).hasTrueCounts).toBe(isTrue);
+  });
+
+  test("counts the inputs in an --or-expect as arrived", () => {
+    const run = runOf("passed", [], { arrived: 9 });
+    const alternatives = [{ sink: "topic:dead", count: 1 }];
+    Object.assign(run.report, { totals: { ...TOTALS, alternatives, absent: NONE } });
+    expect(gradeOf(CORRECT, run, {}).hasTrueCounts).toBe(true);
   });
 
   test("compares only the duplicates in the truth's outputs", () => {
