@@ -154,7 +154,7 @@ function hasTrueCounts(
     accepted === truth.accepted &&
     inSinks <= truth.arrived &&
     truth.arrived <= inSinks + inStalls &&
-    // The truth dates the last wait from its phase, which begins a little earlier.
+    // The truth dates the last wait a little earlier than the report.
     absent.missing <= truth.missing + truth.unchecked &&
     truth.missing <= absent.missing + inStalls + absent.undecided &&
     totalOf(duplicates) === truth.duplicated

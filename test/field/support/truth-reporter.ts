@@ -1,6 +1,6 @@
 // Reads the truth of a run while its cluster is still up, and compares the report with it.
 import { appendFileSync, writeFileSync } from "node:fs";
-import type { Reporter, RunPhase } from "../../../src/harness/report/reporter.ts";
+import type { Reporter, RunPhase, RunProgress } from "../../../src/harness/report/reporter.ts";
 import type { FindingKind, RunOptions, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
 import { LineStore } from "./line-store.ts";
@@ -129,7 +129,6 @@ export class TruthReporter implements Reporter {
       this.#sampler ??= setInterval(() => {
         for (const store of this.#lineStores.values()) void store.sample();
       }, SAMPLE_INTERVAL_MS).unref();
-    if (phase === "recovery") this.#lastWaitMs = Date.now();
     if (phase === "stopping") this.#endMs ??= Date.now();
     if (phase === "auditing") {
       const { inputs, outputs } = this.#sources;
@@ -141,6 +140,12 @@ export class TruthReporter implements Reporter {
         );
     }
     if (phase === "finished") this.#finishReading();
+  }
+
+  /** The last wait ends the faults, so it has begun after the last progress report of that phase with another subject. */
+  onProgress({ phase, waitingFor }: RunProgress): void {
+    if (phase === "faults" && waitingFor?.startsWith("all input so far") !== true)
+      this.#lastWaitMs = Date.now();
   }
 
   onEnd(report: RunReport): void {

@@ -1,5 +1,5 @@
 // What really happened in a run, from the application's own inputs, outputs and committed offsets. Of the run, it knows
-// only when its phases began and when faults were in force.
+// only when its phases and its last wait began, and when faults were in force.
 import * as z from "zod";
 import { groupBy } from "../../../src/base/group-by.ts";
 
@@ -87,7 +87,7 @@ export interface Observed {
   readonly commits: readonly Readonly<Record<number, number>>[];
   /** When the run turned to its first step, in ms since the epoch. */
   readonly firstStepMs: number;
-  /** When the run began its last wait. */
+  /** When the run began its last wait, or up to half a second earlier. */
   readonly lastWaitMs: number;
   /** When the run began to stop the application. */
   readonly endMs: number;
