@@ -28,7 +28,7 @@
   class: limit
   foundBy: run
   seen: >-
-    One accepted record never arrived after `record-too-large`. The run only warns of that, since such a record need not arrive.
+    One accepted record never arrived after `record-too-large`.
   cause: >-
     The exporter takes each error that franz-go calls not retriable for permanent, and
     [the persistent queue discards such a batch](https://github.com/open-telemetry/opentelemetry-collector/blob/main/exporter/exporterhelper/README.md#persistent-queue).
