@@ -145,6 +145,7 @@ function hasTrueCounts(
   const inSinks = arrived + totalOf(alternatives);
   // The inputs of a stall, also of a known one, may have arrived later, and the truth does not tell them from lost ones.
   const inStalls = absent.stalled + absent.known;
+  const losses = findings.filter(({ kind }) => kind === "missing");
   // The report also counts the duplicates in other topics, such as a changelog, which the truth does not read.
   const duplicates = findings.filter(
     ({ kind, topic }) =>
@@ -155,7 +156,7 @@ function hasTrueCounts(
     inSinks <= truth.arrived &&
     truth.arrived <= inSinks + inStalls &&
     // The truth dates the last wait a little earlier than the report.
-    absent.missing <= truth.missing + truth.unchecked &&
+    Math.max(absent.missing, totalOf(losses)) <= truth.missing + truth.unchecked &&
     truth.missing <= absent.missing + inStalls + absent.undecided &&
     totalOf(duplicates) === truth.duplicated
   );
