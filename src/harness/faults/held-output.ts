@@ -13,6 +13,8 @@ export const HOLD_MS = 8_000;
 const MAX_SPARED_WRITES = 8;
 const POLL_MS = 50;
 
+export const NO_OUTPUT_HELD = "No output came that could be held.";
+
 const STALL = { action: "stall" } as const;
 
 /**

@@ -16,6 +16,7 @@ import type { HoldFate, TargetSession } from "./target.ts";
 import type { CallSummary } from "./traffic-summary.ts";
 import type { Hold } from "./types.ts";
 import { CALL_ERRORS } from "./combinations/faults.ts";
+import { partsOf, reportedNameOf } from "./combinations/table.ts";
 import type {
   BoundFault,
   CallOptions,
@@ -56,10 +57,11 @@ export async function playCombination(
 }
 
 async function play(
-  { state, fault, apis, durationMs }: Combination,
+  combination: Combination,
   step: ScenarioStep,
   outer: StepContext,
 ): Promise<boolean> {
+  const { state, fault, apis, durationMs } = combination;
   let hasResult = false;
   const context: StepContext = {
     ...outer,
@@ -70,6 +72,7 @@ async function play(
   };
   const run = stepRunOf(context, step, durationMs);
   const bound: BoundFault = {
+    steadyName: reportedNameOf(`steady/${partsOf(combination).fault}`),
     subject: fault.subject,
     apis: fault.apis,
     hasTrigger: ["output", "commit", "metadata"].includes(fault.subject),

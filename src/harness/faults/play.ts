@@ -70,7 +70,10 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     ...sessionStepsOf(context),
     outageMs,
     log: (sentence) => log(sentence),
-    skip: (sentence) => log(sentence, true),
+    skip(sentence, playedAs) {
+      log(sentence, true);
+      if (playedAs !== undefined) context.onPlayedAs?.(playedAs);
+    },
     ...applicationPartsOf(context),
     choose: (bound) => randomBelow(random, bound),
     elapsedMs: () => clock.nowMs() - startMs,

@@ -57,6 +57,8 @@ interface StepGroup {
 export class PlanPlayer {
   /** The steps that have begun. As a plan, they repeat this run. */
   readonly played: PlanStep[] = [];
+  /** For each step that had nothing to test but has disturbed the application, a step that does as much. */
+  readonly substitutes = new Map<PlanStep, PlanStep>();
   readonly #dependencies: PlayerDependencies;
   readonly #stopped = new AbortController();
 
@@ -225,6 +227,12 @@ export class PlanPlayer {
       "the scenario must exist",
     );
     const timeoutMs = step.timeoutMs ?? REQUEST_WAIT_MS;
+    const onPlayedAs = (name: string): void => {
+      const other = must(this.#dependencies.scenarios.get(name), "the scenario must exist");
+      const { topic, endpoint, operation, ...unaimed } = step;
+      const aim = "state" in other && other.state.isPerOutput && { topic, endpoint, operation };
+      this.substitutes.set(step, { ...unaimed, ...aim, scenario: name });
+    };
     return {
       name: step.scenario,
       scenario: step.scenario,
@@ -233,8 +241,8 @@ export class PlanPlayer {
       play(context) {
         if (step.process !== undefined) return crashProgram(step.process, context);
         return "state" in scenario
-          ? playCombination(scenario, { ...step, timeoutMs }, context)
-          : playScenario(scenario, { ...step, timeoutMs }, context);
+          ? playCombination(scenario, { ...step, timeoutMs }, { ...context, onPlayedAs })
+          : playScenario(scenario, { ...step, timeoutMs }, { ...context, onPlayedAs });
       },
     };
   }

@@ -9,6 +9,8 @@ export interface StepContext {
   readonly application: ApplicationControl | null;
   /** `isSkipped` is true for the sentence that says why a scenario has nothing to test. */
   readonly log: (sentence: string, isSkipped?: boolean) => void;
+  /** Called with the scenario that a replay must play instead of this step. See `ScenarioRun.skip`. */
+  readonly onPlayedAs?: ((scenario: string) => void) | undefined;
   /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
   readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;
 }

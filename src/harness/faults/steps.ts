@@ -75,17 +75,21 @@ export async function isolateLeader(run: ScenarioRun, write: HeldRequest): Promi
   else await allowWrites(run, write);
 }
 
-/** Makes a group rebalance, and resolves with whether it has become stable again. */
-export async function rebalance(run: ScenarioRun, group: string): Promise<boolean> {
+/** Makes a group rebalance, and resolves with its state afterwards. An empty group has not rebalanced, so that is not logged. */
+export async function rebalance(
+  run: ScenarioRun,
+  group: string,
+): Promise<"stable" | "unstable" | "empty"> {
   try {
     await run.inject({ kind: "rebalance", group });
     run.log(`Group ${JSON.stringify(group)} rebalanced.`);
-    return true;
+    return "stable";
   } catch (error) {
     // The application's consumers may leave or hang at any time. That is not a failure of the cluster.
     if (!(error instanceof ClusterError) || error.code === "CLOSED") throw error;
+    if (error.code === "NOT_FOUND" || error.code === "INVALID_STATE") return "empty";
     run.log(error.message);
-    return false;
+    return "unstable";
   }
 }
 

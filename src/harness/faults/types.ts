@@ -103,8 +103,11 @@ export interface ScenarioRun extends SessionSteps {
   timeouts(): ApplicationTimeouts;
   /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */
   log(sentence: string): void;
-  /** Logs why the scenario has nothing to test here, such as a partition with one replica. That is not a miss. */
-  skip(sentence: string): void;
+  /**
+   * Logs why the scenario has nothing to test here, such as a partition with one replica. That is not a miss. If it has
+   * disturbed the application all the same, `playedAs` names the scenario that does as much, so that a replay repeats the harm.
+   */
+  skip(sentence: string, playedAs?: string): void;
   /** Returns an integer in [0, bound) that the seed determines. */
   choose(bound: number): number;
   /** Returns the time since the scenario began to wait for its first request, in milliseconds. */

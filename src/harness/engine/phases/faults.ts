@@ -219,7 +219,8 @@ export class FaultPhase {
 
   #replayOf(steps: readonly PlanStep[]): readonly PlanStep[] {
     const { strategy } = this.#dependencies;
-    return strategy.replayOf?.(steps, (step) => this.#log.isExcused(step)) ?? steps;
+    const effective = steps.map((step) => this.#player.substitutes.get(step) ?? step);
+    return strategy.replayOf?.(effective, (step) => this.#log.isExcused(step)) ?? steps;
   }
 
   /**

@@ -92,7 +92,7 @@ export const FAULTS = {
     ...ON_GROUP,
     clause: "the consumer group rebalances",
     redelivers: true,
-    inject: (run) => forEachGroup(run, (group) => rebalance(run, group)),
+    inject: (run) => forEachGroup(run, async (group) => (await rebalance(run, group)) !== "empty"),
   },
   eviction: {
     ...ON_GROUP,
@@ -114,6 +114,7 @@ export const FAULTS = {
       forEachGroup(run, async (group) => {
         await run.inject({ kind: "move-coordinator", group });
         run.log(`The coordinator of group ${JSON.stringify(group)} moved.`);
+        return true;
       }),
   },
 
@@ -306,13 +307,15 @@ async function failSingleCalls(run: StepRun): Promise<boolean> {
   return hasHit;
 }
 
+/** Resolves with whether `inject` has hit any group. */
 async function forEachGroup(
   run: StepRun,
-  inject: (group: string) => Promise<unknown>,
+  inject: (group: string) => Promise<boolean>,
 ): Promise<boolean> {
   const { groups } = await run.overview();
-  for (const group of groups) await inject(group);
-  return groups.length > 0;
+  let hasHit = false;
+  for (const group of groups) hasHit = (await inject(group)) || hasHit;
+  return hasHit;
 }
 
 /** Kills the instance once a commit has passed its held output, or has had the time to. */

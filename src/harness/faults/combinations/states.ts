@@ -1,7 +1,12 @@
 // The states of an application. A new one is one entry in `STATES`, and combines with every fault that it does not rule out.
 import { ignore } from "../../../base/ignore.ts";
 import type { FeedControl } from "../application.ts";
-import { learnCommitInterval, periodicCommit, spreadLeaders } from "../held-output.ts";
+import {
+  learnCommitInterval,
+  NO_OUTPUT_HELD,
+  periodicCommit,
+  spreadLeaders,
+} from "../held-output.ts";
 import { FETCHES, FLUSH_DELAY_MS, forServices, isFed, WRITES } from "../steps.ts";
 import type { HeldRequest, TriggerApi } from "../target.ts";
 import type { Hold } from "../types.ts";
@@ -50,7 +55,8 @@ export const STATES = {
     rulesOut: { ...OWN_OUTPUT, commit: "an application that retries its output commits nothing" },
     async play(run, fault) {
       const hold = await run.failOutput();
-      if (hold !== null) await injectBehind(run, fault, hold);
+      if (hold === null || (await injectBehind(run, fault, hold))) return;
+      run.skip("It had stopped at the failing output before the fault came.", "retrying/none");
     },
   },
   starting: {
@@ -97,24 +103,24 @@ export const STATES = {
 
 export type StateName = keyof typeof STATES;
 
-/** Output that cannot be held, as on its way to a file, leaves the application in the steady state. */
+/** A hold only aims a signal. If no output can ever be held, as on its way to a file, the signal is aimed at a request. */
 async function playWaiting(run: StepRun, fault: BoundFault, first: Moment): Promise<unknown> {
-  const isOnlyHold = fault.subject === "nothing";
   if (!run.canHoldOutput) {
-    if (!isOnlyHold) return fault.inject(first);
+    if (fault.subject === "process") return fault.inject(first);
     run.skip("The application's output cannot be held.");
     return false;
   }
   await spreadLeaders(run, run.topic);
   await learnCommitInterval(run);
   const hold = (await holdLateOutput(run)) ?? (await run.holdOutput());
-  // A hold that only aims a signal is no fault of its own.
   if (hold !== null)
     return injectBehind(run, fault, fault.subject === "process" ? hold : await run.record(hold));
-  if (isOnlyHold) return false;
-  // The search has released the first request.
+  if (fault.subject === "nothing") return false;
+  // The fault is worth injecting even so. The search has released the first request.
   const request = await run.next(fault.apis);
-  return request !== null && fault.inject({ clientPort: request.clientPort, request });
+  if (request !== null && (await fault.inject({ clientPort: request.clientPort, request })))
+    run.skip(NO_OUTPUT_HELD, fault.steadyName);
+  return false;
 }
 
 /**
@@ -135,18 +141,22 @@ async function holdLateOutput(run: StepRun): Promise<Hold | null> {
   return null;
 }
 
-/** A rebalance may wait for a member that waits for its output, so the hold does not wait for the fault. */
-async function injectBehind(run: StepRun, fault: BoundFault, hold: Hold): Promise<void> {
+/**
+ * Resolves with whether the fault has met the application. A rebalance may wait for a member that waits for its
+ * output, so the hold does not wait for the fault.
+ */
+async function injectBehind(run: StepRun, fault: BoundFault, hold: Hold): Promise<boolean> {
   const release = async (): Promise<void> => {
     await run.pause(run.durationMs);
     await hold.end("release");
     run.log(hold.describe("release"));
   };
   try {
-    await Promise.all([
+    const [hasHit] = await Promise.all([
       fault.inject({ clientPort: hold.clientPort, hold }),
       fault.subject !== "process" && release(),
     ]);
+    return hasHit;
   } finally {
     await hold.end("release");
   }
@@ -170,7 +180,7 @@ async function playStarting(run: StepRun, fault: BoundFault, first: Moment): Pro
     const request = fault.hasTrigger ? undefined : await firstWorkOf(run, instance);
     const moment = { clientPort: request?.clientPort ?? null, isStarting: true } as const;
     if (request === null || !(await fault.inject(moment)))
-      run.skip("After its start, it sent nothing that could get the fault.");
+      run.skip("After its start, it sent nothing that could get the fault.", "steady/sigterm");
     await run.allowTraffic();
   };
   const restart = run.restart({ clientPort: (call ?? first).clientPort }, { whileDown });
@@ -201,7 +211,8 @@ async function playStopping(run: StepRun, fault: BoundFault, first: Moment): Pro
       call?.end("discard"),
     ]);
     if (call !== undefined) run.log(call.describe("discard"));
-    else if (!hasHit) run.skip("It exited before it sent anything that could get the fault.");
+    else if (!hasHit)
+      run.skip("It exited before it sent anything that could get the fault.", "steady/sigterm");
   };
   const hasStopped = await run
     .restart({ clientPort: (call ?? first).clientPort }, { whileStopping })
@@ -220,6 +231,7 @@ async function playBacklogged(
   const fetch =
     feed.topic === null ? null : await run.next(FETCHES, undefined, { topic: feed.topic });
   const inputs = await feed.pileUp(BACKLOG_COUNT, run.timeouts().recoveryMs);
+  if (inputs.length === 0) return;
   run.log(`${inputs.length} inputs piled up.`);
   if (!fault.hasTrigger) {
     await run.allowTraffic();

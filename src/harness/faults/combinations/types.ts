@@ -45,6 +45,8 @@ export interface Fault {
 
 /** A fault as a state sees it. */
 export interface BoundFault extends Pick<Fault, "subject" | "apis"> {
+  /** The name of the step with this fault in the steady state. */
+  readonly steadyName: string;
   /** Whether it waits for a request or a call by itself, and lets all others proceed meanwhile. */
   readonly hasTrigger: boolean;
   inject(moment: Moment): Promise<boolean>;

@@ -1,5 +1,12 @@
 // Scenarios that disturb consumer groups and coordinators.
-import { crashAndDiscard, holdOutput, periodicCommit, waitForEarlyCommit } from "../held-output.ts";
+import {
+  crashAndDiscard,
+  holdOutput,
+  NO_OUTPUT_HELD,
+  OUTPUT_WAIT_MS,
+  periodicCommit,
+  waitForEarlyCommit,
+} from "../held-output.ts";
 import {
   canMove,
   COMMITS,
@@ -15,13 +22,19 @@ import type { HeldRequest } from "../target.ts";
 import type { Hold, Scenario, ScenarioRun } from "../types.ts";
 
 const REBALANCE_COUNT = 2;
-/** A commit may queue up behind the held heartbeat, and block the application before it writes. */
-const MAX_HOLD_ATTEMPTS = 4;
+/**
+ * The attempts to hold output during a rebalance. The later the hold begins, the less likely it is that an ordinary flush
+ * waits for it, and hides that the revocation has none. But a held heartbeat may stop the output: by chance if a commit
+ * queues up behind it, and always if the application sends it or commits between its records, as with KafkaJS.
+ */
+const REVOCATIONS = [revokeAtHeartbeat, revokeAtHeartbeat, revokeBehindOutput];
 /** The interval of most clients' heartbeats. No client's default is more than twice as long. */
 const HEARTBEAT_MS = 3_000;
 /** A member commits as soon as it loses its partitions, so this need only cover the reads of the offsets and the sinks. */
 const REVOCATION_HOLD_MS = 3_000;
 const LOADING_MS = 1_500;
+
+type Revocation = [hasHeld: boolean, state: Awaited<ReturnType<typeof rebalance>>];
 
 export const COORDINATOR_FAILOVER: Scenario = {
   description: "The coordinator crashes during an offset commit or the end of a transaction.",
@@ -48,14 +61,14 @@ export const REBALANCE_STORM: Scenario = {
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
     for (let count = 0; count < REBALANCE_COUNT && !(await run.isCancelled()); count += 1) {
-      if (!(await rebalance(run, group))) return;
+      if ((await rebalance(run, group)) !== "stable") return;
     }
   },
 };
 
 export const REVOCATION: Scenario = {
   description:
-    "The group rebalances two to four times, until its output has been held once. If a commit passes the output, it is discarded as the instance is killed.",
+    "The group rebalances two or three times, until its output has been held once. If a commit passes the output, it is discarded as the instance is killed.",
   estimatedMs: 12_000,
   stage: "restarting",
   apis: HEARTBEATS,
@@ -65,15 +78,17 @@ export const REVOCATION: Scenario = {
   appliesTo: isPipeline,
   async play(run, { groups: [group = ""] }) {
     await run.allowTraffic();
-    let [count, needsHold] = [0, run.canHoldOutput];
-    for (; count < REBALANCE_COUNT || (needsHold && count < MAX_HOLD_ATTEMPTS); count += 1) {
-      const [hasHeld, isStable] = needsHold
+    let hasHeld = false;
+    for (const [count, revoke] of REVOCATIONS.entries()) {
+      const needsHold: boolean = run.canHoldOutput && !hasHeld;
+      if (count >= REBALANCE_COUNT && !needsHold) break;
+      const [isHeld, state]: Revocation = needsHold
         ? await revoke(run, group)
-        : [true, await rebalance(run, group)];
-      if (!isStable || (await run.isCancelled())) return;
-      needsHold = !hasHeld;
+        : [false, await rebalance(run, group)];
+      hasHeld ||= isHeld;
+      if (state !== "stable" || (await run.isCancelled())) break;
     }
-    if (needsHold) run.log("No output came that could be held.");
+    if (!hasHeld) run.skip(NO_OUTPUT_HELD, "rebalance-storm");
   },
 };
 
@@ -94,10 +109,7 @@ export const TRANSACTION_COORDINATOR_LOADING: Scenario = {
 };
 
 /** Makes the group rebalance, and holds the output from just before a member learns of it. */
-async function revoke(
-  run: ScenarioRun,
-  group: string,
-): Promise<[hasHeld: boolean, isStable: boolean]> {
+async function revokeAtHeartbeat(run: ScenarioRun, group: string): Promise<Revocation> {
   const commit = await periodicCommit(run);
   const pause = commit && (await run.keepHeld(commit));
   // The wait for a heartbeat begins first, so that the rebalance does not release it.
@@ -112,15 +124,28 @@ async function revokeAfter(run: ScenarioRun, commit: Hold | null): Promise<boole
   if (heartbeat === null) return run.allowTraffic().then(() => false);
   const news = await run.keepHeld(heartbeat);
   const hold = await holdOutput(run, WRITE_WAIT_MS);
+  await news.end("release");
+  return hold !== null && watchCommits(run, hold, REVOCATION_HOLD_MS);
+}
+
+/** Holds the output, and makes the group rebalance. The hold lasts until a heartbeat has brought the news. */
+async function revokeBehindOutput(run: ScenarioRun, group: string): Promise<Revocation> {
+  const hold = await holdOutput(run, OUTPUT_WAIT_MS);
+  return await Promise.all([
+    hold !== null && watchCommits(run, hold, HEARTBEAT_MS + REVOCATION_HOLD_MS),
+    rebalance(run, group),
+  ]);
+}
+
+/** Kills the instance if a commit passes its held output in time, and otherwise releases that. */
+async function watchCommits(run: ScenarioRun, hold: Hold, timeoutMs: number): Promise<true> {
   try {
-    await news.end("release");
-    if (hold === null) return false;
-    const early = await waitForEarlyCommit(run, REVOCATION_HOLD_MS);
+    const early = await waitForEarlyCommit(run, timeoutMs);
     if (early === null) run.log(hold.describe("release"));
     else await crashAndDiscard(run, hold, early);
     return true;
   } finally {
-    await hold?.end("release");
+    await hold.end("release");
   }
 }
 

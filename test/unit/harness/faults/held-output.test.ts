@@ -182,10 +182,23 @@ test.for<[Partial<OutputView>, string]>([
   },
 );
 
-test("revocation tries again if no output has come to hold", async () => {
+test("revocation holds the output first if a held heartbeat stops it, as with KafkaJS", async () => {
+  const target = new FakeTarget(["Heartbeat", "Heartbeat", "Heartbeat", "Produce"]);
+  const session = await target.open({ scenario: null, apis: [] });
+  const isBlocked = () => /^hold [12]$/.test(target.calls.at(-1) ?? "");
+  const next: TargetSession["next"] = (query) =>
+    isBlocked() ? Promise.resolve(null) : session.next(query);
+  target.open = () => Promise.resolve({ ...session, next });
+  const { calls, seconds } = await play("revocation", target);
+  expect(calls).toMatch(/release held 2 \| hold 3 \| \S+rebalance\S+ \| release held 3$/);
+  expect(seconds).toBe(6);
+});
+
+test("stated-scope: revocation has nothing to test if no output has come to hold", async () => {
   const target = new FakeTarget(Array.from({ length: 9 }, () => "Heartbeat" as const));
   const { calls, sentences } = await play("revocation", target);
-  expect(calls.match(/rebalance/g)).toHaveLength(4);
+  expect(calls.match(/rebalance/g)).toHaveLength(3);
+  expect(calls).toMatch(/skip$/);
   expect(sentences.at(-1)).toBe("No output came that could be held.");
 });
 

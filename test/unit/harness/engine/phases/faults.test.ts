@@ -10,19 +10,13 @@ import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
 import type { Point } from "../../../../../src/harness/engine/strategies/strategy.ts";
 import { FakeTarget } from "../../faults/fake-target.ts";
 
-/** Plays one point once for each of `topics`, of which only "orders" gets a write. Returns the topics in the saved plan. */
-async function savedTopicsAfter(topics: readonly string[], isPlanned: boolean) {
+/** Plays each point against the next of `targets`, and returns the saved plan. */
+async function savedPlanAfter(points: Point[], planned: readonly Point[], targets: FakeTarget[]) {
   const config = configOf({ command: ["app"], service: true });
-  const points = topics.map((topic): Point => ({
-    id: "lost-ack",
-    steps: [{ scenario: "lost-ack", topic }],
-  }));
-  const planned = isPlanned ? points.slice(0, 1) : [];
   const strategy = Object.assign(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
     planned: () => planned,
     next: () => points.splice(0, 1),
   });
-  const targets = topics.map((topic) => new FakeTarget(topic === "orders" ? ["Produce"] : []));
   const dependencies = {
     strategy,
     target: { open: () => targets.shift()!.open({ scenario: "lost-ack", apis: ["Produce"] }) },
@@ -36,7 +30,18 @@ async function savedTopicsAfter(topics: readonly string[], isPlanned: boolean) {
   } as unknown as FaultPhaseDependencies;
   const faults = new FaultPhase(dependencies, { ...config, durationMs: 0 });
   await faults.play(new AbortController().signal);
-  return faults.played.map((step) => ("scenario" in step ? step.topic : null));
+  return faults.played;
+}
+
+/** Plays one point once for each of `topics`, of which only "orders" gets a write. Returns the topics in the saved plan. */
+async function savedTopicsAfter(topics: readonly string[], isPlanned: boolean) {
+  const points = topics.map((topic): Point => ({
+    id: "lost-ack",
+    steps: [{ scenario: "lost-ack", topic }],
+  }));
+  const targets = topics.map((topic) => new FakeTarget(topic === "orders" ? ["Produce"] : []));
+  const saved = await savedPlanAfter(points, isPlanned ? points.slice(0, 1) : [], targets);
+  return saved.map((step) => ("scenario" in step ? step.topic : null));
 }
 
 test.for<[string, string[], boolean, string[]]>([
@@ -45,4 +50,10 @@ test.for<[string, string[], boolean, string[]]>([
   ["has a miss that has made the run inconclusive", ["idle"], true, ["idle"]],
 ])("the plan for a replay %s", async ([, topics, isPlanned, saved]) => {
   expect(await savedTopicsAfter(topics, isPlanned)).toEqual(saved);
+});
+
+test("the plan for a replay repeats the harm of a step that has not reached its state", async () => {
+  const points = [{ id: "revocation", steps: [{ scenario: "revocation", seed: 7 }] }];
+  const saved = await savedPlanAfter(points, [], [new FakeTarget(["Heartbeat"])]);
+  expect(saved).toMatchObject([{ scenario: "rebalance-storm", seed: 7 }]);
 });

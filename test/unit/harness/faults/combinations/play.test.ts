@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { ClusterError } from "../../../../../src/client/errors.ts";
 import type { ApplicationControl } from "../../../../../src/harness/faults/application.ts";
 import { COMBINATIONS } from "../../../../../src/harness/faults/combinations/table.ts";
 import { SCHEMA_REGISTRY } from "../../../../../src/harness/faults/dependency.ts";
@@ -221,6 +222,46 @@ test.for<[string, Changes["application"], object]>([
   ["misses if no output comes", { dependencies: undefined }, { hasPlayed: false }],
 ])("waiting/none %s", async ([, application = {}, expected]) => {
   expect(await play("waiting/none", ["Fetch", "Fetch"], { application })).toMatchObject(expected);
+});
+
+describe("stated-scope: a step does not hit", () => {
+  test.for<[string, string, TriggerApi[], Changes["application"], RegExp]>([
+    ["waiting/rebalance", "no output can be held", ["Heartbeat"], { output: undefined }, /^skip$/],
+    [
+      "revocation",
+      "no output can be held",
+      ["Heartbeat"],
+      { output: undefined },
+      /rebalance.*rebalance.* skip \| as rebalance-storm$/,
+    ],
+    [
+      "application-restart",
+      "no output comes",
+      ["Fetch", "Fetch"],
+      { dependencies: undefined },
+      /SIGTERM .* skip \| as steady\/sigterm$/,
+    ],
+  ])("%s, if %s", async ([name, , requests, application = {}, expected]) => {
+    expect((await play(name, requests, { application })).calls).toMatch(expected);
+  });
+
+  test("backlog, if no input was accepted", async () => {
+    const feed = { pileUp: () => Promise.resolve([]) };
+    expect((await play("backlog", ["Fetch", "Fetch"], { feed })).hasPlayed).toBe(false);
+  });
+
+  test.for<[ScenarioStep, object]>([
+    [{ scenario: "steady/rebalance" }, { hasPlayed: false }],
+    [{ scenario: "rebalance-storm" }, { hasPlayed: false }],
+    [
+      atDb("retrying/rebalance"),
+      { calls: expect.stringMatching(/skip \| as retrying\/none$/) as string },
+    ],
+  ])("%j, if the group has no members", async ([step, expected]) => {
+    const target = new FakeTarget(["Heartbeat"]);
+    target.injectError = new ClusterError("INVALID_STATE", "It has no members.");
+    expect(await play(step, target)).toMatchObject(expected);
+  });
 });
 
 describe("the state idle", () => {

@@ -62,6 +62,7 @@ export async function play(
     session: Object.create(session) as TargetSession,
     application: applicationOf(target, changes),
     log,
+    onPlayedAs: (scenario) => void target.calls.push(`as ${scenario}`),
   });
   return { hasPlayed, calls: calls.join(" | "), sentences };
 }
