@@ -47,6 +47,11 @@ export interface ApplicationControl {
 export interface ApplicationTimeouts {
   /** How long it may make no progress. */
   readonly recoveryMs: number;
+  /**
+   * How long a step may wait for a request to aim at, and how much work it may pile up. It is the recovery timeout, but
+   * never less than the default one: a user who wants failures sooner must not get weaker faults.
+   */
+  readonly stepMs: number;
 }
 
 /** The relay in front of the run's schema registry, as the target of faults. */

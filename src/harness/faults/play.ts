@@ -20,7 +20,7 @@ import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 export const DEFAULT_OUTAGE_MS = 35_000;
 /** How long a node stays down if the caller does not watch the application's requests. */
 const UNWATCHED_DOWNTIME_MS = 10_000;
-const UNKNOWN_TIMEOUTS = { recoveryMs: 0 };
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0 };
 
 /** For each step that the session carries out, whether it injects a fault from which the application must recover. */
 const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {

@@ -83,6 +83,11 @@ export class Liveness {
     return this.#work.timeoutMs;
   }
 
+  /** `ApplicationTimeouts.stepMs` documents it. */
+  get stepTimeoutMs(): number {
+    return Math.max(this.#work.timeoutMs, this.#work.defaultTimeoutMs);
+  }
+
   /** The number of waits that have run out, not counting blocks and the option `check`. */
   get lapseCount(): number {
     return this.#lapses.count;

@@ -68,12 +68,21 @@ export class Work {
     return this.timeoutCovering(this.requestTimeout.runningMs);
   }
 
+  /** The recovery timeout that applies unless the user has set one. */
+  get defaultTimeoutMs(): number {
+    return this.#defaultCovering(this.requestTimeout.runningMs);
+  }
+
   /** Returns the recovery timeout for a client that may wait this long for a response. */
   timeoutCovering(requestTimeoutMs: number): number {
+    return this.run.recoveryTimeoutMs ?? this.#defaultCovering(requestTimeoutMs);
+  }
+
+  #defaultCovering(requestTimeoutMs: number): number {
     const clientMs = Math.max(this.traffic.maxTimeoutMs, requestTimeoutMs) + TIMES.retryMarginMs;
     const baselineMs = 2 * Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs);
     const neededMs = Math.max(TIMES.minRecoveryMs, clientMs, baselineMs);
-    return this.run.recoveryTimeoutMs ?? Math.min(neededMs, TIMES.maxRecoveryMs);
+    return Math.min(neededMs, TIMES.maxRecoveryMs);
   }
 
   /** Returns the required inputs that have not arrived, oldest first. */

@@ -65,7 +65,10 @@ export class FaultPhase {
         ...dependencies.application,
         calls: dependencies.state.traffic.calls,
         writes: dependencies.state.traffic.processes,
-        timeouts: () => ({ recoveryMs: dependencies.recovery.liveness.timeoutMs }),
+        timeouts() {
+          const { timeoutMs, stepTimeoutMs } = dependencies.recovery.liveness;
+          return { recoveryMs: timeoutMs, stepMs: stepTimeoutMs };
+        },
         waitWhileIdle: () => dependencies.recovery.waitWhileIdle(this.#stopped.signal),
         waitUntilServed: (request, downMs) =>
           dependencies.recovery.waitUntilServed(request, downMs, this.#stopped.signal),
@@ -274,7 +277,7 @@ export class FaultPhase {
   #takePoints(): readonly Point[] {
     const { strategy, recovery } = this.#dependencies;
     const points =
-      this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.liveness.timeoutMs);
+      this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.liveness.stepTimeoutMs);
     this.#upcoming = [];
     return points;
   }

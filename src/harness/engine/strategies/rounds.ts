@@ -134,7 +134,7 @@ export class Rounds implements Strategy {
   }
 
   /** A command that runs once may be short, so brief scenarios follow each other without a pause. */
-  next(recoveryTimeoutMs: number): readonly Point[] {
+  next(stepTimeoutMs: number): readonly Point[] {
     const { situation, application, outageMs } = this.#config;
     const open = this.#open();
     const isHurried = !situation.isService && !application.repeats && this.#count === 0;
@@ -150,7 +150,7 @@ export class Rounds implements Strategy {
       const step = {
         ...aim,
         seed: this.#random.uint32(),
-        timeoutMs: Math.ceil(Math.min(timeoutMs, recoveryTimeoutMs)),
+        timeoutMs: Math.ceil(Math.min(timeoutMs, stepTimeoutMs)),
         ...(outageMs !== undefined && { outageMs }),
         ...(index === points.length - 1 && { pauseMs: this.#choosePauseMs() }),
       };

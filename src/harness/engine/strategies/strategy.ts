@@ -30,9 +30,9 @@ export interface Strategy extends EventReader {
   planned(): readonly Point[];
   /**
    * Returns the points to play next, or none if it has none for now. It is called before the application starts, and
-   * whenever it has recovered. The application may make no progress for `recoveryTimeoutMs`.
+   * whenever it has recovered. A step waits at most `stepTimeoutMs` for a request to aim at.
    */
-  next(recoveryTimeoutMs: number): readonly Point[];
+  next(stepTimeoutMs: number): readonly Point[];
   /** Called when `next` has no points. Resolves with whether to call it again. The run's duration is over at `endMs`. */
   waitForMore?(until: Until, endMs: number): Promise<boolean>;
   /** The number of steps that have begun, and of those that are left. Default: as counted in `named`. */

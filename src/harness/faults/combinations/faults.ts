@@ -245,7 +245,7 @@ function triggerOf(
   apis: readonly TriggerApi[],
 ): Promise<HeldRequest | null> {
   if (request !== undefined) return Promise.resolve(request);
-  return run.next(apis, isStarting ? run.timeouts().recoveryMs : undefined);
+  return run.next(apis, isStarting ? run.timeouts().stepMs : undefined);
 }
 
 async function rejectWrites(run: StepRun, moment: Moment): Promise<boolean> {

@@ -188,7 +188,7 @@ async function playStarting(run: StepRun, fault: BoundFault, first: Moment): Pro
 }
 
 async function firstWorkOf(run: StepRun, instance: string): Promise<HeldRequest | null> {
-  const endMs = run.elapsedMs() + run.timeouts().recoveryMs;
+  const endMs = run.elapsedMs() + run.timeouts().stepMs;
   while (run.elapsedMs() < endMs) {
     const request = await run.next(FIRST_WORK, Math.ceil(endMs - run.elapsedMs()));
     if (request === null || (await run.senderOf(request)) === instance) return request;
@@ -230,7 +230,7 @@ async function playBacklogged(
   await run.allowTraffic();
   const fetch =
     feed.topic === null ? null : await run.next(FETCHES, undefined, { topic: feed.topic });
-  const inputs = await feed.pileUp(BACKLOG_COUNT, run.timeouts().recoveryMs);
+  const inputs = await feed.pileUp(BACKLOG_COUNT, run.timeouts().stepMs);
   if (inputs.length === 0) return;
   run.log(`${inputs.length} inputs piled up.`);
   if (!fault.hasTrigger) {

@@ -8,6 +8,7 @@ import {
 } from "../../../../../src/harness/engine/phases/faults.ts";
 import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
 import type { Point } from "../../../../../src/harness/engine/strategies/strategy.ts";
+import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { FakeTarget } from "../../faults/fake-target.ts";
 
 /** Plays each point against the next of `targets`, and returns the saved plan. */
@@ -56,4 +57,12 @@ test("the plan for a replay repeats the harm of a step that has not reached its 
   const points = [{ id: "revocation", steps: [{ scenario: "revocation", seed: 7 }] }];
   const saved = await savedPlanAfter(points, [], [new FakeTarget(["Heartbeat"])]);
   expect(saved).toMatchObject([{ scenario: "rebalance-storm", seed: 7 }]);
+});
+
+test.for([
+  [15_000, 90_000],
+  [300_000, 300_000],
+])("a recovery timeout of %i ms gives the steps %i ms", ([recoveryTimeoutMs, stepTimeoutMs]) => {
+  const { liveness } = new ScriptedRun({ recoveryTimeoutMs: recoveryTimeoutMs! });
+  expect(liveness).toMatchObject({ timeoutMs: recoveryTimeoutMs, stepTimeoutMs });
 });

@@ -119,7 +119,7 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
     survivesKill: true,
     output: OUTPUT,
     calls: new Map([["db", { ...db, isSilent: false, interval, operations }]]),
-    timeouts: () => ({ recoveryMs: 30_000 }),
+    timeouts: () => ({ recoveryMs: 5_000, stepMs: 30_000 }),
     warn: () => void target.calls.push("warning"),
     waitWhileIdle: () => log("wait while idle"),
     dependencies,
