@@ -1,3 +1,4 @@
+import { must } from "../base/assert.ts";
 import { APIS } from "../protocol/apis.ts";
 import type { NewRecord } from "../protocol/records/batch-builder.ts";
 import { checked } from "./checked.ts";
@@ -6,12 +7,12 @@ import { PartitionProducer } from "./producer.ts";
 import type { SendRequest } from "./send-request.ts";
 import { Deadline, sleep } from "./wait.ts";
 
-/** A transaction with one record. */
+/** A transaction on one partition. */
 export interface Transaction {
   readonly transactionalId: string;
   readonly topic: string;
   readonly partition: number;
-  readonly record: NewRecord;
+  readonly records: readonly NewRecord[];
   /** How long it stays open after the write. */
   readonly openMs: number;
   readonly isCommitted: boolean;
@@ -20,10 +21,10 @@ export interface Transaction {
 /** The coordinator aborts a transaction after this time, if its producer has died. */
 const TRANSACTION_TIMEOUT_MS = 15_000;
 
-/** Resolves with the record's offset when the transaction has ended. If the write fails, it aborts and rejects. */
+/** Resolves with the offset of the first record when the transaction has ended. If the write fails, it aborts and rejects. */
 export async function writeTransaction(
   client: ClusterClient,
-  { transactionalId, topic, partition, record, openMs, isCommitted }: Transaction,
+  { transactionalId, topic, partition, records, openMs, isCommitted }: Transaction,
   signal: AbortSignal,
 ): Promise<number> {
   const coordinator = { type: "transaction", key: transactionalId } as const;
@@ -50,10 +51,10 @@ export async function writeTransaction(
   let committed = false;
   try {
     const producer = new PartitionProducer(client, { topic, partition }, signal, owner);
-    const offset = await producer.send(record);
+    const [offset] = await Promise.all(records.map((record) => producer.send(record)));
     await sleep(openMs, signal);
     committed = isCommitted;
-    return offset;
+    return must(offset, "a transaction has a record");
   } finally {
     await ask((send) => send(APIS.endTxn, 3, { ...owner, committed }));
   }

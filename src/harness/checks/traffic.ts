@@ -1,5 +1,5 @@
 import type { TrafficView, Writer } from "../faults/selection.ts";
-import type { Interval } from "../faults/traffic-summary.ts";
+import type { FetchSummary, Interval } from "../faults/traffic-summary.ts";
 import type { TopicFilter } from "../faults/types.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
@@ -51,6 +51,8 @@ export class Traffic implements TrafficView {
   readonly groups = new Map<string, GroupTraffic>();
   /** The first Fetch request for each topic. */
   readonly firstFetchesMs = new Map<string, number>();
+  /** By topic. */
+  readonly fetches = new Map<string, FetchSummary>();
   /** The configs of the written topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
   /** Whether a service has exited by itself with an error. */
@@ -197,6 +199,14 @@ export class Traffic implements TrafficView {
     this.#writtenTopics.set(isAcksAll, counts.set(topic, (counts.get(topic) ?? 0) + 1));
   }
 
+  #addFetch(topic: string, sender: RequestLogEntry["sender"]): void {
+    const { maxBytes = 0, isReadCommitted = true } = this.fetches.get(topic) ?? {};
+    this.fetches.set(topic, {
+      maxBytes: Math.max(maxBytes, sender.fetchBytes ?? 0),
+      isReadCommitted: isReadCommitted && sender.isReadCommitted === true,
+    });
+  }
+
   #addOccurrence(api: string, timeMs: number): void {
     const occurrences = this.#apis.get(api) ?? new Occurrences();
     this.#apis.set(api, occurrences);
@@ -217,7 +227,10 @@ export class Traffic implements TrafficView {
     if (api === "Fetch") {
       process.fetches.add(timestampMs);
       process.assignedMs = Math.min(process.assignedMs, timestampMs);
-      for (const { topic } of topics) getOrCreate(this.firstFetchesMs, topic, () => timestampMs);
+      for (const { topic } of topics) {
+        getOrCreate(this.firstFetchesMs, topic, () => timestampMs);
+        this.#addFetch(topic, sender);
+      }
     }
     for (const name of groups) {
       const group = this.groups.get(name) ?? {

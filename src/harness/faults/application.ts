@@ -1,7 +1,7 @@
 // What scenarios need of the application's processes. src/harness/application/processes implements it.
 import type { InputVariant } from "../timeline/run-events.ts";
 import type { DependencyControl } from "./dependency.ts";
-import type { CallSummary, WriteSummary } from "./traffic-summary.ts";
+import type { CallSummary, FetchSummary, WriteSummary } from "./traffic-summary.ts";
 import type { HeldRequest } from "./target.ts";
 
 /** The application, as the target of faults. */
@@ -36,6 +36,8 @@ export interface ApplicationControl {
   readonly calls?: ReadonlyMap<string, CallSummary> | undefined;
   /** Its writes so far, by the name of the instance. */
   readonly writes?: ReadonlyMap<string, WriteSummary> | undefined;
+  /** Its fetches so far, by topic. */
+  readonly fetches?: ReadonlyMap<string, FetchSummary> | undefined;
   /** Returns false if the run knows that all input so far has arrived. */
   hasPendingInput?: (() => boolean) | undefined;
   timeouts?: (() => ApplicationTimeouts) | undefined;
@@ -75,6 +77,8 @@ export interface FeedControl {
   send(variants: readonly (InputVariant | null)[]): Promise<readonly (number | null)[]>;
   /** Sends accepted inputs again, with the same bytes. Resolves with their ids. */
   repeat(inputs: readonly number[]): Promise<readonly string[]>;
+  /** Writes more than `bytes` of padded copies of an aborted input, and aborts those too. Resolves with whether it could. */
+  abortCopies(input: number, bytes: number): Promise<boolean>;
   /** Resolves with true when these inputs have reached the sinks, or with false when none has for `idleMs`. */
   waitForOutput(inputs: readonly number[], idleMs: number): Promise<boolean>;
   /** Returns the number of inputs that have reached the sinks. */

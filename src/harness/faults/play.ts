@@ -125,6 +125,7 @@ function applicationPartsOf({ application, beforePhase }: StepContext) {
     output,
     dependencies,
     canHoldOutput: output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0,
+    inputFetches: () => application?.fetches?.get(feed?.topic ?? ""),
     timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
   };
 }

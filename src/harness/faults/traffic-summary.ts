@@ -37,3 +37,11 @@ export interface WriteSummary {
     readonly errors: readonly string[] | null;
   } | null;
 }
+
+/** The Fetch requests for one topic so far. */
+export interface FetchSummary {
+  /** The max bytes that any has asked for from one partition. */
+  readonly maxBytes: number;
+  /** Whether all had the isolation level `read_committed`. */
+  readonly isReadCommitted: boolean;
+}

@@ -3,6 +3,7 @@ import type { ApplicationTimeouts, FeedControl, OutputView } from "./application
 import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
 import type { HeldCall, HeldRequest, HoldFate, SessionSteps, TriggerApi } from "./target.ts";
+import type { FetchSummary } from "./traffic-summary.ts";
 
 /** A sequence of faults that is aimed at one request of the application. */
 export interface Scenario {
@@ -99,6 +100,8 @@ export interface ScenarioRun extends SessionSteps {
   readonly dependencies: DependencyControl | null;
   /** How long an outage lasts, in milliseconds. */
   readonly outageMs: number;
+  /** Returns a summary of the application's fetches from the feed's topic, if it has sent any. */
+  inputFetches(): FetchSummary | undefined;
   /** Returns the time limits of the application. */
   timeouts(): ApplicationTimeouts;
   /** Adds a sentence to the steps that the report shows. A scenario that logs none counts as not injected. */

@@ -175,6 +175,8 @@ export class ClientRequest {
       isIdempotent: this.sequencedBatches().length > 0 || undefined,
       timeoutMs: timeoutField === undefined ? 0 : Number(request[timeoutField]),
       pollIntervalMs: Number(rebalanceTimeoutMs) > 0 ? Number(rebalanceTimeoutMs) : undefined,
+      // The cast is safe because the request was decoded with the schema of its API.
+      ...(api === APIS.fetch && fetchConfigOf(request as FetchRequest)),
     };
   }
 
@@ -264,4 +266,11 @@ export class ClientRequest {
   #isFetch(): boolean {
     return this.#call.api === APIS.fetch;
   }
+}
+
+function fetchConfigOf({ topics, maxBytes, isolationLevel }: FetchRequest): Partial<Sender> {
+  let bytes = 0;
+  for (const { partitions } of topics)
+    for (const { partitionMaxBytes } of partitions) bytes = Math.max(bytes, partitionMaxBytes);
+  return { fetchBytes: Math.min(bytes, maxBytes), isReadCommitted: isolationLevel === 1 };
 }

@@ -45,6 +45,10 @@ export interface Sender {
   readonly timeoutMs: number;
   /** The rebalance timeout that a member of a group announces. Most clients send their max poll interval. */
   readonly pollIntervalMs?: number | undefined;
+  /** The max bytes that a Fetch request asks for from one partition. An incremental one that lists no partition has 0. */
+  readonly fetchBytes?: number | undefined;
+  /** Whether it is a Fetch request with the isolation level `read_committed`. */
+  readonly isReadCommitted?: boolean | undefined;
   /** The member id in a request to a group coordinator, if it has one. */
   readonly memberId?: string | undefined;
 }

@@ -22,6 +22,9 @@ describe.concurrent("input that comes differently than usual", () => {
     // It is not exactly-once, because kafkajs delivers some records of aborted transactions that overlap.
     const report = await play({ faults, guarantee: ["idempotent"] }, "--deduplicate");
     expect(report).toMatchObject({ verdict: "passed", findings: [], coverage: { hit: faults } });
+    expect(report.run.scenarios.flatMap(({ steps }) => steps)).toContain(
+      "An aborted transaction was larger than the application's fetches of 1048576 bytes.",
+    );
   });
 
   test("an exit under a backlog is a warning that quotes the error", async ({ folder }) => {

@@ -65,6 +65,7 @@ export class FaultPhase {
         ...dependencies.application,
         calls: dependencies.state.traffic.calls,
         writes: dependencies.state.traffic.processes,
+        fetches: dependencies.state.traffic.fetches,
         timeouts() {
           const { timeoutMs, stepTimeoutMs } = dependencies.recovery.liveness;
           return { recoveryMs: timeoutMs, stepMs: stepTimeoutMs };

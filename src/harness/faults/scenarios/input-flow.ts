@@ -9,6 +9,8 @@ import type { Scenario, ScenarioRun, Situation } from "../types.ts";
 const SPREAD_COUNT = 3;
 /** How long a marker stays the last entry of its partition, and how long a later repetition waits. */
 const QUIET_MS = 700;
+/** The largest fetch that an aborted transaction is made to exceed. Most clients fetch 1 MiB from a partition. */
+const MAX_FETCH_BYTES = 16 * 1024 * 1024;
 
 const INPUT_SCENARIO = {
   apis: [...WRITES, ...FETCHES],
@@ -26,8 +28,9 @@ export const ABORTED_INPUT: Scenario = {
   play: withFeed(async (run, feed) => {
     if (!(await sendTransactions(run, feed, ["committed", ...spread("aborted")]))) return;
     await feed.whileDrained(async () => {
-      const inputs = await feed.send(spread("aborted"));
-      run.log(`The feed aborted ${inputs.filter((input) => input !== null).length} more.`);
+      const inputs = (await feed.send(spread("aborted"))).filter((input) => input !== null);
+      run.log(`The feed aborted ${inputs.length} more.`);
+      if (inputs[0] !== undefined) await abortWholeFetch(run, feed, inputs[0]);
       await run.wait(QUIET_MS);
       run.log("For a moment, the marker of an abort was the last entry of a partition.");
     });
@@ -106,6 +109,20 @@ async function sendTransactions(
   if (count === 0) run.skip("The feed could not write its input in a transaction.");
   else run.log(`The feed wrote ${count} inputs in transactions, and aborted them.`);
   return count > 0;
+}
+
+/**
+ * Aborts more bytes than the application fetches at once, so that one poll has nothing but aborted records. The feed
+ * must be paused, or its input would come between them. A `read_uncommitted` consumer would only get large duplicates.
+ */
+async function abortWholeFetch(run: ScenarioRun, feed: FeedControl, input: number): Promise<void> {
+  const fetches = run.inputFetches();
+  if (fetches?.isReadCommitted !== true) return;
+  const { maxBytes } = fetches;
+  const hasAborted = maxBytes <= MAX_FETCH_BYTES && (await feed.abortCopies(input, maxBytes));
+  run.log(
+    `${hasAborted ? "An" : "No"} aborted transaction was larger than the application's fetches of ${maxBytes} bytes.`,
+  );
 }
 
 async function repeat(

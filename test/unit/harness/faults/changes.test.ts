@@ -12,6 +12,7 @@ afterEach(() => void vi.useRealTimers());
 async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<string> {
   const feed: FeedControl = {
     variants: [],
+    abortCopies: () => Promise.resolve(false),
     isStored: true,
     repeat: () => Promise.resolve([]),
     waitForOutput: () => Promise.resolve(true),

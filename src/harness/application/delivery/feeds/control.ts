@@ -90,7 +90,7 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
 function sendingOf(
   { feed, feeder, timeline, deliveries, inputOf }: FeedControlDependencies,
   topicFeed: TopicFeed | null,
-): Pick<FeedControl, "send" | "repeat" | "pileUp" | "endWithMarkers"> {
+): Pick<FeedControl, "send" | "repeat" | "abortCopies" | "pileUp" | "endWithMarkers"> {
   const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
     const inputs = (await feeder.sendNow(...args)).map((id) => inputOf(id));
     return args[0].map((_, at) => inputs[at] ?? null);
@@ -103,6 +103,16 @@ function sendingOf(
       // To reject a repetition, as with HTTP 409, is one way to handle it.
       for (const id of ids) await feed.send(id).catch(ignore);
       return ids;
+    },
+    abortCopies(input, bytes) {
+      const id = must(deliveries.ids[input], "the input is accepted");
+      return must(topicFeed, "only a topic has aborted input")
+        .abortCopies(id, deliveries.partitionOf(input), bytes)
+        .then(
+          () => true,
+          // The topic may have a low max.message.bytes, or the run may be ending.
+          () => false,
+        );
     },
     async pileUp(count, maxWorkMs) {
       // A key that recurs must stay on its partition, so each partition needs a pile.

@@ -20,6 +20,8 @@ import { recordOf, recordVariantsOf } from "./variants.ts";
 export const NEW_TOPIC_PARTITIONS = 3;
 /** How long a transaction stays open. Consumers fetch meanwhile, and ordinary input queues up behind it. */
 const OPEN_TRANSACTION_MS = 1_000;
+/** The size of the header that pads a record, so that few of them fill a fetch. */
+const PADDING_BYTES = 64 * 1024;
 
 export const TOPIC_FEED: EndpointKind<FeedSpec> = {
   ...TOPIC,
@@ -95,7 +97,7 @@ export class TopicFeed implements Feed {
         transactionalId: `${FEED_CLIENT_ID}-${id}`,
         topic: this.topic,
         partition,
-        record: { ...input, key },
+        records: [{ ...input, key }],
         openMs: OPEN_TRANSACTION_MS,
         isCommitted: variant === "committed",
       };
@@ -105,6 +107,26 @@ export class TopicFeed implements Feed {
     const producer = must(this.#producers[partition], "the feed has been prepared");
     const record = recordOf(this.#inputs, id, { ...input, key }, variant);
     return { partition, offset: await producer.send(record) };
+  }
+
+  /** Writes more than `bytes` of padded copies of an input to a partition, in a transaction that it aborts. */
+  async abortCopies(id: string, partition: number, bytes: number): Promise<void> {
+    const input = this.#inputs.bytesOf(id);
+    const padding = { key: "note", value: Buffer.alloc(PADDING_BYTES, "x") };
+    const record = {
+      ...input,
+      key: input.key ?? this.#sharedKeyOf(id, id),
+      headers: [...input.headers, padding],
+    };
+    const transaction = {
+      transactionalId: `${FEED_CLIENT_ID}-${id}-copies`,
+      topic: this.topic,
+      partition,
+      records: Array.from({ length: Math.ceil(bytes / PADDING_BYTES) + 1 }, () => record),
+      openMs: 0,
+      isCommitted: false,
+    };
+    await writeTransaction(this.#client, transaction, this.#closed.signal);
   }
 
   /** Removes all records from the topic. No input may be in flight. */
