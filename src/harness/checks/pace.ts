@@ -1,6 +1,8 @@
 // The warnings about harm that would take too long to provoke, and follows from how fast the application works and commits.
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 import type { Library } from "./cause.ts";
+import { EarlyCommits } from "./early-commits.ts";
+import { getOrCreate } from "./evidence/collections.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { TIMES } from "./times.ts";
 import type { RunViews } from "./views.ts";
@@ -23,10 +25,20 @@ const POLLING_LIBRARIES: ReadonlySet<Library> = new Set([
   "kafka-python",
 ] as const);
 
+/** A partition whose offset stays for this many of the application's commit intervals has stopped committing. */
+const MISSED_COMMIT_COUNT = 5;
+
+/** A committed offset, and the worked time at which it was first seen to be behind the output. */
+interface PartitionCommit {
+  readonly offset: number;
+  readonly workedMs: number;
+}
+
 /** Measures how fast the application works through a backlog, and how long it works without a commit. */
 export class Pace {
   readonly #evidence: Evidence;
   readonly #views: RunViews;
+  readonly #commits: EarlyCommits;
   /** For each group, the member that has joined last. */
   readonly #members = new Map<string, { clientId: string; pollIntervalMs: number }>();
   /** The offset of the newest input of each partition. */
@@ -40,16 +52,23 @@ export class Pace {
   #workedMs = 0;
   /** For each group, the first measurement of its current offsets, and `#workedMs` at that time. */
   readonly #lastCommits = new Map<string, GroupLagEvent & { readonly workedMs: number }>();
+  /** The max offset of an input that has arrived, by partition. */
+  readonly #arrivedOffsets = new Map<number, number>();
+  /** By group and partition of the input, the commits that are behind the output. */
+  readonly #partitionCommits = new Map<string, Map<number, PartitionCommit>>();
   readonly #stalledGroups = new Set<string>();
 
   /** `views` must get each event first. */
   constructor(evidence: Evidence, views: RunViews) {
     this.#evidence = evidence;
     this.#views = views;
+    this.#commits = new EarlyCommits(views.deliveries, views.traffic);
   }
 
   read(event: RunEvent): void {
     if (event.kind === "request") {
+      // The requests alone show the interval of the commits.
+      this.#commits.read(event);
       const { groups, clientId, sender } = event.request;
       const { pollIntervalMs } = sender;
       if (pollIntervalMs === undefined) return;
@@ -61,9 +80,11 @@ export class Pace {
       this.#readArrivals(event.timeMs);
     } else if (event.kind === "group-lag") {
       this.#readLag(event);
+      this.#readOffsets(event);
     } else if (event.kind === "process-start") {
       // The commit interval begins again.
       this.#lastCommits.clear();
+      this.#partitionCommits.clear();
     }
   }
 
@@ -77,16 +98,24 @@ export class Pace {
       const isSlow = Number.isFinite(pollMs) && pollMs > pollIntervalMs;
       if (isSlow && readsInput === true && POLLING_LIBRARIES.has(library))
         warnings.push({ code: "slow-poll", group, pollMs, pollIntervalMs });
+      const partitions = this.#stalledPartitionsOf(group);
       // Kafka Connect commits once a minute.
-      if (this.#stalledGroups.has(group) && library !== "connect")
-        warnings.push({ code: "commits-stalled", group });
+      if ((this.#stalledGroups.has(group) || partitions.length > 0) && library !== "connect")
+        warnings.push({ code: "commits-stalled", group, partitions });
     }
     return warnings;
   }
 
   #readArrivals(timeMs: number): void {
-    const { justArrived } = this.#views.deliveries;
+    const { justArrived, partitions, offsets } = this.#views.deliveries;
     if (justArrived.length === 0) return;
+    for (const input of justArrived) {
+      const [partition = -1, offset = -1] = [partitions[input], offsets[input]];
+      this.#arrivedOffsets.set(
+        partition,
+        Math.max(offset, this.#arrivedOffsets.get(partition) ?? -1),
+      );
+    }
     const gapMs = timeMs - this.#lastArrivalMs;
     const hadFault = this.#evidence.source.faults.some(
       ({ startMs, endMs }) => startMs <= timeMs && this.#lastArrivalMs <= (endMs ?? Infinity),
@@ -124,5 +153,31 @@ export class Pace {
       this.#lastCommits.set(lag.group, { ...lag, workedMs: this.#workedMs });
     else if (lag.pending > last.pending && this.#workedMs - last.workedMs >= TIMES.commitStallMs)
       this.#stalledGroups.add(lag.group);
+  }
+
+  #readOffsets({ group, offsets = [] }: GroupLagEvent): void {
+    const commits = getOrCreate(
+      this.#partitionCommits,
+      group,
+      () => new Map<number, PartitionCommit>(),
+    );
+    for (const { topic, partition, offset } of offsets) {
+      if (topic !== this.#views.deliveries.source?.topic) continue;
+      const isBehind = offset < (this.#arrivedOffsets.get(partition) ?? -1);
+      if (!isBehind) commits.delete(partition);
+      else if (commits.get(partition)?.offset !== offset)
+        commits.set(partition, { offset, workedMs: this.#workedMs });
+    }
+  }
+
+  /** Returns the partitions whose commits have stopped for good, although those of the others may go on. */
+  #stalledPartitionsOf(group: string): string[] {
+    const { commitIntervalMs } = this.#commits;
+    if (commitIntervalMs === 0) return [];
+    const limitMs = Math.max(TIMES.retryMarginMs, MISSED_COMMIT_COUNT * commitIntervalMs);
+    return [...(this.#partitionCommits.get(group) ?? [])]
+      .filter(([, { workedMs }]) => this.#workedMs - workedMs >= limitMs)
+      .sort(([a], [b]) => a - b)
+      .map(([partition]) => `${this.#views.deliveries.source?.topic}-${partition}`);
   }
 }

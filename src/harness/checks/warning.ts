@@ -25,7 +25,8 @@ export type CodedWarning = Coded<{
   redelivery: Omit<Exposure, "fix"> & { count: number; fix: Fix | null };
   /** `pollMs` is the time that a full poll would take. */
   "slow-poll": { group: string; pollMs: number; pollIntervalMs: number };
-  "commits-stalled": { group: string };
+  /** `partitions` are those of the input whose commits had not resumed by the end, such as "orders-0". */
+  "commits-stalled": { group: string; partitions: readonly string[] };
   "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
   /** `number` is the position of the entry in the option `accept`, counted from 1. */
   "unmatched-accept": { number: number; entry: AcceptEntry };

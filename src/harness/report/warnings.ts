@@ -38,9 +38,13 @@ const WORDS: WordsByCode<CodedWarning, string> = {
     `but group ${quote(group)} has a max.poll.interval.ms of ${formatSeconds(pollIntervalMs)}. ` +
     "A consumer that takes so many at once is removed from its group, and may process the same records forever. " +
     "Unless it already takes fewer at once (max.poll.records in Java), lower that number or raise the interval.",
-  "commits-stalled": ({ group }) =>
-    `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
-    "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
+  "commits-stalled": ({ group, partitions }) =>
+    partitions.length > 0
+      ? `Group ${quote(group)} stopped committing ${list(partitions)} until the end of the run, while output kept arriving. ` +
+        "After a crash, it processes everything since its last commit again. " +
+        "Check that its commits do not wait for an offset that has no record, such as a transaction marker, or for a record that has failed."
+      : `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
+        "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
   "unsupported-request": ({ api, version, isTooOld }) =>
     `The broker rejected ${api} v${version} and closed the connection: ` +
     (isTooOld

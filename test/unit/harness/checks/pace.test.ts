@@ -123,6 +123,32 @@ describe("commits-stalled", () => {
     expect(await run.warning("commits-stalled")).toBeUndefined();
   });
 
+  test.for<[string, number, number, string | undefined]>([
+    ["stop for good", 1, 20, "stopped committing orders-0 until the end"],
+    ["go on", 1, 0, undefined],
+    ["are not due yet", 30, 20, undefined],
+  ])(
+    "names a partition only if its commits stop: they %s",
+    async ([, intervalSeconds, stoppedSeconds, expected]) => {
+      const run = new Member();
+      const offsets = [1, 0].map((offset, partition) => ({ topic: "orders", partition, offset }));
+      for (let second = 1; second <= 85; second += 1) {
+        run.tick();
+        run.write(run.feed(0, 1));
+        if (second % intervalSeconds === 0) {
+          run.send("OffsetCommit", { group: "billing" });
+          offsets[1]!.offset = second;
+          if (second <= 85 - stoppedSeconds) offsets[0]!.offset = second + 1;
+        }
+        const lag = { group: "billing", startMs: run.nowMs, pending: 0, committed: second };
+        run.append({ kind: "group-lag", ...lag, offsets: structuredClone(offsets) });
+      }
+      expect(await run.warning("commits-stalled")).toEqual(
+        expected && expect.stringContaining(expected),
+      );
+    },
+  );
+
   test("is not reported for Kafka Connect, which commits once a minute", async () => {
     const run = new Member({ clientId: "connector-consumer-sink-0" });
     run.work(120, { commitSeconds: 60 });
