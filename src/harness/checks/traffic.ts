@@ -25,8 +25,6 @@ export interface ProcessTraffic {
   /** The Produce requests that have succeeded, by their arrival. */
   readonly writes: Occurrences;
   readonly fetches: Occurrences;
-  /** The client ids that have sent a Produce request since its last start. */
-  readonly writerIds: Set<string | null>;
   lastWrite: RequestLogEntry | null;
   lastRequest: RequestLogEntry;
   /** For each API whose last response had an error: that request, and how many have failed in a row. */
@@ -118,7 +116,6 @@ export class Traffic implements TrafficView {
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
       if (process !== undefined) process.assignedMs = Infinity;
-      process?.writerIds.clear();
       process?.failures.clear();
     } else if (event.kind === "write-held") {
       this.#addOccurrence("Produce", event.timeMs);
@@ -166,7 +163,6 @@ export class Traffic implements TrafficView {
       name: processName,
       writes: new Occurrences(),
       fetches: new Occurrences(),
-      writerIds: new Set(),
       lastWrite: null,
       lastRequest: request,
       failures: new Map(),
@@ -186,7 +182,6 @@ export class Traffic implements TrafficView {
 
   #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
     const { timestampMs, errors, sender, fault } = request;
-    process.writerIds.add(request.clientId);
     if (timestampMs >= (process.lastWrite?.timestampMs ?? 0)) process.lastWrite = request;
     if (sender.acks === 0 ? fault === null : errors?.length === 0) process.writes.add(timestampMs);
     if (errors === null)

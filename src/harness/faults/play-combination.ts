@@ -1,6 +1,5 @@
 // Plays a state and a fault. Their definitions in combinations/ reach the session and the application only through this file.
 import { delay, SystemClock } from "../../base/clock.ts";
-import { DEFAULT_TIMEOUT_MS } from "../../client/wait.ts";
 import { handOver, restartApplication } from "./application-faults.ts";
 import type { ApplicationControl } from "./application.ts";
 import { errorFor, finalCallsOf, playOutcome, workOperationsOf } from "./dependency-steps.ts";
@@ -8,7 +7,6 @@ import { type CallFilter, SCHEMA_REGISTRY } from "./dependency.ts";
 import { holdCalls, holdOutput, OUTPUT_WAIT_MS } from "./held-output.ts";
 import type { ScenarioStep } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
-import { restartIfStopped } from "./restart-if-stopped.ts";
 import type { StepContext } from "./step-context.ts";
 import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "./steps.ts";
 import { definitionOf } from "./table.ts";
@@ -179,9 +177,6 @@ function stepRunOf(
       await (fault.api === "Produce" ? outlastRetries(run) : run.pause(durationMs));
       await session.endRequestFaults(ids);
     },
-    // After a lasting fault, the latest write may be a successful one to another topic.
-    restartIfStopped: (request, _error, inject) =>
-      restartIfStopped(context, request, null, inject, step.timeoutMs ?? DEFAULT_TIMEOUT_MS),
     failCalls: (outcomes, options) => failCalls(run, step, { outcomes, ...options }, context),
     workOperations: () => workOperationsOf(application?.calls?.get(step.endpoint ?? "")),
     restart: ({ clientPort, request, hold }, hooks) =>

@@ -10,10 +10,10 @@ import {
 } from "./application-faults.ts";
 import { describing } from "./held-output.ts";
 import type { ExpiryFaultKind } from "./faults.ts";
-import { restartIfStopped } from "./restart-if-stopped.ts";
 import { partitionOf } from "./steps.ts";
 import type { StepContext } from "./step-context.ts";
 import type { HeldRequest, SessionSteps } from "./target.ts";
+import { expectWriteError } from "./write-error.ts";
 import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
 
 /** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
@@ -100,8 +100,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
     },
     timeOutTransaction: (request) => expire(context, "expire-transaction", request),
     timeOutSession: (request) => expire(context, "expire-member", request),
-    restartIfStopped: (request, error, inject) =>
-      restartIfStopped(context, request, error, inject, stepTimeoutMs),
+    expectWriteError: (error, inject) => expectWriteError(context, error, inject),
     crashApplication: (request, action) => crashApplication(context, request, action),
     crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
     crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),

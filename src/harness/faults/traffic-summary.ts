@@ -29,8 +29,6 @@ export interface Interval {
 
 /** The Produce requests of one instance. A held request is among them only once it has been released. */
 export interface WriteSummary {
-  /** The client ids that have written since its last start. */
-  readonly writerIds: ReadonlySet<string | null>;
   /** `errors` is null without a response. */
   readonly lastWrite: {
     readonly timestampMs: number;

@@ -141,12 +141,8 @@ export interface ScenarioRun extends SessionSteps {
   timeOutTransaction(request: HeldRequest): Promise<boolean>;
   /** Removes the sender of a held request from its group, as its session timeout would. Resolves with false if it is no member. */
   timeOutSession(request: HeldRequest): Promise<boolean>;
-  /**
-   * Calls `inject`, which gives a held write an error at which an application may stop on purpose, and lets all
-   * requests proceed. If the sender then neither exits nor sends another such request, restarts it as an operator would.
-   * Unless a response with `error` is seen, the scenario has nothing to test.
-   */
-  restartIfStopped(request: HeldRequest, error: string, inject: () => Promise<void>): Promise<void>;
+  /** Calls `inject`, which releases one held write. Unless its response has `error`, the scenario has nothing to test. */
+  expectWriteError(error: string, inject: () => Promise<void>): Promise<void>;
   /**
    * Kills the instance that has sent the request, or else any instance, and starts it again. The request, which
    * must then still be held, gets `action` first. Like the next two steps, this lets all requests proceed,

@@ -475,6 +475,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Process such a record or, if the application does not support it, keep it in a dead letter topic (--or-expect).",
   "resume-or-exit":
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
+    "Otherwise it must be restarted from outside: if a liveness probe does that, accept this finding. " +
     "If the process is only slow, raise --recovery-timeout.",
   "end-futile-retries":
     "Repeating the same attempt does not help here. Reconnect or replace the client after an error that persists, and set aside a record that can never succeed (--or-expect).",

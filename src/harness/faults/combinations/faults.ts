@@ -253,9 +253,7 @@ async function rejectWrites(run: StepRun, moment: Moment): Promise<boolean> {
   const write = await triggerOf(run, moment, WRITES);
   if (write === null) return false;
   run.log(`The writes to ${write.topic} failed with ${error}.`);
-  await run.restartIfStopped(write, error, () =>
-    run.sustain({ api: "Produce", topic: write.topic, action: "error", error }),
-  );
+  await run.sustain({ api: "Produce", topic: write.topic, action: "error", error });
   return true;
 }
 

@@ -39,7 +39,7 @@ export const RECORD_TOO_LARGE: Scenario = {
       run.skip(`The limit of topic ${topic} stayed as it was, because the feed writes to it too.`);
       return;
     }
-    await run.restartIfStopped(write, "MESSAGE_TOO_LARGE", async () => {
+    await run.expectWriteError("MESSAGE_TOO_LARGE", async () => {
       // All other writes stay held. A Java producer would split and resend its batch for as long as the limit is low.
       const config = { "max.message.bytes": String(MARKER_BYTES) };
       await run.inject({ kind: "configure-topic", topic, config });

@@ -11,7 +11,6 @@ afterEach(() => void vi.useRealTimers());
 
 const REJECTED: WriteSummary = {
   lastWrite: { timestampMs: Infinity, errors: ["MESSAGE_TOO_LARGE"] },
-  writerIds: new Set(),
 };
 
 /** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
@@ -30,7 +29,6 @@ async function play(
       ...target.application,
       feed: { topic: feedTopic } as FeedControl,
       writes: new Map([["worker#2", writes]]),
-      warn: (sentence: string) => void target.calls.push(sentence),
     },
     log: (sentence: string, isSkipped = false) => {
       if (isSkipped) target.calls.push(sentence);
@@ -43,23 +41,11 @@ async function play(
 }
 
 describe("record-too-large", () => {
-  test("lowers the limit for one write only, and leaves a producer alone that goes on", async () => {
-    const calls = await play("record-too-large", new FakeTarget(["Produce", "Produce"]));
-    expect(calls).toContain(
-      '"78"}} | release 0 | wait for the response of 0 | revert | release all | release 1',
-    );
+  test("lowers the limit for one write only, and does not restart a process that falls silent", async () => {
+    const calls = await play("record-too-large", new FakeTarget(["Produce"]));
+    expect(calls).toContain('"78"}} | release 0 | wait for the response of 0 | revert');
     expect(calls).not.toContain("SIGTERM");
   });
-
-  test.for([false, true])(
-    "restarts a silent process with a warning, unless it has exited: %s",
-    async (hasExited) => {
-      const target = Object.assign(new FakeTarget(["Produce"]), { hasExited });
-      const calls = await play("record-too-large", target);
-      expect(calls.includes("application-restart of worker#2")).toBe(!hasExited);
-      expect(calls.includes('The process "worker#2" was restarted')).toBe(!hasExited);
-    },
-  );
 
   const rejected = ["MESSAGE_TOO_LARGE"];
 
@@ -71,25 +57,9 @@ describe("record-too-large", () => {
     ["only an earlier write was rejected", { timestampMs: 1, errors: rejected }, true],
   ])("stated-scope: hits only with its error: %s", async ([, lastWrite, isSkipped]) => {
     const target = new FakeTarget(["Produce", "Produce"]);
-    const calls = await play("record-too-large", target, "inputs", {
-      lastWrite,
-      writerIds: new Set(),
-    });
+    const calls = await play("record-too-large", target, "inputs", { lastWrite });
     expect(calls.includes("got no response with")).toBe(isSkipped);
   });
-
-  test.for([
-    ["a new producer", ["app"], false],
-    ["a producer that it had before", ["app", "other"], true],
-  ] as const)(
-    "restarts a process unless it has recovered: %s writes",
-    async ([, ids, isRestarted]) => {
-      const target = new FakeTarget(["Produce", "Produce"], ["app", "other"]);
-      const writes = { lastWrite: null, writerIds: new Set(ids) };
-      const calls = await play("record-too-large", target, "inputs", writes);
-      expect(calls.includes("SIGTERM")).toBe(isRestarted);
-    },
-  );
 
   test("spares the feed's topic", async () => {
     const calls = await play("record-too-large", new FakeTarget(["Produce"]), "orders");

@@ -287,7 +287,7 @@ test.for(Object.entries(SCENARIOS))(
               ),
             timeOutTransaction: () => use("admin").then(() => true),
             timeOutSession: () => use("admin").then(() => true),
-            restartIfStopped: (_request, _error, inject) => hit().then(inject),
+            expectWriteError: (_error, inject) => hit().then(inject),
             allowTrafficUntilDiskFails: () => use("disks"),
             failRequestsFor: async (_, faults) => (faults.length > 0 ? use("requests") : undefined),
             lagMetadata: () => use("requests"),

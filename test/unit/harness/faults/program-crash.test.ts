@@ -57,7 +57,7 @@ test("discards the COMMIT of a program without a Kafka client, and lets that of 
 });
 
 test("discards a write of a program that writes to Kafka", async () => {
-  const summary = { writerIds: new Set(["app"]), lastWrite: { timestampMs: 1, errors: [] } };
+  const summary = { lastWrite: { timestampMs: 1, errors: [] } };
   const writes = new Map([["worker#2", summary]]);
   const { calls } = await crash("worker", new FakeTarget(["Produce"]), { writes });
   expect(calls).toContain("SIGSTOP | discard held 0 | application-crash of worker#2 | SIGKILL");

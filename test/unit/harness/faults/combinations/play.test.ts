@@ -4,11 +4,7 @@ import type { ApplicationControl } from "../../../../../src/harness/faults/appli
 import { COMBINATIONS } from "../../../../../src/harness/faults/combinations/table.ts";
 import { SCHEMA_REGISTRY } from "../../../../../src/harness/faults/dependency.ts";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
-import {
-  type TargetSession,
-  TRIGGER_APIS,
-  type TriggerApi,
-} from "../../../../../src/harness/faults/target.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { type Changes, OUTPUT, play } from "./support.ts";
 
@@ -192,29 +188,9 @@ describe("a request whose sender is a driver, or has exited,", () => {
   });
 });
 
-test.for([
-  [
-    "restarts a process whose producer has stopped, although it writes to another topic",
-    ["Produce"],
-    true,
-  ],
-  [
-    "leaves a process alone that has replaced its producer during the fault",
-    ["Produce", "Produce"],
-    false,
-  ],
-] as const)("write-rejection %s", async ([, requests, isRestarted]) => {
-  const [writerIds, lastWrite] = [new Set(["app"]), { timestampMs: Infinity, errors: [] }];
-  setTimeout(() => writerIds.add("replacement"), 1_000);
-  const application = { writes: new Map([["worker#2", { writerIds, lastWrite }]]) };
-  const instant = await new FakeTarget(requests, ["app", "replacement"]).open({
-    scenario: null,
-    apis: [],
-  });
-  const next: TargetSession["next"] = async (query) =>
-    (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
-  const { calls } = await play("write-rejection", [], { application, session: { next } });
-  expect([calls.includes("SIGTERM"), calls.includes("skip")]).toEqual([isRestarted, false]);
+test("write-rejection does not restart a process that falls silent", async () => {
+  const { calls, hasPlayed } = await play("write-rejection", ["Produce"]);
+  expect([hasPlayed, calls.includes("SIGTERM")]).toEqual([true, false]);
 });
 
 test.for<[string, Changes["application"], object]>([
