@@ -59,6 +59,10 @@ export type Cause =
       "dual-write": object;
       "dropped-too-large": object;
       "unusual-passed-over": { variant: IrregularVariant };
+      // stalled, if no record is known to wait
+      "input-diverted": { stalls: readonly Stall[] };
+      "out-of-group": { stalls: readonly Stall[] };
+      "right-after-stop": { stalls: readonly Stall[] };
       // wrong-output
       "wrong-after-late-write": FailedCall;
       "wrong-after-restart": Suspects;
@@ -177,6 +181,8 @@ export type GeneralChange =
   | "spare-neighbours"
   | "report-rejected"
   | "resume-or-exit"
+  | "end-diversion"
+  | "write-without-stop"
   | "end-futile-retries"
   | "follow-failover"
   | "replace-client"

@@ -12,7 +12,7 @@ import { Programs } from "./programs.ts";
 export const UNKNOWN_PROCESS = "the application";
 
 /** The APIs by which a consumer is a member of its group. */
-const MEMBER_APIS: ReadonlySet<string> = new Set([
+export const MEMBER_APIS: ReadonlySet<string> = new Set([
   "JoinGroup",
   "Heartbeat",
   "ConsumerGroupHeartbeat",

@@ -136,7 +136,7 @@ async function observe(
       stack?.variables,
     );
     announcer.enter("auditing");
-    // An application may write its last output only when it is stopped.
+    // An output that only the stop has put right is a stall, and not a wrong output.
     const { hasPassed, isRight } = recovery.liveness.aggregate;
     if (hasPassed && !isRight) await tracker.check?.run(new AbortController().signal);
     await tracker.finish();

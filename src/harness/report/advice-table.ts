@@ -477,6 +477,10 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
     "Otherwise it must be restarted from outside: if a liveness probe does that, accept this finding. " +
     "If the process is only slow, raise --recovery-timeout.",
+  "end-diversion":
+    "Try the usual path again when a failure is over, for example by letting a circuit breaker close. If that takes longer, raise --recovery-timeout.",
+  "write-without-stop":
+    "Repeat failed writes and flush buffers on a timer, and not only at a shutdown. If the process is only slow, raise --recovery-timeout.",
   "end-futile-retries":
     "Repeating the same attempt does not help here. Reconnect or replace the client after an error that persists, and set aside a record that can never succeed (--or-expect).",
   "follow-failover":

@@ -97,6 +97,11 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
         : []),
     ].join(" "),
 
+  "input-diverted": () =>
+    "The application has not returned to its usual path since the fault ended. That points at a circuit breaker that never closes.",
+  "out-of-group": () =>
+    "Its consumer has ended, and the process stays alive without it. Another instance has taken over its partitions.",
+  "right-after-stop": () => "The application holds back a part of its output until it is stopped.",
   "wrong-after-late-write": (cause) =>
     `${describeCall(cause)} ${failed(cause)}, and the application repeated it only after it had written later records of the same partition. An old value can overwrite a newer one in this way.`,
   "wrong-after-restart": ({ suspects }) =>

@@ -164,16 +164,24 @@ export function describeFinding(
 
 function describeStall({ count, explanation: { cause } }: Facts): string {
   const stalls = stallsOf(cause);
-  const { topic = null, downNode } = stalls[0] ?? {};
+  const { topic = null, group = null, downNode } = stalls[0] ?? {};
   const lastProgressMs = Math.max(...stalls.map((each) => each.lastProgressMs));
   const durationMs = Math.max(...stalls.map(({ endMs }) => endMs)) - lastProgressMs;
   const names = list(stalls.map((each) => quote(each.process)));
+  const subject = `${agree(stalls.length, "Process", "Processes")} ${names}`;
+  const duration = `${Math.round(durationMs / 1000)} s`;
+  if (cause.code === "out-of-group")
+    return `${subject} stayed out of group ${quote(group ?? "")} for ${duration}, with the cluster healthy.`;
+  if (cause.code === "input-diverted")
+    return `For ${duration} after a fault, new input of a partition arrived only in --or-expect, and not in --expect.`;
+  if (cause.code === "right-after-stop")
+    return `The command of --check failed for ${duration}, and passed only after the run had stopped the application.`;
   const cluster =
     downNode === undefined
       ? "the cluster healthy in the end"
       : `node ${downNode} down, although other nodes had taken over from it`;
   return (
-    `${agree(stalls.length, "Process", "Processes")} ${names} made no progress for ${Math.round(durationMs / 1000)} s, with ` +
+    `${subject} made no progress for ${duration}, with ` +
     `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.` +
     describeLateArrival(count, stalls[0])
   );

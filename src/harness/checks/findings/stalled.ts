@@ -11,9 +11,17 @@ import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
 import { flightOf, lastSeenOf } from "./fate.ts";
 import type { Explanation, Findings, Tally } from "./findings.ts";
+import { generalFix } from "./fix.ts";
 import { faultsTouching, mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
 import { failedWriteOf, secondAttemptOf, type Sighting } from "./writes.ts";
+
+/** The cause and the fix of each stall in which no record is known to wait. */
+const WITHOUT_RECORD = {
+  "expected-output": ["input-diverted", "end-diversion"],
+  membership: ["out-of-group", "resume-or-exit"],
+  check: ["right-after-stop", "write-without-stop"],
+} as const;
 
 /** Reports the stalls that the liveness check has found. `findMissing` has already counted the inputs that never arrived. */
 export function findStalled(evidence: Evidence, run: RunEvidence, findings: Findings): void {
@@ -70,6 +78,12 @@ function explain(
   stall: Stall,
   stalls: readonly Stall[],
 ): Explanation {
+  const { pending } = stall;
+  if (pending === "expected-output" || pending === "membership" || pending === "check") {
+    const [code, change] = WITHOUT_RECORD[pending];
+    const fault = mainFaultOf(evidence, sightingOfProcess(evidence, stall).fault);
+    return { fault, cause: { code, stalls }, fix: generalFix(change) };
+  }
   const trails = arrivals && new Trails(evidence, arrivals);
   const trail = trails && firstWaitingOf(trails, stall);
   const { facts, fault, clues } =

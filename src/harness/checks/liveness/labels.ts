@@ -89,6 +89,12 @@ export function stallOfInputs(
   };
 }
 
+/** Describes a stall in which no input is known to wait. */
+export function stallWithoutInput(work: Work, silence: Silence, pending: Stall["pending"]): Stall {
+  const { process } = stallOfInputs(work, silence, [], null);
+  return { ...silence, process, lastRequest: null, pending, count: 0, topic: null, group: null };
+}
+
 /** Describes the lag of a group as a stall of the member that keeps failing, or else of its first member. */
 export function stallOfGroup({ traffic }: Work, silence: Silence, group: string): Stall {
   const { processes = [], topics = [] } = traffic.groups.get(group) ?? {};

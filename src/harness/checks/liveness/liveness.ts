@@ -1,12 +1,12 @@
 import { must } from "../../../base/assert.ts";
 import type { RunEvent, WaitGoal } from "../../timeline/run-events.ts";
-import type { Aggregate } from "../aggregate.ts";
+import { type Aggregate, hasAnswered } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
-import { findBlindSpot, stallOfGroup, stallOfInputs } from "./labels.ts";
+import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from "./labels.ts";
 import { type GoalName, Lapses } from "./lapses.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
@@ -65,6 +65,8 @@ export class Liveness {
   /** The first input after the begin of the latest wait for all input so far. Infinity if a step has followed that. */
   #firstAfterCatchUp = Infinity;
   #lagStalls: readonly Stall[] = [];
+  /** Set if the latest wait was for the option `check`, and has run out. It applies if the check passes after the stop. */
+  #checkStall: Stall | null = null;
   /** Whether the last wait of a service has ended in the regular way. */
   #hasDrained = false;
   /** Whether a wait has run out for a reason that says nothing about the application's input. */
@@ -134,6 +136,9 @@ export class Liveness {
   result(sinks: FinalSinks | null): LivenessResult {
     const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
     const statuses = this.#lapses.finalStatuses(sinks);
+    const { isRight, last } = this.aggregate;
+    if (this.#checkStall !== null && isRight && last !== null && hasAnswered(last))
+      statuses.push({ state: "stalled", stalls: [this.#checkStall] });
     // If nothing has ever arrived, the description of the application is wrong rather than the application.
     const hasWorked = sinks?.hasComeThrough !== false;
     return {
@@ -188,6 +193,8 @@ export class Liveness {
     const status: WaitStatus =
       goal.isMet || isTail ? { state: "recovered" } : this.#label(goal, silence);
     this.lastStatus = status;
+    this.#checkStall =
+      name === "check" && !goal.isMet ? stallWithoutInput(this.#work, silence, "check") : null;
     // `Aggregate` decides what a failing command means.
     if (name === "check") return;
     const timedOut = stallOfInputs(this.#work, silence, this.#pendingThroughout(silence), null);

@@ -2,14 +2,22 @@ import type { RunEvent } from "../../timeline/run-events.ts";
 import { TIMES } from "../times.ts";
 import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
 import { Backlog } from "./backlog.ts";
-import { IDLE, labelInputs, labelStoppedGroups, noProgress, stallOfWrite } from "./labels.ts";
+import {
+  IDLE,
+  labelInputs,
+  labelStoppedGroups,
+  noProgress,
+  stallOfWrite,
+  stallWithoutInput,
+} from "./labels.ts";
 import type { Silence, WaitStatus } from "./types.ts";
 import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 
 /**
- * The goal between two steps: new input comes through each partition. Earlier input is progress, but need not arrive
- * yet, so a retry topic's delay is not paid after each step. Without a feed and a sink, the requests must show it too.
+ * The goal between two steps: new input of each partition comes through the expected sinks, and each instance is in its
+ * group. Earlier input is progress, but need not arrive yet, so a retry topic's delay is not paid after each step.
+ * Without a feed and a sink, the requests must show it too.
  */
 export class RecoveryGoal implements Goal {
   readonly backlog: Backlog;
@@ -33,7 +41,8 @@ export class RecoveryGoal implements Goal {
   /** A partition may be stuck before it has anything pending, so the feed gets the time to test each. */
   get isMet(): boolean {
     const isTested = [...this.#oldPartitions].every((each) => this.#hasDelivered.has(each));
-    return this.#worksAgain && (isTested || !this.#work.isFed);
+    const isWhole = !this.#isDiverting && this.#work.memberships.dropouts.length === 0;
+    return this.#worksAgain && isWhole && (isTested || !this.#work.isFed);
   }
 
   /** The partitions that have got new input, of which none has arrived. */
@@ -59,7 +68,8 @@ export class RecoveryGoal implements Goal {
   label(silence: Silence): WaitStatus {
     const [work, stuck] = [this.#work, this.stuckPartitions];
     // A command never stalls, because it may have nothing more to send.
-    if (this.#worksAgain || !work.run.isService) return IDLE;
+    if (!work.run.isService) return IDLE;
+    if (this.#worksAgain) return this.#labelPartial(silence);
     const groups = work.hasFeed ? work.groupsWithLag : this.backlog.laggingGroups;
     const inputs = work
       .pendingInputs()
@@ -70,6 +80,29 @@ export class RecoveryGoal implements Goal {
       .map((process) => stallOfWrite(silence, process));
     if (stalls.length > 0) return { state: "stalled", stalls };
     return labelStoppedGroups(work, silence, groups) ?? this.#doubt(silence);
+  }
+
+  /** Labels a wait in which input has kept arriving. */
+  #labelPartial(silence: Silence): WaitStatus {
+    const work = this.#work;
+    // A run that an earlier build has saved did not wait for these conditions.
+    if (silence.endMs - silence.lastProgressMs < work.timeoutMs) return IDLE;
+    const stalls = work.memberships.dropouts.map(({ process, group }) => ({
+      ...stallWithoutInput(work, silence, "membership"),
+      process,
+      group,
+    }));
+    if (stalls.length > 0) return { state: "stalled", stalls };
+    if (!this.#isDiverting) return IDLE;
+    return { state: "stalled", stalls: [stallWithoutInput(work, silence, "expected-output")] };
+  }
+
+  /** Whether the new input of a partition has arrived only in alternative sinks. One whose input always goes there may. */
+  get #isDiverting(): boolean {
+    return [...this.#work.newestThrough].some(
+      ([partition, input]) =>
+        this.#hasDelivered.get(partition) === true && input < this.backlog.firstNewInput,
+    );
   }
 
   #doubt(silence: Silence): WaitStatus {

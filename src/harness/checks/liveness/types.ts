@@ -39,8 +39,11 @@ export interface Silence {
 export interface Stall extends Silence {
   /** The name of the process, such as "application" or "worker#2". */
   readonly process: string;
-  /** The pending work: inputs that have not arrived, records that a group has not read, or a write that failed. */
-  readonly pending: "inputs" | "records" | "write";
+  /**
+   * The pending work: inputs that have not arrived, records that a group has not read, or a write that failed. Or else
+   * what the run has waited for: new output in the expected sinks, the process's return to its group, or the option `check`.
+   */
+  readonly pending: "inputs" | "records" | "write" | "expected-output" | "membership" | "check";
   /** The numbers of the pending inputs. */
   readonly inputs?: readonly number[];
   /** The input after the newest one that had arrived. */

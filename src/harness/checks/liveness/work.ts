@@ -4,6 +4,7 @@ import { Aggregate } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Traffic } from "../traffic.ts";
 import { TIMES } from "../times.ts";
+import { Memberships } from "./memberships.ts";
 import { RequestTimeout } from "./request-timeout.ts";
 import { Starts } from "./starts.ts";
 
@@ -13,8 +14,11 @@ export class Work {
   readonly deliveries: Deliveries;
   readonly aggregate = new Aggregate();
   readonly starts = new Starts();
+  readonly memberships = new Memberships();
   /** The partitions that have got input. */
   readonly partitions = new Set<number>();
+  /** The newest input of each partition that has come through every expected sink. */
+  readonly newestThrough = new Map<number, number>();
   readonly requestTimeout = new RequestTimeout();
   #run: RunBeginEvent | undefined;
   #hasHadFault = false;
@@ -94,16 +98,26 @@ export class Work {
   }
 
   read(event: RunEvent): void {
-    const { deliveries, aggregate, starts, requestTimeout } = this;
-    for (const reader of [aggregate, starts, requestTimeout]) reader.read(event);
+    const { deliveries, aggregate, starts, memberships, requestTimeout } = this;
+    for (const reader of [aggregate, starts, memberships, requestTimeout]) reader.read(event);
     if (event.kind === "run-begin") this.#run = event;
     else if (event.kind === "step-begin") this.#hasHadFault = true;
     else if (event.kind === "input" && event.failure === undefined)
       this.partitions.add(this.deliveries.partitionOf(this.inputCount - 1));
+    else if (event.kind === "sink-read") this.#noteThrough(event.arrived);
     const { justArrived, acceptedMs } = deliveries;
     for (const input of this.#hasHadFault ? [] : justArrived) {
       const latencyMs = event.timeMs - (acceptedMs[input] ?? Infinity);
       this.#maxLatencyMs = Math.max(this.#maxLatencyMs, latencyMs);
+    }
+  }
+
+  #noteThrough(inputs: readonly number[]): void {
+    const { deliveries, newestThrough } = this;
+    for (const input of inputs) {
+      if (deliveries.expectedSinks.some((sink) => sink.seenCount(input) === 0)) continue;
+      const partition = deliveries.partitionOf(input);
+      newestThrough.set(partition, Math.max(newestThrough.get(partition) ?? -1, input));
     }
   }
 }

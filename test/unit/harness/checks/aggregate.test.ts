@@ -77,8 +77,9 @@ describe("the option check", () => {
     expect(report.findings[0]?.message).toContain("expected 2, found 1");
   });
 
-  test("an application may flush when it is stopped", async () => {
-    expect((await new CheckedRun().recover(WRONG).audit({ afterStop: [0] })).codes).toEqual([]);
+  test("a check that passes only after the stop is a stall", async () => {
+    const { report, codes } = await new CheckedRun().recover(WRONG).audit({ afterStop: [0] });
+    expect([codes, report.findings[0]?.causeCode]).toEqual([["stalled"], "right-after-stop"]);
   });
 
   test("a check that never passes is a doubt", async () => {

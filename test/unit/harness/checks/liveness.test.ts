@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { verdictOf } from "../../../../src/harness/checks/verdict.ts";
 import { LIVENESS_WORDS } from "../../../../src/harness/report/liveness.ts";
 import type { FailoverGoal, RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import { Script } from "./support/script.ts";
 import { requestFacts, type RunChanges, ScriptedRun } from "./support/scripted-run.ts";
 
 const RECOVERED = { state: "recovered" };
@@ -529,6 +530,91 @@ describe("without a sink", () => {
     expect(
       run.wait("recovery", (committed) => run.lags.set("billing", { pending: 500, committed })),
     ).toEqual(RECOVERED);
+  });
+});
+
+/** Returns the cause and the message of each finding. */
+async function findingsOf({ events }: ScriptedRun): Promise<string[]> {
+  const { findings } = await new Script().audit({ runEvents: events });
+  return findings.map(({ causeCode, message }) => `${causeCode}: ${message}`);
+}
+
+describe("with an alternative sink, new input", () => {
+  const sinks = ["sink", "dead"].map((name) => ({
+    name,
+    topic: null,
+    isAlternative: name === "dead",
+  }));
+
+  /** Feeds three partitions, and sends the input of those that pass the filter to the alternative sink. */
+  function route(run: ScriptedRun, isDiverted: (partition: number) => boolean): void {
+    work(run, (partition) => !isDiverted(partition));
+    const arrived = [...run.pending.keys()];
+    run.pending.clear();
+    run.append({ kind: "sink-read", sink: "dead", arrived, arrivalCount: 0, error: null });
+  }
+
+  test("that no longer comes through the expected one on some partition is a stall", async () => {
+    const run = pipeline({ sinks });
+    run.wait("recovery", () => route(run, (partition) => partition === 1));
+    expect(await findingsOf(run)).toEqual([
+      "input-diverted: For 91 s after a fault, new input of a partition arrived only in --or-expect, and not in --expect.",
+    ]);
+  });
+
+  test("may go there until a circuit breaker closes", () => {
+    const run = pipeline({ sinks });
+    const status = run.wait("recovery", (second) => route(run, () => second < 60));
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 60_000]);
+  });
+
+  test("may go there from a partition whose input always has", () => {
+    const run = new ScriptedRun({ sinks });
+    const feed = (): void => route(run, (partition) => partition === 1);
+    feed();
+    expect([run.wait("recovery", feed), run.waitedMs]).toEqual([RECOVERED, 1_000]);
+  });
+});
+
+describe("of two instances, one", () => {
+  const first = { process: "worker#1", group: "billing", timeoutMs: 10_000 };
+  const second = { ...first, process: "worker#2" };
+
+  /** The second instance acts, and the first does all the work. Returns the run after the wait. */
+  function waitAfter(act: (run: ScriptedRun) => void, onSecond?: typeof act): ScriptedRun {
+    const run = pipeline();
+    for (const member of [first, second]) {
+      run.append({ kind: "process-start", process: member.process });
+      run.send("JoinGroup", member);
+    }
+    act(run);
+    run.tick();
+    run.send("Heartbeat", first);
+    run.wait("recovery", () => {
+      onSecond?.(run);
+      run.send("Heartbeat", first);
+      work(run);
+    });
+    return run;
+  }
+  const leave = (run: ScriptedRun): void => run.send("LeaveGroup", second);
+
+  test.for([
+    ["has left its group", leave],
+    ["has let its session expire", (run: ScriptedRun) => run.tick(10)],
+  ] as const)("that %s and stays alive has stalled", async ([, act]) => {
+    expect(await findingsOf(waitAfter(act))).toEqual([
+      'out-of-group: Process "worker#2" stayed out of group "billing" for 91 s, with the cluster healthy.',
+    ]);
+  });
+
+  test.for<[string, (run: ScriptedRun) => void]>([
+    ["joins again", (run) => run.send("JoinGroup", second)],
+    ["exits", (run) => run.append({ kind: "process-exit", process: second.process, ownCode: 1 })],
+    ["is still in another group", (run) => run.send("Heartbeat", { ...second, group: "connect" })],
+  ])("may leave its group if it %s", ([, onSecond]) => {
+    const { liveness, waitedMs } = waitAfter(leave, onSecond);
+    expect([liveness.lastStatus, waitedMs]).toEqual([RECOVERED, 1_000]);
   });
 });
 
