@@ -20,6 +20,15 @@ export const SCENARIO_SETS: ReadonlyMap<
 /** The stages of a run, in their order. `Scenario.stage` defines them. */
 export const STAGES = ["restarting", "ordinary", "irreversible"] as const;
 
+/** The faults of a plan that deliver uncommitted input again. */
+const RESTARTING_FAULTS: ReadonlySet<string> = new Set([
+  "application-crash",
+  "application-restart",
+  "application-freeze",
+  "expire-member",
+  "rebalance",
+]);
+
 /** The steps with which a service's stage begins: those that expose the most mistakes in a second. */
 const DEFAULT_ORDER: readonly string[] = [
   "application-crash",
@@ -89,6 +98,11 @@ export interface Selected {
 /** Whether `--faults default` includes a scenario. */
 export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situation): boolean {
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
+}
+
+export function stageOfStep(step: PlanStep, scenarios: Scenarios): (typeof STAGES)[number] {
+  if ("scenario" in step) return scenarios.get(step.scenario)?.stage ?? "ordinary";
+  return RESTARTING_FAULTS.has(step.fault.kind) ? "restarting" : "ordinary";
 }
 
 /** Returns a number from -1 to 0, which is lower for a scenario that a service gets earlier, and 0 for all that come late. */

@@ -29,7 +29,7 @@ export interface Scenario {
   /** Whether it supplies other input than usual. The scope of a pass names that. */
   readonly isOnInput?: boolean | undefined;
   /**
-   * When a set plays it against a service. `restarting` scenarios restart the application or rebalance its group. They
+   * When a run plays it against a service. `restarting` scenarios restart the application or rebalance its group. They
    * come first, because that delivers stranded input again and would hide the harm of the `ordinary` ones. `irreversible`
    * ones come last, and only once, and each begins after a wait for all input so far. Default: `ordinary`.
    */

@@ -68,7 +68,9 @@ describe.concurrent("a described service", () => {
     const report = await run({
       ...PIPELINE,
       command,
-      faults,
+      // The option `faults` would play the restart first.
+      faults: undefined,
+      plan: { version: 1, steps: faults.map((scenario) => ({ scenario, pauseMs: 0 })) },
       recoveryTimeoutMs: 3_000,
       report: join(folder, "holdfast-report"),
     });

@@ -1,7 +1,7 @@
 // Chooses the steps that `--last-failed` plays again. One too many costs seconds, but one too few lets the bug pass.
 import type { Plan, PlanStep } from "../../faults/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
-import { STAGES } from "../../faults/selection.ts";
+import { stageOfStep, STAGES } from "../../faults/selection.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import type { Finding } from "../../report/types.ts";
 
@@ -52,6 +52,5 @@ function overlap(a: Interval, b: Interval): boolean {
 }
 
 function stageOf(step: PlanStep): number {
-  const scenario = "scenario" in step ? BUILT_IN_SCENARIOS.get(step.scenario) : undefined;
-  return STAGES.indexOf(scenario?.stage ?? "ordinary");
+  return STAGES.indexOf(stageOfStep(step, BUILT_IN_SCENARIOS));
 }

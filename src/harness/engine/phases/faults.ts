@@ -5,9 +5,10 @@ import { TIMES } from "../../checks/times.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
+import { stageOfStep } from "../../faults/selection.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
-import type { ScenarioResult } from "../../faults/types.ts";
+import type { Scenario, ScenarioResult } from "../../faults/types.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { RunConfig } from "../config.ts";
 import { expectsFirstCommit, type Point, type Strategy } from "../strategies/strategy.ts";
@@ -53,6 +54,8 @@ export class FaultPhase {
   #endMs: number | undefined;
   /** Whether `play` has ended for lack of points, and not because of harm. */
   #hasRunOut = false;
+  /** Whether a step has been played since the end of the last stage, whose harm a restart would cure. */
+  #hasCurableStep = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
     const { scenarios, skip } = config;
@@ -193,7 +196,11 @@ export class FaultPhase {
     while (!signal.aborted) {
       const points = this.#takePoints();
       if (points.length === 0) break;
-      if (this.#areIrreversible(points) && !(await this.#endStage(signal))) return false;
+      const stages = points
+        .flatMap(({ steps }) => steps)
+        .map((step) => stageOfStep(step, this.#config.scenarios));
+      if (this.#beginsStage(stages) && !(await this.#endStage(signal))) return false;
+      this.#hasCurableStep = stages.some((stage) => stage !== "restarting");
       await this.#play(points);
       if (!(await this.#waitOrRestart("recovery", signal))) return false;
       if (!(await this.#lookForHarm(signal))) return false;
@@ -228,20 +235,19 @@ export class FaultPhase {
   }
 
   /**
-   * Such a step may block the application for good, so the harm of all earlier ones must be known first, even of other
-   * irreversible ones. After a block, an input that waits for its retry looks the same as a lost one.
+   * Whether the harm of all earlier steps must be known before steps of these stages. An irreversible one may block the
+   * application for good, and an input that waits for its retry then looks the same as a lost one. A restart would deliver
+   * the input that a step of a later stage has stranded, as in a plan or a later round.
    */
-  #areIrreversible(points: readonly Point[]): boolean {
-    const { scenarios, situation } = this.#config;
-    const isIrreversible = (step: PlanStep): boolean =>
-      "scenario" in step && scenarios.get(step.scenario)?.stage === "irreversible";
-    return (
-      situation.isService && !this.isArmed && points.some(({ steps }) => steps.some(isIrreversible))
-    );
+  #beginsStage(stages: readonly Scenario["stage"][]): boolean {
+    const mayHideHarm =
+      stages.includes("irreversible") || (stages.includes("restarting") && this.#hasCurableStep);
+    return mayHideHarm && this.#config.situation.isService && !this.isArmed;
   }
 
   /** Ends a stage: waits for all input so far. The feed goes on, because a batch may need more input to be written. */
   async #endStage(signal: AbortSignal): Promise<boolean> {
+    this.#hasCurableStep = false;
     const mayGoOn = await this.#waitOrRestart("catch-up", signal);
     return mayGoOn && (await this.#dependencies.waitForCheck(signal)) && !signal.aborted;
   }

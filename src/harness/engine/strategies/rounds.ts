@@ -266,10 +266,11 @@ export class Rounds implements Strategy {
         (point, repetition) => ({ point, repetition, stage: this.#stageOf(selected) }),
       ),
     );
-    // Each kind of step is played once before any is repeated for another output, but no step leaves its stage.
-    // Scenarios that the user has named keep their order.
-    if (this.#count === 0 && this.named.length === 0)
-      points.sort((a, b) => a.stage - b.stage || a.repetition - b.repetition);
+    // No step leaves its stage. Within one, the scenarios that the user has named keep their order. Otherwise each kind of
+    // step is played once before any is repeated for another output.
+    const isNamed = this.named.length > 0;
+    if (this.#count === 0)
+      points.sort((a, b) => a.stage - b.stage || (isNamed ? 0 : a.repetition - b.repetition));
     return points.flatMap(({ point }) =>
       isAlive(point) && !this.#begun.has(point.id) ? point : [],
     );

@@ -45,6 +45,12 @@ test("harm-stays: input that only the last stop delivers is a stall", async () =
   expect((await playModel(design, [step({ kind: "strand" })])).errorKinds).toEqual(["stalled"]);
 });
 
+test("harm-stays: a later step's restart does not cure stranded input", async () => {
+  const plan = [step({ kind: "strand" }), step({ kind: "none" }, "restarting")];
+  const { errorKinds } = await playModel({ ...DESIGN, commitsEarly: true }, plan);
+  expect(errorKinds).toEqual(["stalled"]);
+});
+
 test("harm-stays: a sink error in a later wait excuses only the input that has not had its time", async () => {
   const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "hide" })];
   const { verdict, missingIds, lostIds } = await playModel(DESIGN, plan);

@@ -403,8 +403,8 @@ describe("a dependency", () => {
     }
   });
 
-  test("among other outputs keeps the order of named steps, so that no restart follows an error", () => {
-    const names = withOutputs("retrying/sigterm,dependency-down")
+  test("among other outputs plays named steps stage by stage, so that no restart follows an error", () => {
+    const names = withOutputs("dependency-down,retrying/sigterm")
       .finishRound()
       .map((each) => each.split(" ")[0]);
     expect(names.lastIndexOf("retrying/sigterm")).toBeLessThan(names.indexOf("dependency-down"));
