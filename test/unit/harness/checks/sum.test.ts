@@ -124,6 +124,28 @@ describe("input behind an invalid record at which the run has given up", () => {
     expect(sumIn(await givenUp(started()).audit({}, script))).toContain("+ 1 undecided");
   });
 
+  test.for([
+    [[], ["undecided"]],
+    [[{ topic: "orders", partition: 0, offset: 1 }], []],
+  ] as const)(
+    "needs a commit if only a command checks the output: %j",
+    async ([offsets, codes]) => {
+      const run = new PipelineRun([]);
+      run.append({
+        kind: "description",
+        source: run.deliveries.source!,
+        sinks: [],
+        hasCheck: true,
+      });
+      run.send("Fetch");
+      run.feed(0);
+      run.endBaseline();
+      run.append({ kind: "group-lag", group: "g", startMs: 0, pending: 0, committed: 1, offsets });
+      const { doubts } = await givenUp(run).audit();
+      expect(doubts.map(({ code }) => code).filter((code) => code === "undecided")).toEqual(codes);
+    },
+  );
+
   test("says how to settle it if it is undecided", async () => {
     const { doubts } = await givenUp(started()).audit({}, consumed(IDS, 3));
     expect(doubts.map(({ remedy }) => remedy)).toEqual([
