@@ -87,6 +87,7 @@ describe.concurrent("a described service", () => {
     const report = await run({
       ...PIPELINE,
       command: [...PIPELINE_WORDS, "--write-behind"],
+      faults: ["application-restart"],
       recoveryTimeoutMs: 3_000,
       report: join(folder, "holdfast-report"),
       reporters: [{ onProgress: (each) => void waits.add(`${each.phase}: ${each.waitingFor}`) }],
