@@ -572,7 +572,7 @@ export type SinkGap =
   | { readonly kind: "server-stopped"; readonly firstMs: number; readonly lastMs: number }
   /** Their records lie behind another producer's open transaction. */
   | { readonly kind: "open-transaction"; readonly inputs: readonly number[] }
-  /** A query may have had their ids before the run, and an old row cannot be told from an output. */
+  /** The sink may have had their ids before the run, and an old row cannot be told from an output. */
   | { readonly kind: "old-rows"; readonly inputs: readonly number[] }
   /** Their ids occur in binary data that does not show where an id begins or ends, or among other numbers that may be the id. */
   | { readonly kind: "ambiguous"; readonly inputs: readonly number[] };

@@ -15,6 +15,8 @@ const NEWLINE = 0x0a;
 export class LineFile {
   /** Whether another file has taken the place of one with lines, as in a log rotation. */
   wasRotated = false;
+  /** Whether the old contents have changed, so that reads can no longer skip them. */
+  wasRewritten = false;
   readonly #path: string;
   /** The end of the old contents. Invariant: start <= cursor <= furthest. */
   #start = START;
@@ -65,7 +67,7 @@ export class LineFile {
   async #restartIfRewritten(file: FileHandle, inode: number): Promise<void> {
     if (!(await isUnchanged(file, this.#furthest))) {
       this.wasRotated ||= inode !== this.#inode && this.#furthest.offset > this.#start.offset;
-      if (!(await isUnchanged(file, this.#start))) this.#start = START;
+      if (!(await isUnchanged(file, this.#start))) [this.#start, this.wasRewritten] = [START, true];
       this.#cursor = this.#furthest = this.#start;
     }
     this.#inode = inode;

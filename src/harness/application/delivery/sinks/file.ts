@@ -19,6 +19,10 @@ class FileSink implements Sink {
     this.#file = new LineFile(path);
   }
 
+  get showsOldContents(): boolean {
+    return this.#file.wasRewritten;
+  }
+
   prepare(): Promise<void> {
     return this.#file.skipContents();
   }

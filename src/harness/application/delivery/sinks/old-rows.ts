@@ -3,8 +3,8 @@ import type { Content } from "../../../checks/evidence/id-matcher.ts";
 import type { InputsIn, Visit } from "./sink.ts";
 
 /**
- * The rows that a query may have had before the run: those of its first read that succeeds. The read before the run fails
- * if the application itself serves the query or creates its table, and that does not show an empty sink.
+ * The rows that a sink may have had before the run: those of its first read that succeeds. The read before the run fails
+ * if the application itself serves a query or creates its table, and that does not show an empty sink.
  */
 export class OldRows {
   readonly #deliveries: Pick<Deliveries, "ids" | "isInBaseline">;

@@ -27,6 +27,8 @@ export interface Sink {
   create?(partitionCount: number): Promise<void>;
   /** Whether every read visits all contents, also those from before the run. */
   readonly isQuery?: true;
+  /** Set for a sink that skips its old contents only as long as they stay in place: whether they have moved. */
+  readonly showsOldContents?: boolean;
   onOutput?(line: OutputLine): void;
   /** Visits what is new since the last read. `signal` aborts once, before `readFinal`. */
   read(visit: Visit, signal: AbortSignal): Promise<void>;

@@ -35,7 +35,7 @@ const QUICK_QUERY = { minMs: 250, share: 0.15 };
 export class SinkWatcher {
   readonly #options: WatcherOptions;
   readonly #stopped = new AbortController();
-  /** Unset unless the sink is a query that may have the ids of an earlier run. */
+  /** Unset unless the sink may show the ids of an earlier run. */
   readonly #oldRows: OldRows | undefined;
   #reading: Promise<void> | null = null;
   /** The reads since the last rewind: when they began, and what they have visited. */
@@ -47,14 +47,16 @@ export class SinkWatcher {
 
   constructor(options: WatcherOptions) {
     this.#options = options;
-    if (options.hasOwnIds && options.sink.isQuery) this.#oldRows = new OldRows(options.deliveries);
+    const { hasOwnIds, sink, deliveries } = options;
+    if (hasOwnIds && (sink.isQuery ?? sink.showsOldContents) !== undefined)
+      this.#oldRows = new OldRows(deliveries);
   }
 
   /** Notes what the sink holds before the first input. Rejects if that fails, unless the sink is a query. */
   async prepare(): Promise<void> {
     const { sink } = this.#options;
-    await sink.prepare?.();
     await this.#oldRows?.readBeforeRun((visit) => sink.read(visit, this.#stopped.signal));
+    await sink.prepare?.();
   }
 
   /** Starts a read unless one is in progress, and resolves when it ends. Never rejects. */
@@ -95,8 +97,9 @@ export class SinkWatcher {
       error = this.#errorOf(cause);
     }
     sink.close?.();
+    const oldRows = sink.showsOldContents === false ? undefined : this.#oldRows;
     gaps.push(
-      { kind: "old-rows", inputs: this.#oldRows?.inputsOf(inputsIn) ?? [] },
+      { kind: "old-rows", inputs: oldRows?.inputsOf(inputsIn) ?? [] },
       { kind: "ambiguous", inputs: [...ambiguous] },
     );
     timeline.append({

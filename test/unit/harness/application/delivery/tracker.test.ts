@@ -243,6 +243,17 @@ describe("file sink", () => {
     expect(await finalSink()).toMatchObject({ inputs: [1, 2, 2], error: null });
   });
 
+  test.for([
+    ["b\nc\n", []],
+    ["a\nb\nc\n", [{ kind: "old-rows", inputs: [1] }]],
+  ] as const)("has a gap if a rewrite may have kept an old line: %j", async ([lines, gaps]) => {
+    writeFileSync(path, "b\n");
+    const { accept, finalSink } = await prepare(options());
+    accept("a", "b", "c");
+    writeFileSync(path, lines);
+    expect((await finalSink()).gaps).toEqual(gaps);
+  });
+
   test("has a gap if ids may be in a rotated file", async () => {
     const { accept, pollLater, finalSink } = await prepare(options());
     accept("a", "b");
