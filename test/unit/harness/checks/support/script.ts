@@ -77,7 +77,7 @@ const OFFSETS_STATE: PartitionState = {
 };
 const PRODUCER = { transactionalId: "payments", producerId: 7, producerEpoch: 0 };
 
-/** Builds the source of an audit step by step, for the topic "orders" with two partitions. */
+/** Builds the source of an audit step by step, for the topic "orders" with two partitions by default. */
 export class Script {
   nowMs = 1000;
   profile: AuditSource["profile"] = "durable";
@@ -96,19 +96,21 @@ export class Script {
   readonly #faults: LedgerFault[] = [];
   #logs: { records: StoredRecord[]; startOffset: number }[] = [];
   #requestCount = 0;
+  readonly #partitions: readonly number[];
 
-  constructor(config: Partial<TopicDurability> = {}, replicas = [1, 2, 3]) {
+  constructor(config: Partial<TopicDurability> = {}, replicas = [1, 2, 3], partitionCount = 2) {
+    this.#partitions = Array.from({ length: partitionCount }, (_, partition) => partition);
     this.createTopic(config, replicas);
   }
 
-  /** Creates the topic, after deleting it if it exists. Node 1 leads both partitions. */
+  /** Creates the topic, after deleting it if it exists. Node 1 leads all partitions. */
   createTopic(config: Partial<TopicDurability> = {}, replicas = [1, 2, 3]): void {
     const timeMs = this.wait(1);
     const topicId = `id-${this.#topics.length}`;
     const configs = [{ timeMs, ...DURABLE, ...config }];
     this.#topics.push({ topicId, name: "orders", createdMs: timeMs, deletedMs: null, configs });
-    this.#logs = [0, 1].map(() => ({ records: [], startOffset: 0 }));
-    for (const partition of [0, 1]) {
+    this.#logs = this.#partitions.map(() => ({ records: [], startOffset: 0 }));
+    for (const partition of this.#partitions) {
       const state = {
         timeMs,
         replicas,
@@ -266,9 +268,13 @@ export class Script {
     }
   }
 
-  /** Delivers the records of partition 0 from `first` to `last`. */
-  fetch(first: number, last: number, { clientId = "reader", isReadCommitted = true } = {}): void {
-    const batches = this.#logs[0]!.records.slice(first, last + 1).map(
+  /** Delivers the records of a partition from `first` to `last`. */
+  fetch(
+    first: number,
+    last: number,
+    { clientId = "reader", isReadCommitted = true, partition = 0 } = {},
+  ): void {
+    const batches = this.#logs[partition]!.records.slice(first, last + 1).map(
       ({ leaderEpoch, transaction }, index) => ({
         baseOffset: first + index,
         lastOffset: first + index,
@@ -280,8 +286,10 @@ export class Script {
         isControl: transaction === "marker",
       }),
     );
-    const partitions = [{ fetchOffset: first, logStartOffset: 0, batches, ...this.#ref(0) }];
-    const origin = this.#origin(clientId, undefined, this.#state(0).leader ?? 1);
+    const partitions = [
+      { fetchOffset: first, logStartOffset: 0, batches, ...this.#ref(partition) },
+    ];
+    const origin = this.#origin(clientId, undefined, this.#state(partition).leader ?? 1);
     this.events.push({ kind: "fetch", isReadCommitted, partitions, ...origin });
   }
 
@@ -315,6 +323,7 @@ export class Script {
       memberId = "member",
       isAcknowledged = true,
       isTransactional = false,
+      partition = 0,
     } = {},
   ): void {
     this.events.push({
@@ -323,7 +332,7 @@ export class Script {
       memberId,
       generationId: 1,
       transaction: isTransactional ? PRODUCER : null,
-      partitions: [{ offset, isAcknowledged, ...this.#ref(0) }],
+      partitions: [{ offset, isAcknowledged, ...this.#ref(partition) }],
       ...this.#origin(clientId),
     });
   }
@@ -342,7 +351,7 @@ export class Script {
         partitionStates: this.#offsetsStates,
       },
       faults: this.#faults,
-      finalLogs: [0, 1].map((partition) => this.#finalLog(partition)),
+      finalLogs: this.#partitions.map((partition) => this.#finalLog(partition)),
       incomplete: this.incomplete,
       target: { kind: this.target, name: this.target === "holdfast" ? "Holdfast" : "Kafka" },
       hasMissingEvents: this.incomplete.length > 0,

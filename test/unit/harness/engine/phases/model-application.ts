@@ -1,5 +1,7 @@
 // A model of a service, with its feed and its sinks. It knows what it has done to each input, so a test knows the truth.
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
+import { ModelGroup } from "./model-group.ts";
+import { GROUP, ModelTopic } from "./model-topic.ts";
 
 export interface Design {
   readonly feed: "topic" | "http";
@@ -12,6 +14,12 @@ export interface Design {
   readonly keepsLastBatch?: boolean;
   /** Whether it commits an input before its outputs are written, as with an outbox or a retry topic. */
   readonly commitsEarly: boolean;
+  /** Set if it never commits, because it saves its position with its output. */
+  readonly keepsOwnOffsets?: boolean;
+  /** Set if it has a sink for the option `orExpect`. */
+  readonly hasDeadLetters?: boolean;
+  /** Default: 1. */
+  readonly instanceCount?: 1 | 2;
   readonly startSeconds: number;
 }
 
@@ -39,90 +47,192 @@ export type Reaction =
   /** A part of it writes nothing for that time, or until it is restarted. */
   | ({ readonly kind: "pause"; readonly seconds: number } & Part)
   /** It exits by itself after each start, for that time. */
-  | { readonly kind: "exit"; readonly seconds: number };
+  | { readonly kind: "exit"; readonly seconds: number }
+  /** New input becomes dead letters for that time, or until it is restarted. Without a sink for those, it pauses. */
+  | { readonly kind: "divert"; readonly seconds: number }
+  /** An instance lives on outside of its group for that time, or until it is restarted. */
+  | { readonly kind: "leave"; readonly seconds: number; readonly isSilent: boolean }
+  /** It gets an invalid input amid ordinary ones. */
+  | { readonly kind: "invalid"; readonly handling: Handling };
+
+/** What the application does at an invalid input. */
+export type Handling =
+  /** It goes on, with a dead letter if it has a sink for those. */
+  | "skip"
+  /** It stops on that partition, or keeps exiting, until its group is moved past the input. */
+  | "stop"
+  | "exit"
+  /** It drops the rest of that batch, or all later input of the partition until it is restarted. */
+  | "drop-batch"
+  | "drop-all";
+
+/** What has become of the ordinary inputs, from the model's own state. No code of the checks has a part in it. */
+export interface Truth {
+  accepted: number;
+  arrived: number;
+  deadLettered: number;
+  /** The inputs that are absent, and that the group would get again. */
+  uncommitted: number;
+  /** Of the other absent inputs, those that the application has dropped, and those that it still holds. */
+  dropped: number;
+  held: number;
+}
+
+interface Input {
+  readonly id: string;
+  /** Its partition in a topic. The connections of an HTTP feed all lead to queue 0. */
+  readonly queue: number;
+  readonly offset: number;
+  readonly isInvalid: boolean;
+}
 
 interface Output {
   readonly input: number;
   readonly dueMs: number;
 }
 
+interface Sink {
+  readonly name: string;
+  readonly written: number[];
+  queue: Output[];
+}
+
+const DEAD_LETTERS = "file:dead";
 const REPEAT_COUNT = 5;
 const EXIT_INTERVAL_MS = 10_000;
+/** The ordinary inputs on either side of an invalid one. */
+const NEIGHBOUR_COUNT = 2;
+const FIRST_ID = 5e13;
 
 export class ModelApplication {
   readonly run: ScriptedRun;
+  /** It stays empty if the feed is no topic. */
+  readonly topic: ModelTopic;
   readonly lostIds: string[] = [];
+  /** Whether it has got into a state that only a restart would end. */
+  hasNeededRestart = false;
   isFed = false;
   /** Whether a fault keeps it from writing. */
   isCutOff = false;
   readonly #design: Design;
-  readonly #sinks: { readonly name: string; readonly written: number[]; queue: Output[] }[];
-  #inputCount = 0;
+  readonly #group: ModelGroup;
+  readonly #inputs: Input[] = [];
+  readonly #expected: readonly Sink[];
+  readonly #deadLetters: Sink | undefined;
   #pause: Part & { readonly endMs: number } = { partition: null, sink: null, endMs: 0 };
   #exitsUntilMs = 0;
+  #divertsUntilMs = 0;
+  /** The invalid input at which it has stopped. */
+  #block: { readonly input: number; readonly exits: boolean } | null = null;
+  readonly #droppingQueues = new Set<number>();
   #isRejecting = false;
   #sinkError: string | null = null;
   /** When the start in progress ends, or null if the process is up. */
   #upMs: number | null = null;
+  #nextPartition = 0;
 
   constructor(design: Design) {
+    const sinkOf = (name: string): Sink => ({ name, written: [], queue: [] });
     this.#design = design;
-    this.#sinks = Array.from({ length: design.sinkCount }, (_, index) => ({
-      name: `file:out-${index}`,
-      written: [],
-      queue: [],
-    }));
+    this.#expected = Array.from({ length: design.sinkCount }, (_, at) => sinkOf(`file:out-${at}`));
+    this.#deadLetters = design.hasDeadLetters === true ? sinkOf(DEAD_LETTERS) : undefined;
     this.run = new ScriptedRun({
       source: design.feed === "http" ? { name: "http://localhost/orders", topic: null } : {},
-      sinks: this.#sinks.map(({ name }) => ({ name, topic: null, isAlternative: false })),
+      sinks: this.#sinks.map(({ name }) => ({
+        name,
+        topic: null,
+        isAlternative: name === DEAD_LETTERS,
+      })),
     });
+    this.topic = new ModelTopic(this.run, design.partitionCount);
+    this.#group = new ModelGroup(this.run, design.instanceCount ?? 1);
+  }
+
+  get invalidCount(): number {
+    return this.#inputs.filter(({ isInvalid }) => isInvalid).length;
+  }
+
+  get truth(): Truth {
+    const truth = { accepted: 0, arrived: 0, deadLettered: 0, uncommitted: 0, dropped: 0, held: 0 };
+    for (const [input, { isInvalid }] of this.#inputs.entries()) {
+      if (isInvalid) continue;
+      truth.accepted += 1;
+      truth[this.#fateOf(input)] += 1;
+    }
+    return truth;
   }
 
   start(seconds = this.#design.startSeconds): void {
-    this.run.append({ kind: "process-start", process: "application" });
+    for (const process of this.#group.processes)
+      this.run.append({ kind: "process-start", process });
     this.#upMs = this.run.nowMs + seconds * 1_000;
   }
 
   /** A restart by the run. It ends a pause, and loses nothing. */
   restart(): void {
     this.#releaseStranded();
-    this.run.append({ kind: "process-exit", process: "application" });
+    this.#exit();
     this.#pause = { ...this.#pause, endMs: 0 };
+    this.#divertsUntilMs = 0;
+    this.#droppingQueues.clear();
     this.#isRejecting = false;
     this.start();
+  }
+
+  /** Moves its group past an input, as an operator would. Returns whether it has a group to move. */
+  skip(input: number): boolean {
+    const { queue, offset } = this.#inputs[input]!;
+    if (!this.#commits || this.topic.isCommitted(queue, offset)) return false;
+    this.topic.moveGroup(queue, offset + 1);
+    if (this.#block?.input === input) this.#block = null;
+    this.run.append({ kind: "group-moved", input, groups: [GROUP] });
+    this.restart();
+    return true;
   }
 
   react(reaction: Reaction): void {
     // An exit interrupts a start in progress, and the other reactions follow it.
     const beginMs = reaction.kind === "exit" ? this.run.nowMs : (this.#upMs ?? this.run.nowMs);
     const endMs = beginMs + ("seconds" in reaction ? reaction.seconds * 1_000 : 0);
-    const dueMs = reaction.kind === "strand" ? Infinity : endMs;
-    const id = this.#accept(["delay", "strand"].includes(reaction.kind) ? dueMs : 0);
-    this.#apply(reaction, id, endMs);
+    this.hasNeededRestart ||= endMs === Infinity || ["strand", "reject"].includes(reaction.kind);
+    if (reaction.kind === "invalid") this.#getInvalid(reaction.handling);
+    else if (reaction.kind === "lose") this.#process(this.#accept(), 0, reaction.sink);
+    else if (reaction.kind === "delay") this.#process(this.#accept(), endMs);
+    else if (reaction.kind === "strand") this.#process(this.#accept(), Infinity);
+    else {
+      this.#process(this.#accept());
+      this.#apply(reaction, endMs);
+    }
   }
 
-  #apply(reaction: Reaction, id: string, endMs: number): void {
+  #apply(reaction: Reaction, endMs: number): void {
     if (reaction.kind === "pause") this.#pause = { ...reaction, endMs };
     else if (reaction.kind === "exit") this.#exitUntil(endMs);
     else if (reaction.kind === "reject") this.#isRejecting = true;
     else if (reaction.kind === "hide") this.#sinkError = "The query failed.";
+    else if (reaction.kind === "leave") this.#group.dropOut(endMs, reaction.isSilent);
+    else if (reaction.kind === "divert") this.#divertUntil(endMs);
     else if (reaction.kind === "repeat")
-      for (const { written } of this.#sinks) written.push(...written.slice(-REPEAT_COUNT));
-    else if (reaction.kind === "lose") this.#loseLast(id, reaction.sink);
+      for (const { written } of this.#expected) written.push(...written.slice(-REPEAT_COUNT));
+  }
+
+  /** Whether a start is in progress that will end. */
+  get isStarting(): boolean {
+    return Number.isFinite(this.#upMs);
+  }
+
+  get #isUp(): boolean {
+    return this.#upMs === null;
   }
 
   /** Does the work of one second. */
   tick(): void {
-    const [{ run }, { feed, batchSize }] = [this, this.#design];
-    if (run.nowMs < this.#exitsUntilMs && run.nowMs % EXIT_INTERVAL_MS === 0)
-      this.#exitUntil(this.#exitsUntilMs);
-    if (this.#upMs !== null && run.nowMs >= this.#upMs) {
-      this.#upMs = null;
-      run.send(feed === "topic" ? "Fetch" : "Produce");
-    }
-    if (this.isFed && this.#acceptsInput) this.#accept(0);
-    this.#write(batchSize);
-    if (feed === "topic") this.#commit();
+    this.#tickProcesses();
+    if (this.isFed && this.#acceptsInput) this.#process(this.#accept());
+    if (this.#isUp) this.topic.fetchAll();
+    this.#write(this.#design.batchSize);
+    if (this.#commits && this.#isUp) this.#commit();
+    if (this.#commits) this.topic.measureLag();
   }
 
   /** Writes the last batch, exits, and has its sinks read for the last time. */
@@ -137,8 +247,39 @@ export class ModelApplication {
     }
   }
 
+  get #sinks(): Sink[] {
+    return this.#expected.concat(this.#deadLetters ?? []);
+  }
+
+  get #commits(): boolean {
+    return this.#design.feed === "topic" && this.#design.keepsOwnOffsets !== true;
+  }
+
   get #acceptsInput(): boolean {
-    return this.#design.feed === "topic" || (this.#upMs === null && !this.#isRejecting);
+    return this.#design.feed === "topic" || (this.#isUp && !this.#isRejecting);
+  }
+
+  #fateOf(input: number): Exclude<keyof Truth, "accepted"> {
+    const { id, queue, offset } = this.#inputs[input]!;
+    if (this.#expected.every(({ written }) => written.includes(input))) return "arrived";
+    if (this.#deadLetters?.written.includes(input) === true) return "deadLettered";
+    if (this.#commits && !this.topic.isCommitted(queue, offset)) return "uncommitted";
+    return this.lostIds.includes(id) ? "dropped" : "held";
+  }
+
+  #tickProcesses(): void {
+    const { run } = this;
+    if (run.nowMs % EXIT_INTERVAL_MS === 0) {
+      if (run.nowMs < this.#exitsUntilMs) this.#exitUntil(this.#exitsUntilMs);
+      else if (this.#block?.exits === true) this.#exitUntil(run.nowMs);
+    }
+    if (this.#upMs === null) this.#group.tick();
+    else if (run.nowMs >= this.#upMs) {
+      this.#upMs = null;
+      this.#group.join();
+      for (const process of this.#group.processes)
+        run.send(this.#design.feed === "topic" ? "Fetch" : "Produce", { process });
+    }
   }
 
   #releaseStranded(): void {
@@ -146,31 +287,60 @@ export class ModelApplication {
       sink.queue = sink.queue.map((each) => (each.dueMs < Infinity ? each : { ...each, dueMs: 0 }));
   }
 
-  #loseLast(id: string, choice: Part["sink"]): void {
-    this.lostIds.push(id);
-    for (const [sink, { queue }] of this.#sinks.entries())
-      if (selects(choice, sink, this.#sinks.length)) queue.pop();
+  #divertUntil(endMs: number): void {
+    if (this.#deadLetters === undefined) this.#pause = { partition: null, sink: null, endMs };
+    else this.#divertsUntilMs = endMs;
+  }
+
+  #exit(ownCode?: number): void {
+    for (const process of this.#group.processes)
+      this.run.append({ kind: "process-exit", process, ownCode });
   }
 
   #exitUntil(endMs: number): void {
     this.#exitsUntilMs = endMs;
-    this.run.append({ kind: "process-exit", process: "application", ownCode: 1 });
+    this.#exit(1);
     this.start((endMs - this.run.nowMs) / 1_000);
   }
 
-  /** The inputs go to the partitions in rotation. Returns the id. */
-  #accept(dueMs: number): string {
-    const [input, { feed, partitionCount }] = [this.#inputCount++, this.#design];
-    const [id, partition] = [`order-${input}`, input % partitionCount];
-    const offset = feed === "topic" ? Math.floor(input / partitionCount) : undefined;
-    this.run.append({ kind: "input", id, partition, offset, latencyMs: 0 });
-    for (const { queue } of this.#sinks) queue.push({ input, dueMs });
-    return id;
+  #getInvalid(handling: Handling): void {
+    const partition = this.#nextPartition;
+    for (let count = 0; count < NEIGHBOUR_COUNT; count += 1) this.#process(this.#accept(partition));
+    const input = this.#accept(partition, true);
+    if (handling === "skip") this.#deadLetters?.queue.push({ input, dueMs: 0 });
+    else if (handling === "drop-all") this.#droppingQueues.add(this.#inputs[input]!.queue);
+    else if (handling !== "drop-batch") this.#block ??= { input, exits: handling === "exit" };
+    for (let count = 0; count < NEIGHBOUR_COUNT; count += 1)
+      this.#process(this.#accept(partition), 0, handling === "drop-batch" ? null : undefined);
   }
 
-  #write(minCount: number): void {
+  /** The inputs go to the partitions in rotation. Returns the number of the input. */
+  #accept(partition = this.#nextPartition, isInvalid = false): number {
+    const [id, isTopic] = [String(FIRST_ID + this.#inputs.length), this.#design.feed === "topic"];
+    const offset = isTopic ? this.topic.append(id, partition) : undefined;
+    const variant = isInvalid ? "truncated" : undefined;
+    this.#nextPartition = (partition + 1) % this.#design.partitionCount;
+    this.run.append({ kind: "input", id, partition, offset, variant, latencyMs: 0 });
+    const queue = isTopic ? partition : 0;
+    return this.#inputs.push({ id, queue, offset: offset ?? 0, isInvalid }) - 1;
+  }
+
+  /** Queues the outputs of an ordinary input, except those for the sinks that `lostIn` selects. */
+  #process(input: number, dueMs = 0, lostIn?: Part["sink"]): void {
+    const { id, queue } = this.#inputs[input]!;
+    const choice = this.#droppingQueues.has(queue) ? null : lostIn;
+    if (choice !== undefined) this.lostIds.push(id);
+    const isDiverted = choice === undefined && this.run.nowMs < this.#divertsUntilMs;
+    if (isDiverted) this.#deadLetters?.queue.push({ input, dueMs });
+    for (const [index, sink] of isDiverted ? [] : this.#expected.entries())
+      if (choice === undefined || !selects(choice, index, this.#expected.length))
+        sink.queue.push({ input, dueMs });
+  }
+
+  #write(batchSize: number): void {
     for (const [index, sink] of this.#sinks.entries()) {
       const ready = sink.queue.filter((output) => this.#isReady(output, index));
+      const minCount = sink === this.#deadLetters ? 1 : batchSize;
       const arrived = ready.length < minCount ? [] : ready.map(({ input }) => input);
       if (arrived.length > 0) sink.queue = sink.queue.filter((each) => !ready.includes(each));
       const arrivalCount = sink.written.push(...arrived);
@@ -182,25 +352,32 @@ export class ModelApplication {
 
   #isReady({ input, dueMs }: Output, sink: number): boolean {
     const [{ nowMs }, { feed, partitionCount, sinkCount }] = [this.run, this.#design];
+    const { queue } = this.#inputs[input]!;
     const isPaused =
       nowMs < this.#pause.endMs &&
       selects(this.#pause.sink, sink, sinkCount) &&
-      (feed === "http" || selects(this.#pause.partition, input, partitionCount));
-    return this.#upMs === null && !this.isCutOff && !isPaused && nowMs >= dueMs;
+      (feed === "http" || selects(this.#pause.partition, queue, partitionCount));
+    const isHeld = isPaused || this.#isBlocked(input) || !this.#group.hasOwner(queue);
+    return this.#isUp && !this.isCutOff && !isHeld && nowMs >= dueMs;
+  }
+
+  /** A crash loop holds up all partitions. */
+  #isBlocked(input: number): boolean {
+    const block = this.#block;
+    if (block === null || input < block.input) return false;
+    return block.exits || this.#inputs[input]!.queue === this.#inputs[block.input]!.queue;
   }
 
   #commit(): void {
-    const { partitionCount, commitsEarly } = this.#design;
-    const offsets = Array.from({ length: partitionCount }, (_, partition) => {
-      const unwritten = this.#sinks.flatMap(
-        ({ queue }) => queue.find(({ input }) => input % partitionCount === partition)?.input ?? [],
-      );
-      const next = Math.min(this.#inputCount, ...(commitsEarly ? [] : unwritten));
-      return { topic: "orders", partition, offset: Math.ceil((next - partition) / partitionCount) };
-    });
-    const committed = offsets.reduce((sum, { offset }) => sum + offset, 0);
-    const lag = { committed, pending: this.#inputCount - committed, offsets };
-    this.run.append({ kind: "group-lag", group: "billing", startMs: this.run.nowMs, ...lag });
+    const unwritten = this.#sinks.flatMap(({ queue }) => queue.map(({ input }) => input));
+    const open = unwritten
+      .filter((input) => !this.#design.commitsEarly || this.#isBlocked(input))
+      .concat(this.#block?.input ?? [])
+      .map((input) => this.#inputs[input]!);
+    for (let partition = 0; partition < this.#design.partitionCount; partition += 1) {
+      const offsets = open.flatMap(({ queue, offset }) => (queue === partition ? offset : []));
+      if (this.#group.hasOwner(partition)) this.topic.commit(partition, Math.min(...offsets));
+    }
   }
 }
 

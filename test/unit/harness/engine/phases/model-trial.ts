@@ -6,9 +6,9 @@ import { FaultPhase } from "../../../../../src/harness/engine/phases/faults.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/harness/engine/phases/phases.ts";
 import { Recovery } from "../../../../../src/harness/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/harness/engine/strategies/fixed-plan.ts";
+import { stepNameOf } from "../../../../../src/harness/faults/target-limits.ts";
 import type { Scenario } from "../../../../../src/harness/faults/types.ts";
 import type { RunPhase } from "../../../../../src/harness/report/reporter.ts";
-import { Script } from "../../checks/support/script.ts";
 import { FakeTarget } from "../../faults/fake-target.ts";
 import { type Design, ModelApplication, type Reaction } from "./model-application.ts";
 import { ScriptedState } from "./support.ts";
@@ -34,15 +34,19 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
     run.nowMs = state.nowMs;
     model.tick();
   };
+  const { signal } = new AbortController();
+  const unblock = () => dependencies.recovery.unblock(signal);
   const scenarios = new Map(
-    steps.map((step, index) => [`step-${index}`, scenarioOf(step, model, state)]),
+    steps.map((step, index) => [`step-${index}`, scenarioOf(step, model, state, unblock)]),
   );
   const config = { ...CONFIG, scenarios, bails, durationMs: 0 };
   const dependencies = dependenciesOf(model, state, config);
-  await new Phases(dependencies, config).run(new AbortController().signal);
+  await new Phases(dependencies, config).run(signal);
   dependencies.enter("stopping");
   model.stop();
-  const { verdict, findings, doubts } = await new Script().audit({ runEvents: run.events });
+  const { verdict, findings, doubts, totals } = await model.topic.ledger.audit({
+    runEvents: run.events,
+  });
   const errors = findings.filter(({ severity }) => severity === "error");
   return {
     verdict,
@@ -50,25 +54,41 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
     errorKinds: [...new Set(errors.map(({ kind }) => kind))].sort(),
     messages: errors.map(({ message }) => message),
     missingIds: errors.flatMap(({ kind, sampleIds = [] }) => (kind === "missing" ? sampleIds : [])),
+    totals,
+    truth: model.truth,
+    invalidCount: model.invalidCount,
     lostIds: model.lostIds,
+    hasNeededRestart: model.hasNeededRestart,
+    /** The steps that `--last-failed` would play. */
+    failedSteps: dependencies.faults
+      .stepsBehind(errors)
+      .map((step) => steps[[...scenarios.keys()].indexOf(stepNameOf(step))]!),
     stepCount: dependencies.faults.results.length,
     seconds: (state.nowMs - startMs) / 1_000,
   };
 }
 
-function scenarioOf(step: Step, model: ModelApplication, state: ScriptedState): Scenario {
+function scenarioOf(
+  step: Step,
+  model: ModelApplication,
+  state: ScriptedState,
+  unblock: () => Promise<unknown>,
+): Scenario {
   return {
     apis: ["Produce"],
     needs: [],
     stage: step.stage,
-    play(run) {
+    async play(run) {
       model.isCutOff = true;
       state.tick(step.outageSeconds);
       model.isCutOff = false;
       if (step.stage === "restarting") model.restart();
+      // A start would end these at once, or leave no process to react.
+      if (["leave", "invalid"].includes(step.reaction.kind))
+        await state.until(() => !model.isStarting);
       model.react(step.reaction);
       run.log("The fault has ended.");
-      return Promise.resolve();
+      if (step.reaction.kind === "invalid") await unblock();
     },
   };
 }
@@ -84,7 +104,8 @@ function dependenciesOf(model: ModelApplication, state: ScriptedState, config: t
   };
   const recovery = new Recovery(state, liveness, {
     restart: () => Promise.resolve().then(() => model.restart()),
-    skip: () => Promise.resolve(false),
+    skip: ({ input }) =>
+      Promise.resolve(liveness.deliveries.irregular.canSkip(input) && model.skip(input)),
     clusterProblems: () => Promise.resolve([]),
   });
   const plan = Array.from(config.scenarios.keys(), (scenario) => ({ scenario, pauseMs: 0 }));

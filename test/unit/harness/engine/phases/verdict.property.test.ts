@@ -1,11 +1,13 @@
 // The rules of the verdict, as properties of runs against a model application.
 import { expect, test } from "vitest";
+import { ignore } from "../../../../../src/base/ignore.ts";
 import { type Arbitrary, fc } from "../../../../support/fast-check.ts";
 import { IS_FULL } from "../../../../support/volume.ts";
-import type { Design, Reaction } from "./model-application.ts";
+import type { Design, Handling, Reaction } from "./model-application.ts";
 import { playModel, type Step } from "./model-trial.ts";
 
-const RUNS = { numRuns: IS_FULL ? 200 : 25 };
+/** Each commit plays the same cases, whatever HOLDFAST_SEED is. */
+const RUNS = IS_FULL ? { numRuns: 200 } : { numRuns: 25, seed: 1 };
 const MAX_BATCH_SIZE = 4;
 /** The recovery timeout, less the time in which a batch fills. */
 const MAX_DELAY_SECONDS = 90 - MAX_BATCH_SIZE;
@@ -18,27 +20,53 @@ const designs: Arbitrary<Design> = fc.record({
   partitionCount: between(1, 3),
   sinkCount: between(1, 2),
   batchSize: fc.constantFrom(1, MAX_BATCH_SIZE),
+  keepsLastBatch: fc.boolean(),
   commitsEarly: fc.boolean(),
+  keepsOwnOffsets: fc.constantFrom(false, false, true),
+  hasDeadLetters: fc.boolean(),
+  instanceCount: fc.constantFrom(1, 2),
   startSeconds: between(0, 59),
 });
 const pauses = (seconds: Arbitrary<number>): Arbitrary<Reaction> =>
   fc.record({ kind: fc.constant("pause"), seconds, partition: oneOrAll, sink: oneOrAll });
+const leaves = (seconds: Arbitrary<number>): Arbitrary<Reaction> =>
+  fc.record({ kind: fc.constant("leave"), seconds, isSilent: fc.boolean() });
+const invalid = (...handlings: Handling[]): Arbitrary<Reaction> =>
+  fc.record({ kind: fc.constant("invalid"), handling: fc.constantFrom(...handlings) });
 const shortTimes = fc.oneof(between(1, MAX_DELAY_SECONDS), fc.constant(MAX_DELAY_SECONDS));
 const harmless = fc.oneof(
   fc.record({ kind: fc.constantFrom("none", "repeat") }),
-  fc.record({ kind: fc.constantFrom("delay", "exit"), seconds: shortTimes }),
+  fc.record({ kind: fc.constantFrom("delay", "exit", "divert"), seconds: shortTimes }),
   pauses(shortTimes),
+  leaves(shortTimes),
+  invalid("skip"),
 );
 const losses = fc.record({ kind: fc.constant("lose"), sink: oneOrAll });
-const stalls = pauses(fc.constant(Infinity));
+const forEver = fc.constant(Infinity);
+const stalls = fc.oneof(
+  pauses(forEver),
+  leaves(forEver),
+  fc.record({ kind: fc.constant("divert"), seconds: forEver }),
+);
+const strands = fc.constant({ kind: "strand" } as const);
+const blocks = invalid("stop", "exit");
 const crashLoops = fc.constant({ kind: "exit", seconds: Infinity } as const);
+const harmful = fc.oneof(losses, stalls, strands, crashLoops, invalid("drop-batch", "drop-all"));
 
 function steps(reaction: Arbitrary<Reaction>): Arbitrary<Step> {
-  return fc.record({
-    stage: fc.constantFrom("ordinary", "restarting", "irreversible"),
-    outageSeconds: fc.constantFrom(0, 5, 35, 130),
-    reaction,
-  });
+  return fc
+    .record({
+      stage: fc.constantFrom("ordinary", "restarting", "irreversible"),
+      outageSeconds: fc.constantFrom(0, 5, 35, 130),
+      reaction,
+    })
+    .map((step) => ({ ...step, stage: stageOf(step) }));
+}
+
+/** A step's own restart is exempt from the rules, so the next one of that stage may deliver stranded input unnoticed. */
+function stageOf({ stage, reaction: { kind } }: Step): Step["stage"] {
+  if (kind === "invalid") return "irreversible";
+  return kind === "strand" && stage === "restarting" ? "ordinary" : stage;
 }
 
 /** Plans with these reactions in this order, and harmless ones around them. */
@@ -54,15 +82,43 @@ interface Given {
   readonly bails: boolean;
 }
 
-/** Checks each plan against some design, with or without the option `bail`. */
+type Result = Awaited<ReturnType<typeof playModel>>;
+
+/** Checks each plan against some design, with or without the option `bail`. Whatever the plan, the sum must be true. */
 function forAll(
   plans: Arbitrary<Step[]>,
-  check: (result: Awaited<ReturnType<typeof playModel>>, given: Given) => void,
+  check: (result: Result, given: Given) => void | Promise<void>,
 ): Promise<void> {
   const property = fc.asyncProperty(designs, plans, fc.boolean(), async (design, plan, bails) => {
-    check(await playModel(design, plan, bails), { design, plan, bails });
+    const result = await playModel(design, plan, bails);
+    expectTrueSum(result);
+    await check(result, { design, plan, bails });
   });
   return fc.assert(property, RUNS);
+}
+
+/** Compares the line that adds up with what the model has done. */
+function expectTrueSum({ totals, truth, verdict, errorKinds, ...model }: Result): void {
+  const { accepted, arrived = 0, alternatives = [], apart } = totals;
+  const { pending, unchecked, missing, stalled, undecided, ...excused } = totals.absent!;
+  const deadLettered = alternatives[0]?.count ?? 0;
+  expect([accepted, apart?.invalid]).toEqual([truth.accepted, model.invalidCount]);
+  expect(arrived + deadLettered + pending + unchecked + missing + stalled + undecided).toBe(
+    accepted,
+  );
+  expect(excused).toEqual({ beforeStart: 0, removed: 0, known: 0 });
+  // An input that has arrived only after a stall counts as stalled.
+  expect(arrived).toBeLessThanOrEqual(truth.arrived);
+  expect(deadLettered).toBeLessThanOrEqual(truth.deadLettered);
+  expect(arrived + deadLettered + stalled).toBeGreaterThanOrEqual(
+    truth.arrived + truth.deadLettered,
+  );
+  expect(pending).toBeLessThanOrEqual(truth.uncommitted);
+  expect(missing + stalled + undecided).toBeGreaterThanOrEqual(truth.dropped);
+  if (missing > 0) expect(errorKinds).toContain("missing");
+  if (stalled > 0) expect(errorKinds).toContain("stalled");
+  if (verdict === "passed")
+    expect([missing, stalled, undecided, model.hasNeededRestart]).toEqual([0, 0, 0, false]);
 }
 
 test("required-arrives: a loss fails, and exactly the lost inputs are missing", () =>
@@ -96,9 +152,38 @@ test("harm-stays: a stall fails, although a restart cures it", () =>
   }));
 
 test("harm-stays: a stall hides no earlier or later loss", () =>
-  forAll(plansWith(losses, stalls, losses), (result, { bails }) => {
-    expect(result.missingIds).toEqual(expect.arrayContaining(result.lostIds));
+  forAll(plansWith(losses, stalls, losses), (result, { design, bails }) => {
+    // Without commits, nothing shows that a stall which lasts to the end does not hold the lost input too.
+    if (!bails || design.keepsOwnOffsets !== true)
+      expect(result.missingIds).toEqual(expect.arrayContaining(result.lostIds));
     if (!bails) expect(result.lostIds).toHaveLength(2);
+  }));
+
+test("required-arrives: input that is dropped after an invalid one prevents a pass", () =>
+  forAll(plansWith(invalid("drop-batch", "drop-all")), (result) =>
+    expect(result.verdict).not.toBe("passed"),
+  ));
+
+test("required-arrives: a stop at invalid input never fails, and passes if the rest is in the topic", () =>
+  forAll(plansWith(blocks), ({ verdict, truth, stepCount }, { plan }) => {
+    const isSettled = truth.held === 0 && stepCount === plan.length;
+    expect(verdict).toBe(isSettled ? "passed" : "inconclusive");
+  }));
+
+test("harm-stays: a block at invalid input hides no earlier harm", () =>
+  forAll(plansWith(fc.oneof(losses, stalls, strands), blocks), (result) =>
+    expect(result.verdict).toBe("failed"),
+  ));
+
+test("required-arrives: the sum is true for any plan, even an empty one", () =>
+  forAll(fc.array(steps(fc.oneof(harmless, harmful, blocks)), { maxLength: 4 }), ignore));
+
+test("harm-stays: a plan of one harmful step does not pass", () =>
+  forAll(fc.tuple(steps(harmful)), (result) => expect(result.verdict).not.toBe("passed")));
+
+test("harm-stays: the steps that --last-failed plays fail again", () =>
+  forAll(plansWith(fc.oneof(losses, stalls, strands)), async ({ failedSteps }, { design }) => {
+    expect((await playModel(design, failedSteps)).verdict).toBe("failed");
   }));
 
 test.for([false, true])(
