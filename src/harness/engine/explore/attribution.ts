@@ -126,11 +126,18 @@ export function resultOf(
       ...result,
       state: isWorthRetrying(result, point) ? "untried" : share.state,
     };
-  // The doubt may be about another point of the run, so this one gets a run to itself.
   const { doubt } = share;
-  return earlier?.doubt === undefined
+  return getsOwnRun(doubt, earlier)
     ? { ...result, doubt, state: "untried" }
     : { ...result, doubt, note: doubt.reason };
+}
+
+/**
+ * A doubt may be about another point of the run, so each gets a run to itself. But a service that has rejected all input
+ * was seen to be down, which no luckier run undoes (rule `harm-stays`).
+ */
+function getsOwnRun({ code }: Doubt, earlier: PointResult | undefined): boolean {
+  return earlier?.doubt === undefined && code !== "input-rejected";
 }
 
 function isWorthRetrying(

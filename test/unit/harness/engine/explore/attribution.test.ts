@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
-import { Attribution } from "../../../../../src/harness/engine/explore/attribution.ts";
+import { Attribution, resultOf } from "../../../../../src/harness/engine/explore/attribution.ts";
 import type { Attempt } from "../../../../../src/harness/engine/explore/attempts.ts";
 
 const SERVICE = true;
@@ -97,4 +97,13 @@ describe("a command", () => {
       Array(4).fill("inconclusive"),
     );
   });
+});
+
+test.for([
+  ["sink-unreadable", "untried"],
+  ["input-rejected", "inconclusive"],
+] as const)("the first doubt %s leaves a point %s", ([code, state]) => {
+  const attempt = { point: {}, requests: {} } as Attempt;
+  const doubt = { code, reason: "", remedy: "" };
+  expect(resultOf(attempt, { state: "inconclusive", doubt }, undefined).state).toBe(state);
 });
