@@ -71,6 +71,9 @@ const resultSchema = z.object({
   findings: z.array(z.object({ kind: z.string(), severity: z.string() })),
   doubts: z.array(z.object({ code: z.string().optional() })),
   coverage: z.object({ missed: z.array(z.string()), untested: z.array(z.string()) }).optional(),
+  dependencies: z
+    .object({ missed: z.array(z.object({ needsFault: z.boolean() })).optional() })
+    .optional(),
 });
 
 /** The options of a run that has been saved, which `run` accepts as they are. */
@@ -242,12 +245,16 @@ function resultIn(directory: string, plan: Plan): Pick<SavedRun, "errorKinds" | 
 }
 
 /** Whether a run had to play steps that its saved plan does not have. */
-function lacksSteps({ steps }: Plan, { coverage, doubts }: z.infer<typeof resultSchema>): boolean {
+function lacksSteps(
+  { steps }: Plan,
+  { coverage, dependencies, doubts }: z.infer<typeof resultSchema>,
+): boolean {
   const { missed = [], untested = [] } = coverage ?? {};
   const played = steps.map(stepNameOf);
   return (
     missed.some((name) => !played.includes(name)) ||
     (played.length === 0 && untested.length > 0) ||
+    dependencies?.missed?.some(({ needsFault }) => needsFault) === true ||
     doubts.some(({ code }) => code === "partial-plan" || code === "unsupported-faults")
   );
 }

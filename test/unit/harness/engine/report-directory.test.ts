@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { withMissed } from "../../../../src/harness/checks/dependency-use.ts";
 import { configOf } from "../../../../src/harness/engine/config.ts";
 import { ExplorationDirectory } from "../../../../src/harness/engine/explore/directory.ts";
 import { explore } from "../../../../src/harness/engine/explore/explore.ts";
@@ -89,10 +90,14 @@ test("the options of an audit do not replace those by which its run has failed",
 const COVERAGE = { hit: [], missed: [], untested: ["throttling"], skipped: [] };
 const STOPPED = { coverage: COVERAGE, doubts: [{ reason: "Stopped.", remedy: "Run it again." }] };
 const MISSED = { ...STOPPED, coverage: { ...COVERAGE, missed: ["leader-move"] } };
+const SPARED = withMissed({ broken: [], spared: ["db"], unused: [], undescribed: [] }, [
+  { name: "db", origin: "compose", needsFault: true },
+]);
 
 test.for<[string, boolean, Partial<AuditReport>, string[]]>([
   ["ended before its first step", false, STOPPED, []],
   ["ended before its last step", false, MISSED, ["lost-ack"]],
+  ["had no step for a dependency", false, { ...STOPPED, dependencies: SPARED }, ["lost-ack"]],
   ["replayed such a run", false, { doubts: [describeDoubt({ code: "partial-plan" })] }, []],
   ["played a step that missed", true, MISSED, ["leader-move"]],
   ["failed before its last step", true, { ...MISSED, findings: [LOST] }, ["lost-ack"]],
