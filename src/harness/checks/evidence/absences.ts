@@ -62,7 +62,7 @@ class Positions {
     const start = getOrCreate(this.#starts, log, () =>
       Math.max(
         this.#evidence.consumers.firstOffsetOf(log),
-        ...this.#progressOn(log).map((progress) => firstPositionOf(progress)),
+        ...this.#progressOn(log).map((progress) => startOf(progress)),
       ),
     );
     return offset < start;
@@ -79,4 +79,16 @@ class Positions {
       return new Set(logs.flatMap((log) => this.#progressOn(log).map(({ group }) => group)));
     });
   }
+}
+
+/**
+ * Returns the highest offset at which a group can have begun by its own request. If it shares a client id, the fetches may
+ * be another group's, and its first commit comes after the records that it has read, so only an end offset shows that.
+ */
+function startOf(progress: GroupProgress): number {
+  const position = firstPositionOf(progress);
+  if (!progress.hasSharedReaders) return position;
+  return progress.readers
+    .flatMap(({ latestLookups }) => [...latestLookups.keys()])
+    .reduce((start, offset) => (offset <= position ? Math.max(start, offset) : start), 0);
 }

@@ -61,6 +61,23 @@ describe("a probe that never arrives", () => {
     expect(await sumFrom(0)).toBe("failed: 3 accepted = 2 arrived + 1 missing");
   });
 
+  test.for([
+    [false, "failed: 3 accepted = 2 arrived + 1 missing"],
+    [true, "passed: 3 accepted = 2 arrived + 1 before the consumer's start"],
+  ] as const)(
+    "of two groups with one client id, of which one has looked up the end: %s",
+    async ([hasLookedUp, sum]) => {
+      const script = new Script();
+      script.send(["101"], FED);
+      for (const group of ["billing", "metrics"]) script.join({ group });
+      if (hasLookedUp) script.lookUpLatest();
+      script.send(["102"], FED);
+      script.fetch(0, 1);
+      for (const group of ["billing", "metrics"]) script.commit(2, { group });
+      expect(sumIn(await probed().audit({}, script))).toBe(sum);
+    },
+  );
+
   test("may be in a partition from whose end the consumer has fetched nothing", async () => {
     const script = new Script();
     script.send(["101"], FED);
