@@ -191,12 +191,9 @@ export class Deliveries implements InputFacts {
     return this.#probes?.has(input, this.partitionOf(input)) === true;
   }
 
-  /** Whether the input was fed after the last wait had begun, and no later input of its partition has arrived. */
-  mayBeInOpenWindow(input: number): boolean {
-    return (
-      input >= this.firstAfterLastWait &&
-      input > (this.#newestByPartition.get(this.partitionOf(input)) ?? -1)
-    );
+  /** Whether a later input of the same partition has arrived. */
+  isOvertaken(input: number): boolean {
+    return input < (this.#newestByPartition.get(this.partitionOf(input)) ?? -1);
   }
 
   /** Whether the input is required in every expected sink or, without one, by the option `check`. */

@@ -29,9 +29,9 @@ export interface InputFacts {
   readonly variants: ReadonlyMap<number, InputVariant>;
   readonly unaccepted: ReadonlyMap<number, unknown>;
   readonly removed: ReadonlySet<number>;
+  readonly firstAfterLastWait: number;
   readonly irregular: { isHeldUp(input: number): boolean };
   isProbe(input: number): boolean;
-  mayBeInOpenWindow(input: number): boolean;
 }
 
 /** Returns the status of an input in a sink. The first row that applies decides. */
@@ -56,7 +56,7 @@ export function statusOf(
   if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isOnItsWay && facts.isProbe(input)) return optional("probe");
   if (isHeldUp) return optional("given-up");
-  if (isOnItsWay && facts.mayBeInOpenWindow(input)) return optional("after-last-wait");
+  if (isOnItsWay && input >= facts.firstAfterLastWait) return optional("after-last-wait");
   return ACCEPTED;
 }
 

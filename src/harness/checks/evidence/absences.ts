@@ -1,5 +1,4 @@
 // The waits leave out some accepted input, such as probes. That excuses none of it: the ledger must show why it is absent.
-import type { InputStatus } from "../status.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate } from "./collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
@@ -21,17 +20,20 @@ export function explainAbsences(
   inputs: readonly number[],
 ): Map<number, Absence> {
   const [positions, absences] = [new Positions(evidence), new Map<number, Absence>()];
-  const explain = ({ reason }: InputStatus, copies: readonly Copy[]): Absence | undefined => {
+  const { deliveries } = arrivals;
+  const explain = (input: number, copies: readonly Copy[]): Absence | undefined => {
+    const { reason } = arrivals.statusOf(input);
     if (reason === "removed") return "removed";
     if (reason === "probe") {
       if (copies.some((copy) => positions.isBeforeStart(copy))) return "beforeStart";
-      return arrivals.deliveries.feedsLines ? "unread" : undefined;
+      return deliveries.feedsLines ? "unread" : undefined;
     }
     if (copies.some((copy) => positions.isPending(copy))) return "pending";
-    return reason === "after-last-wait" ? "unchecked" : "held-up";
+    if (reason !== "after-last-wait") return "held-up";
+    return deliveries.isOvertaken(input) ? undefined : "unchecked";
   };
   for (const [input, { copies }] of journeysOf(evidence, arrivals, inputs)) {
-    const absence = explain(arrivals.statusOf(input), copies);
+    const absence = explain(input, copies);
     if (absence !== undefined) absences.set(input, absence);
   }
   return absences;

@@ -186,6 +186,21 @@ test.for([
   },
 );
 
+test.for([
+  [1, "passed: 4 accepted = 3 arrived + 1 pending"],
+  [3, "failed: 4 accepted = 3 arrived + 1 missing"],
+] as const)(
+  "a request after the last wait that a later one has overtaken, with the committed offset %s",
+  async ([committedOffset, sum]) => {
+    const run = started(undefined, HTTP);
+    run.wait("catch-up");
+    run.write(run.feed(0, 0).slice(1));
+    const script = consumed(["101", "102", "other"], committedOffset, { clientId: "gateway" });
+    script.send(["103"], { clientId: "gateway", partition: 1 });
+    expect(sumIn(await run.audit({}, script))).toBe(sum);
+  },
+);
+
 test("input that a step has deleted from its topic has a term of its own", async () => {
   const run = started();
   run.feed(0);
