@@ -53,8 +53,8 @@ export function statusOf(
     const isDue = !isHeldUp && !facts.isProbe(input) && isInAnySink(facts, input);
     return isDue ? DUAL_WRITE : optional("not-accepted");
   }
-  if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isOnItsWay && facts.isProbe(input)) return optional("probe");
+  if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isHeldUp) return optional("given-up");
   if (isOnItsWay && input >= facts.firstAfterLastWait) return optional("after-last-wait");
   return ACCEPTED;

@@ -26,6 +26,8 @@ export function explainAbsences(
     if (reason === "removed") return "removed";
     if (reason === "probe") {
       if (copies.some((copy) => positions.isBeforeStart(copy))) return "beforeStart";
+      // A deleted topic no longer shows where its consumer began.
+      if (copies.length === 0 && deliveries.removed.has(input)) return "removed";
       return deliveries.feedsLines ? "unread" : undefined;
     }
     if (copies.some((copy) => positions.isPending(copy))) return "pending";

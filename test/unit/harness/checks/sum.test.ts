@@ -78,6 +78,21 @@ describe("a probe that never arrives", () => {
     },
   );
 
+  test.for([
+    ["has fetched it", 0, "1 missing"],
+    ["began after it", 1, "1 before the consumer's start"],
+    ["has read a topic that no longer exists", null, "1 removed by a step"],
+  ] as const)("before a removal, with a consumer that %s", async ([, firstOffset, term]) => {
+    const [run, script] = [probed(), new Script()];
+    run.append({ kind: "inputs-removed" });
+    if (firstOffset !== null) {
+      script.send(["101", "102"], FED);
+      script.fetch(firstOffset, 1);
+      script.trim(2);
+    }
+    expect(sumIn(await run.audit({}, script))).toContain(`2 arrived + ${term}`);
+  });
+
   test("may be in a partition from whose end the consumer has fetched nothing", async () => {
     const script = new Script();
     script.send(["101"], FED);
