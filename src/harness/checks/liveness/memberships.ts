@@ -1,3 +1,4 @@
+import { must } from "../../../base/assert.ts";
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import { MEMBER_APIS } from "../traffic.ts";
@@ -8,10 +9,11 @@ interface Membership {
   readonly group: string;
   /** When the request arrived. */
   readonly seenMs: number;
-  /** When it ends without a further heartbeat: after the session timeout, or at a LeaveGroup request. */
+  /** When it ends without a further heartbeat: after the session timeout, or at once after LeaveGroup or an exit. */
   readonly endMs: number;
 }
 
+const MEMBERSHIP_APIS: ReadonlySet<string> = new Set([...MEMBER_APIS, "SyncGroup"]);
 /** The default `group.consumer.session.timeout.ms`. With the consumer protocol (KIP-848), a member announces none. */
 const DEFAULT_SESSION_MS = 45_000;
 
@@ -21,46 +23,74 @@ export class Memberships {
   readonly #startsMs = new Map<string, number>();
   /** The session timeout that each has announced. */
   readonly #sessionsMs = new Map<string, number>();
-  /** By instance, and then by group. */
+  /** By instance, and then by group. They outlast a restart, after which the instance is to join again. */
   readonly #all = new Map<string, Map<string, Membership>>();
+  /** When the latest successful JoinGroup request of each group arrived. */
+  readonly #joinsMs = new Map<string, number>();
+  /** The number of instances in each group. */
+  readonly #sizes = new Map<string, { readonly current: number; readonly max: number }>();
 
   /**
-   * The instances that have dropped out of a group in which another instance has gone on. One that is still in any other
-   * group may have handed its work over on purpose, as a Connect worker does with a task.
+   * The instances that have dropped out of a group in which another instance has gone on, and which is short of members.
+   * If it is not, a standby has taken their place. One that is still in any other group may have handed its work over on
+   * purpose, as a Connect worker does with a task.
    */
   get dropouts(): Membership[] {
-    const all = [...this.#all.values()].map((groups) => [...groups.values()]);
-    return all.flatMap((own) => {
-      const endMs = Math.max(...own.map((each) => each.endMs));
-      const hasGoneOn = ({ group }: Membership): boolean =>
-        all.flat().some((other) => other.group === group && isMemberAfter(other, endMs));
-      return own.find(hasGoneOn) ?? [];
+    return [...this.#startsMs.keys()].flatMap((process) => {
+      const own = [...(this.#all.get(process)?.values() ?? [])];
+      const endMs = Math.max(...own.map((each) => this.#endOf(each)));
+      const hasGoneOnWithout = ({ group }: Membership): boolean => {
+        const { current, max } = must(this.#sizes.get(group), "each membership is counted");
+        return current < max && this.#inGroup(group).some((other) => isMemberAfter(other, endMs));
+      };
+      return own.find(hasGoneOnWithout) ?? [];
     });
   }
 
   read(event: RunEvent): void {
     if (event.kind === "request") this.#readRequest(event);
     else if (event.kind === "process-start") this.#startsMs.set(event.process, event.timeMs);
-    else if (event.kind === "process-exit")
-      for (const map of [this.#startsMs, this.#all]) map.delete(event.process);
+    else if (event.kind === "process-exit") {
+      this.#startsMs.delete(event.process);
+      for (const each of this.#all.get(event.process)?.values() ?? [])
+        this.#note({ ...each, endMs: each.seenMs });
+    }
   }
 
   #readRequest({ process, request }: RequestEvent): void {
-    const { api, errors, timestampMs: seenMs, sender } = request;
+    const { api, errors, timestampMs: seenMs } = request;
     const isLeaving = api === "LeaveGroup";
-    if (!isLeaving && !(MEMBER_APIS.has(api) && errors?.length === 0)) return;
+    if (!isLeaving && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
     // The request of a process may be read from a broker's log only after its exit.
     if (seenMs < (this.#startsMs.get(process) ?? Infinity)) return;
-    if (api === "JoinGroup") this.#sessionsMs.set(process, sender.timeoutMs);
+    if (api === "JoinGroup") this.#readJoin(process, request);
     const endMs = seenMs + (isLeaving ? 0 : (this.#sessionsMs.get(process) ?? DEFAULT_SESSION_MS));
     for (const group of request.groups) this.#note({ process, group, seenMs, endMs });
+  }
+
+  #readJoin(process: string, { groups, timestampMs, sender }: RequestEvent["request"]): void {
+    this.#sessionsMs.set(process, sender.timeoutMs);
+    for (const group of groups)
+      this.#joinsMs.set(group, Math.max(timestampMs, this.#joinsMs.get(group) ?? 0));
   }
 
   /** The logs of the nodes are read one after another, so a request may be older than the last one. */
   #note(membership: Membership): void {
     const { process, group, seenMs } = membership;
     const groups = getOrCreate(this.#all, process, () => new Map<string, Membership>());
-    if (seenMs >= (groups.get(group)?.seenMs ?? 0)) groups.set(group, membership);
+    if (seenMs < (groups.get(group)?.seenMs ?? 0)) return;
+    groups.set(group, membership);
+    const current = this.#inGroup(group).filter((each) => this.#endOf(each) > seenMs).length;
+    this.#sizes.set(group, { current, max: Math.max(current, this.#sizes.get(group)?.max ?? 0) });
+  }
+
+  #inGroup(group: string): Membership[] {
+    return [...this.#all.values()].flatMap((groups) => groups.get(group) ?? []);
+  }
+
+  /** After the joins of a rebalance, each member sends SyncGroup. One that a fault has thrown out does not, whatever its session timeout. */
+  #endOf({ group, seenMs, endMs }: Membership): number {
+    return seenMs < (this.#joinsMs.get(group) ?? 0) ? seenMs : endMs;
   }
 }
 

@@ -598,10 +598,20 @@ describe("of two instances, one", () => {
     return run;
   }
   const leave = (run: ScriptedRun): void => run.send("LeaveGroup", second);
+  function missRebalance(run: ScriptedRun): void {
+    run.tick();
+    run.send("JoinGroup", first);
+  }
+  function restart(run: ScriptedRun): void {
+    run.append({ kind: "process-exit", process: second.process, ownCode: 1 });
+    run.append({ kind: "process-start", process: second.process });
+  }
 
   test.for([
     ["has left its group", leave],
     ["has let its session expire", (run: ScriptedRun) => run.tick(10)],
+    ["has missed a rebalance", missRebalance],
+    ["has not joined since its restart", restart],
   ] as const)("that %s and stays alive has stalled", async ([, act]) => {
     expect(await findingsOf(waitAfter(act))).toEqual([
       'out-of-group: Process "worker#2" stayed out of group "billing" for 91 s, with the cluster healthy.',
@@ -615,6 +625,29 @@ describe("of two instances, one", () => {
   ])("may leave its group if it %s", ([, onSecond]) => {
     const { liveness, waitedMs } = waitAfter(leave, onSecond);
     expect([liveness.lastStatus, waitedMs]).toEqual([RECOVERED, 1_000]);
+  });
+
+  test("that has joined a rebalance before the other is still a member", () => {
+    const { liveness, waitedMs } = waitAfter((run) => {
+      missRebalance(run);
+      run.send("SyncGroup", second);
+    });
+    expect([liveness.lastStatus, waitedMs]).toEqual([RECOVERED, 1_000]);
+  });
+
+  test("may stand by once the other has taken its place", () => {
+    const run = pipeline();
+    for (const member of [second, first]) {
+      run.append({ kind: "process-start", process: member.process });
+      run.send("JoinGroup", member);
+      run.tick();
+    }
+    leave(run);
+    const status = run.wait("recovery", () => {
+      run.send("Heartbeat", first);
+      work(run);
+    });
+    expect([status, run.waitedMs]).toEqual([RECOVERED, 1_000]);
   });
 });
 
