@@ -165,9 +165,12 @@ test("required-arrives: input that is dropped after an invalid one prevents a pa
   ));
 
 test("required-arrives: a stop at invalid input never fails, and passes if the rest is in the topic", () =>
-  forAll(plansWith(blocks), ({ verdict, truth, stepCount }, { plan }) => {
-    const isSettled = truth.held === 0 && stepCount === plan.length;
-    expect(verdict).toBe(isSettled ? "passed" : "inconclusive");
+  forAll(plansWith(blocks), ({ verdict, truth, stepCount }, { design, plan }) => {
+    const isComplete = stepCount === plan.length;
+    expect(verdict).not.toBe("failed");
+    if (isComplete && truth.held === 0) expect(verdict).toBe("passed");
+    // A pass may leave an open window unchecked, and no more.
+    if (!isComplete || truth.held >= design.batchSize) expect(verdict).toBe("inconclusive");
   }));
 
 test("harm-stays: a block at invalid input hides no earlier harm", () =>
