@@ -105,6 +105,12 @@ export function stageOfStep(step: PlanStep, scenarios: Scenarios): (typeof STAGE
   return RESTARTING_FAULTS.has(step.fault.kind) ? "restarting" : "ordinary";
 }
 
+/** Whether a step restarts the application, rebalances its group, or gives it a reason to exit. */
+export function mayRedeliver(step: PlanStep, scenarios: Scenarios): boolean {
+  const isFatal = "scenario" in step && scenarios.get(step.scenario)?.isFatal === true;
+  return isFatal || stageOfStep(step, scenarios) === "restarting";
+}
+
 /** Returns a number from -1 to 0, which is lower for a scenario that a service gets earlier, and 0 for all that come late. */
 export function priorityOf(name: string): number {
   const index = DEFAULT_ORDER.indexOf(name);

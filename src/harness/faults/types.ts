@@ -34,6 +34,8 @@ export interface Scenario {
    * ones come last, and only once, and each begins after a wait for all input so far. Default: `ordinary`.
    */
   readonly stage?: "restarting" | "ordinary" | "irreversible" | undefined;
+  /** Whether clients do not retry its error. A correct service may then exit and be restarted, so it too begins after that wait. */
+  readonly isFatal?: true | undefined;
   /** Whether it can be played at all against such an application. `--faults all` leaves it out if not. Default: true. */
   readonly appliesTo?: ((situation: Situation) => boolean) | undefined;
   /**

@@ -5,10 +5,10 @@ import { TIMES } from "../../checks/times.ts";
 import type { RunProgress } from "../../report/reporter.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
-import { stageOfStep } from "../../faults/selection.ts";
+import { mayRedeliver, stageOfStep } from "../../faults/selection.ts";
 import { stepNameOf } from "../../faults/target-limits.ts";
 import type { TargetSession } from "../../faults/target.ts";
-import type { Scenario, ScenarioResult } from "../../faults/types.ts";
+import type { ScenarioResult } from "../../faults/types.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import type { RunConfig } from "../config.ts";
 import { expectsFirstCommit, type Point, type Strategy } from "../strategies/strategy.ts";
@@ -196,11 +196,11 @@ export class FaultPhase {
     while (!signal.aborted) {
       const points = this.#takePoints();
       if (points.length === 0) break;
-      const stages = points
-        .flatMap(({ steps }) => steps)
-        .map((step) => stageOfStep(step, this.#config.scenarios));
-      if (this.#beginsStage(stages) && !(await this.#endStage(signal))) return false;
-      this.#hasCurableStep = stages.some((stage) => stage !== "restarting");
+      const steps = points.flatMap((point) => point.steps);
+      if (this.#mayHideHarm(steps) && !(await this.#endStage(signal))) return false;
+      this.#hasCurableStep = steps.some(
+        (step) => stageOfStep(step, this.#config.scenarios) !== "restarting",
+      );
       await this.#play(points);
       if (!(await this.#waitOrRestart("recovery", signal))) return false;
       if (!(await this.#lookForHarm(signal))) return false;
@@ -235,14 +235,16 @@ export class FaultPhase {
   }
 
   /**
-   * Whether the harm of all earlier steps must be known before steps of these stages. An irreversible one may block the
-   * application for good, and an input that waits for its retry then looks the same as a lost one. A restart would deliver
-   * the input that a step of a later stage has stranded, as in a plan or a later round.
+   * Whether the harm of all earlier steps must be known before these. An irreversible one may block the application for
+   * good, and an input that waits for its retry then looks the same as a lost one. A restart would deliver the input that
+   * an earlier step has stranded, as after a fatal error, or in a plan or a later round.
    */
-  #beginsStage(stages: readonly Scenario["stage"][]): boolean {
-    const mayHideHarm =
-      stages.includes("irreversible") || (stages.includes("restarting") && this.#hasCurableStep);
-    return mayHideHarm && this.#config.situation.isService && !this.isArmed;
+  #mayHideHarm(steps: readonly PlanStep[]): boolean {
+    const { scenarios, situation } = this.#config;
+    const mayHide = (step: PlanStep): boolean =>
+      stageOfStep(step, scenarios) === "irreversible" ||
+      (this.#hasCurableStep && mayRedeliver(step, scenarios));
+    return situation.isService && !this.isArmed && steps.some(mayHide);
   }
 
   /** Ends a stage: waits for all input so far. The feed goes on, because a batch may need more input to be written. */

@@ -177,7 +177,7 @@ export const FAULTS = {
     subject: "output",
     apis: WRITES,
     needs: ["requests", "application"],
-    // Clients do not retry that error, so it is correct to exit.
+    isFatal: true,
     appliesTo: isKillable,
     inject: rejectWrites,
   },

@@ -149,6 +149,7 @@ function combine(state: State, fault: Fault, choice: Choice = {}): Combination {
     apis: fault.subject === "metadata" ? WORK : fault.apis,
     needs: [...new Set([...state.needs, ...fault.needs])],
     stage: (state.redelivers ?? fault.redelivers) ? "restarting" : "ordinary",
+    isFatal: fault.isFatal,
     isOnInput: state.isOnInput,
     isDefault,
     isExplored: !needsRedelivery || isKillable,

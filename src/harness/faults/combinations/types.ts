@@ -38,6 +38,8 @@ export interface Fault {
   readonly needs: readonly Capability[];
   /** Whether it restarts a process or rebalances a group, either of which delivers stranded input again. */
   readonly redelivers?: true;
+  /** Whether clients do not retry its error, so that it is correct to exit. */
+  readonly isFatal?: true;
   readonly appliesTo?: (situation: Situation) => boolean;
   /** Resolves when the fault has ended, with whether it has met the application. */
   inject(run: StepRun, moment: Moment): Promise<boolean>;

@@ -30,6 +30,7 @@ export const RECORD_TOO_LARGE: Scenario = {
   estimatedMs: 3_000,
   apis: WRITES,
   needs: ["admin", "application"],
+  isFatal: true,
   isDefault: isKillable,
   isExplored: isKillable,
   appliesTo: isKillable,

@@ -16,6 +16,8 @@ import { ScriptedState } from "./support.ts";
 export interface Step {
   /** A `restarting` step restarts the application at its end. */
   readonly stage: NonNullable<Scenario["stage"]>;
+  /** Whether the application exits at the step's error, and is restarted. */
+  readonly isFatal?: true;
   /** How long the fault keeps the application from writing. */
   readonly outageSeconds: number;
   readonly reaction: Reaction;
@@ -78,11 +80,12 @@ function scenarioOf(
     apis: ["Produce"],
     needs: [],
     stage: step.stage,
+    isFatal: step.isFatal,
     async play(run) {
       model.isCutOff = true;
       state.tick(step.outageSeconds);
       model.isCutOff = false;
-      if (step.stage === "restarting") model.restart();
+      if (step.stage === "restarting" || step.isFatal) model.restart();
       // A start would end these at once, or leave no process to react.
       if (["leave", "invalid"].includes(step.reaction.kind))
         await state.until(() => !model.isStarting);

@@ -45,8 +45,11 @@ test("harm-stays: input that only the last stop delivers is a stall", async () =
   expect((await playModel(design, [step({ kind: "strand" })])).errorKinds).toEqual(["stalled"]);
 });
 
-test("harm-stays: a later step's restart does not cure stranded input", async () => {
-  const plan = [step({ kind: "strand" }), step({ kind: "none" }, "restarting")];
+test.for([
+  ["a later step's restart", step({ kind: "none" }, "restarting")],
+  ["an exit at a later step's fatal error", { ...step({ kind: "none" }), isFatal: true }],
+] as const)("harm-stays: %s does not cure stranded input", async ([, later]) => {
+  const plan = [step({ kind: "strand" }), later];
   const { errorKinds } = await playModel({ ...DESIGN, commitsEarly: true }, plan);
   expect(errorKinds).toEqual(["stalled"]);
 });
