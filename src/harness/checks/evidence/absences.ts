@@ -1,4 +1,6 @@
 // The waits leave out some accepted input, such as probes. That excuses none of it: the ledger must show why it is absent.
+import type { SinkOutputs } from "../outputs.ts";
+import type { OffsetRange } from "../types.ts";
 import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate } from "./collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
@@ -13,26 +15,44 @@ import type { LogIndex } from "./log-index.ts";
  */
 export type Absence = "pending" | "unchecked" | "beforeStart" | "removed" | "held-up" | "unread";
 
+const NO_OFFSETS: OffsetRange = { first: Infinity, last: -1 };
+
+type Outputs = Pick<Arrivals, "deliveries" | "statusOf" | "sinksLacking" | "beginPass">;
+
 /** Explains the absence of accepted inputs that no wait has required. An input that the result lacks is missing. */
 export function explainAbsences(
   evidence: Evidence,
-  arrivals: Pick<Arrivals, "deliveries" | "statusOf" | "beginPass">,
+  arrivals: Outputs,
   inputs: readonly number[],
 ): Map<number, Absence> {
   const [positions, absences] = [new Positions(evidence), new Map<number, Absence>()];
-  const { deliveries } = arrivals;
+  const [{ deliveries }, arrived] = [arrivals, new ArrivedOffsets(evidence, arrivals)];
+  const explainProbe = (input: number, copies: readonly Copy[]): Absence | undefined => {
+    // A sink does not depend on a consumer that began after a record which has arrived there.
+    const isSkippedFor = (sink: SinkOutputs): boolean =>
+      copies.some(({ log, offset }) =>
+        positions.startsOf(log).some((at) => offset < at && at <= arrived.in(sink, log).first),
+      );
+    if (arrivals.sinksLacking(input).every(isSkippedFor)) return "beforeStart";
+    // A deleted topic no longer shows where its consumer began.
+    if (copies.length === 0 && deliveries.removed.has(input)) return "removed";
+    return deliveries.feedsLines ? "unread" : undefined;
+  };
   const explain = (input: number, copies: readonly Copy[]): Absence | undefined => {
     const { reason } = arrivals.statusOf(input);
     if (reason === "removed") return "removed";
-    if (reason === "probe") {
-      if (copies.some((copy) => positions.isBeforeStart(copy))) return "beforeStart";
-      // A deleted topic no longer shows where its consumer began.
-      if (copies.length === 0 && deliveries.removed.has(input)) return "removed";
-      return deliveries.feedsLines ? "unread" : undefined;
+    if (reason === "probe") return explainProbe(input, copies);
+    const isOvertaken = ({ log, offset }: Copy): boolean =>
+      arrivals.sinksLacking(input).some((sink) => offset < arrived.in(sink, log).last);
+    const pending = copies.filter((copy) => positions.isPending(copy));
+    if (reason !== "after-last-wait") {
+      // One group may have dropped the record and gone on, while another is blocked.
+      const mayBeDropped = (copy: Copy): boolean => positions.isPassed(copy) && isOvertaken(copy);
+      return pending.every(mayBeDropped) ? "held-up" : "pending";
     }
-    if (copies.some((copy) => positions.isPending(copy))) return "pending";
-    if (reason !== "after-last-wait") return "held-up";
-    return deliveries.isOvertaken(input) ? undefined : "unchecked";
+    if (pending.length > 0) return "pending";
+    // The application may spread the inputs of one partition over several, each with its own open window.
+    return deliveries.isOvertaken(input) && copies.every(isOvertaken) ? undefined : "unchecked";
   };
   for (const [input, { copies }] of journeysOf(evidence, arrivals, inputs)) {
     const absence = explain(input, copies);
@@ -41,12 +61,45 @@ export function explainAbsences(
   return absences;
 }
 
+/** For each sink, the offsets in each partition between which the inputs that have arrived there are stored. */
+class ArrivedOffsets {
+  readonly #evidence: Evidence;
+  readonly #arrivals: Outputs;
+  readonly #ranges = new Map<SinkOutputs, Map<LogIndex, OffsetRange>>();
+
+  constructor(evidence: Evidence, arrivals: Outputs) {
+    this.#evidence = evidence;
+    this.#arrivals = arrivals;
+  }
+
+  /** The first call for a sink reads the ledger. */
+  in(sink: SinkOutputs, log: LogIndex): OffsetRange {
+    return getOrCreate(this.#ranges, sink, () => this.#read(sink)).get(log) ?? NO_OFFSETS;
+  }
+
+  #read(sink: SinkOutputs): Map<LogIndex, OffsetRange> {
+    const ranges = new Map<LogIndex, OffsetRange>();
+    const inputs = [...this.#arrivals.deliveries.ids.keys()].filter(
+      (input) => sink.seenCount(input) >= sink.requiredCount,
+    );
+    for (const [, { copies }] of journeysOf(this.#evidence, this.#arrivals, inputs)) {
+      for (const { log, offset } of copies) {
+        // Of several records of an input in one topic, a consumer need not have read each.
+        if (copies.filter((each) => each.log.topicId === log.topicId).length > 1) continue;
+        const { first, last } = ranges.get(log) ?? NO_OFFSETS;
+        ranges.set(log, { first: Math.min(first, offset), last: Math.max(last, offset) });
+      }
+    }
+    return ranges;
+  }
+}
+
 /** Where the consumers have begun and ended in each partition, according to the ledger. */
 class Positions {
   readonly #evidence: Evidence;
   readonly #progress = new Map<LogIndex, GroupProgress[]>();
   readonly #groups = new Map<string, Set<string>>();
-  readonly #starts = new Map<LogIndex, number>();
+  readonly #starts = new Map<LogIndex, number[]>();
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
@@ -61,15 +114,17 @@ class Positions {
     return log.slotAt(offset) === "committed" && passed.length < this.#groupsOf(log).size;
   }
 
-  /** Whether the record is below the first offset that a new consumer has asked for. */
-  isBeforeStart({ log, offset }: Copy): boolean {
-    const start = getOrCreate(this.#starts, log, () =>
-      Math.max(
-        this.#evidence.consumers.firstOffsetOf(log),
-        ...this.#progressOn(log).map((progress) => startOf(progress)),
-      ),
-    );
-    return offset < start;
+  /** Whether any group has committed past the record. */
+  isPassed({ log, offset }: Copy): boolean {
+    return this.#progressOn(log).some((each) => commitPast(each, offset) !== undefined);
+  }
+
+  /** Returns the offsets that a new consumer may have asked for first. */
+  startsOf(log: LogIndex): number[] {
+    return getOrCreate(this.#starts, log, () => [
+      this.#evidence.consumers.firstOffsetOf(log),
+      ...this.#progressOn(log).flatMap((progress) => startsOf(progress)),
+    ]);
   }
 
   #progressOn(log: LogIndex): GroupProgress[] {
@@ -86,13 +141,13 @@ class Positions {
 }
 
 /**
- * Returns the highest offset at which a group can have begun by its own request. If it shares a client id, the fetches may
+ * Returns the offsets at which a group can have begun by its own request. If it shares a client id, the fetches may
  * be another group's, and its first commit comes after the records that it has read, so only an end offset shows that.
  */
-function startOf(progress: GroupProgress): number {
+function startsOf(progress: GroupProgress): number[] {
   const position = firstPositionOf(progress);
-  if (!progress.hasSharedReaders) return position;
+  if (!progress.hasSharedReaders) return [position];
   return progress.readers
     .flatMap(({ latestLookups }) => [...latestLookups.keys()])
-    .reduce((start, offset) => (offset <= position ? Math.max(start, offset) : start), 0);
+    .filter((offset) => offset <= position);
 }

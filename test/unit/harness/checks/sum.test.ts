@@ -79,6 +79,28 @@ describe("a probe that never arrives", () => {
   );
 
   test.for([
+    [1, "passed: 3 accepted = 2 arrived + 1 before the consumer's start"],
+    [2, "failed: 3 accepted = 2 arrived + 1 missing"],
+  ] as const)(
+    "is explained only by a group that began early enough for the first arrival: at %s",
+    async ([start, sum]) => {
+      const script = consumed(["101", "102", "103"], 3);
+      const metrics = { group: "metrics", clientId: "metrics" };
+      script.join(metrics);
+      script.fetch(start, 2, metrics);
+      script.commit(3, metrics);
+      expect(sumIn(await probed().audit({}, script))).toBe(sum);
+    },
+  );
+
+  test("is explained although a later input has a record before the start too", async () => {
+    const script = new Script();
+    script.send(["101", "102", "102"], { clientId: "gateway" });
+    script.fetch(2, 2);
+    expect(sumIn(await probed(HTTP).audit({}, script))).toContain("1 before the consumer's start");
+  });
+
+  test.for([
     ["has fetched it", 0, "1 missing"],
     ["began after it", 1, "1 before the consumer's start"],
     ["has read a topic that no longer exists", null, "1 removed by a step"],
@@ -135,6 +157,15 @@ describe("input behind an invalid record at which the run has given up", () => {
     ["never commits", null, "inconclusive: 3 accepted = 2 arrived + 1 undecided"],
   ] as const)("with a group that %s", async ([, committedOffset, sum]) => {
     expect(sumIn(await givenUp(started()).audit({}, consumed(IDS, committedOffset)))).toBe(sum);
+  });
+
+  test.for([
+    [["101", "102", "103"], "passed: 3 accepted = 2 arrived + 1 pending"],
+    [["101", "102", "103", "104"], "inconclusive: 3 accepted = 2 arrived + 1 undecided"],
+  ] as const)("with one group blocked, and another past all of %j", async ([ids, sum]) => {
+    const script = consumed(ids, ids.length);
+    script.commit(1, { group: "metrics" });
+    expect(sumIn(await givenUp(started()).audit({}, script))).toBe(sum);
   });
 
   test("is pending in a later topic too", async () => {
@@ -202,16 +233,22 @@ test.for([
 );
 
 test.for([
-  [1, "passed: 4 accepted = 3 arrived + 1 pending"],
-  [3, "failed: 4 accepted = 3 arrived + 1 missing"],
+  [0, 1, "passed: 4 accepted = 3 arrived + 1 pending"],
+  [0, 3, "failed: 4 accepted = 3 arrived + 1 missing"],
+  [0, null, "failed: 4 accepted = 3 arrived + 1 missing"],
+  [1, 1, "passed: 4 accepted = 3 arrived + 1 pending"],
+  [1, 2, "passed: 4 accepted = 3 arrived + 1 unchecked"],
+  [1, null, "passed: 4 accepted = 3 arrived + 1 unchecked"],
 ] as const)(
-  "a request after the last wait that a later one has overtaken, with the committed offset %s",
-  async ([committedOffset, sum]) => {
+  "a request after the last wait that one in partition %s has overtaken, with the committed offset %s",
+  async ([partition, committedOffset, sum]) => {
     const run = started(undefined, HTTP);
     run.wait("catch-up");
     run.write(run.feed(0, 0).slice(1));
-    const script = consumed(["101", "102", "other"], committedOffset, { clientId: "gateway" });
-    script.send(["103"], { clientId: "gateway", partition: 1 });
+    const script = consumed(["101", "102"], null, { clientId: "gateway" });
+    script.send(["103"], { clientId: "gateway", partition });
+    script.fetch(0, 2, { partition });
+    if (committedOffset !== null) script.commit(committedOffset);
     expect(sumIn(await run.audit({}, script))).toBe(sum);
   },
 );
