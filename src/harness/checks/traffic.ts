@@ -251,7 +251,7 @@ function noteResponse(request: RequestLogEntry, { failures }: ProcessTraffic): v
 }
 
 /** Whether a member must get its partitions again. The consumer protocol (KIP-848) has no request for that, but an error. */
-function losesAssignment({ api, errors }: RequestLogEntry): boolean {
+export function losesAssignment({ api, errors }: RequestLogEntry): boolean {
   if (api !== "ConsumerGroupHeartbeat") return api === "JoinGroup";
   return (errors ?? []).some(
     (each) => each === "UNKNOWN_MEMBER_ID" || each === "FENCED_MEMBER_EPOCH",

@@ -170,6 +170,7 @@ export class ClientRequest {
     const { memberId, rebalanceTimeoutMs } = request;
     return {
       memberId: typeof memberId === "string" && memberId !== "" ? memberId : undefined,
+      isLeaving: isLeavingGroup(this.#call),
       port: Number(/:(\d+)-\d+$/.exec(context.connectionId)?.[1] ?? 0),
       acks: api === APIS.produce ? Number(request["acks"]) : null,
       isIdempotent: this.sequencedBatches().length > 0 || undefined,
@@ -273,4 +274,9 @@ function fetchConfigOf({ topics, maxBytes, isolationLevel }: FetchRequest): Part
   for (const { partitions } of topics)
     for (const { partitionMaxBytes } of partitions) bytes = Math.max(bytes, partitionMaxBytes);
   return { fetchBytes: Math.min(bytes, maxBytes), isReadCommitted: isolationLevel === 1 };
+}
+
+/** Returns true for the heartbeat with which a member leaves its group (KIP-848), and undefined for any other request. */
+function isLeavingGroup({ api, request }: Call): true | undefined {
+  return (api === APIS.consumerGroupHeartbeat && Number(request["memberEpoch"]) < 0) || undefined;
 }

@@ -51,6 +51,8 @@ export interface Sender {
   readonly isReadCommitted?: boolean | undefined;
   /** The member id in a request to a group coordinator, if it has one. */
   readonly memberId?: string | undefined;
+  /** Whether it is a ConsumerGroupHeartbeat with a negative member epoch, with which a member leaves (KIP-848). */
+  readonly isLeaving?: boolean | undefined;
 }
 
 /** The services that the program which hosts a broker supplies to enable request faults. */

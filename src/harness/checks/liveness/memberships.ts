@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import { getOrCreate } from "../evidence/collections.ts";
-import { MEMBER_APIS } from "../traffic.ts";
+import { losesAssignment, MEMBER_APIS } from "../traffic.ts";
 
 /** The last sign that an instance was a member of a group. */
 interface Membership {
@@ -9,7 +9,7 @@ interface Membership {
   readonly group: string;
   /** When the request arrived. */
   readonly seenMs: number;
-  /** When it ends without a further heartbeat: after the session timeout, or at once after LeaveGroup or an exit. */
+  /** When it ends without a further heartbeat: after the session timeout, or at once if it leaves, is fenced or exits. */
   readonly endMs: number;
 }
 
@@ -59,12 +59,12 @@ export class Memberships {
 
   #readRequest({ process, request }: RequestEvent): void {
     const { api, errors, timestampMs: seenMs } = request;
-    const isLeaving = api === "LeaveGroup";
-    if (!isLeaving && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
+    const isOut = endsMembership(request);
+    if (!isOut && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
     // The request of a process may be read from a broker's log only after its exit.
     if (seenMs < (this.#startsMs.get(process) ?? Infinity)) return;
     if (api === "JoinGroup") this.#readJoin(process, request);
-    const endMs = seenMs + (isLeaving ? 0 : (this.#sessionsMs.get(process) ?? DEFAULT_SESSION_MS));
+    const endMs = seenMs + (isOut ? 0 : (this.#sessionsMs.get(process) ?? DEFAULT_SESSION_MS));
     for (const group of request.groups) this.#note({ process, group, seenMs, endMs });
   }
 
@@ -92,6 +92,13 @@ export class Memberships {
   #endOf({ group, seenMs, endMs }: Membership): number {
     return seenMs < (this.#joinsMs.get(group) ?? 0) ? seenMs : endMs;
   }
+}
+
+/** The consumer protocol (KIP-848) has no rebalance that a member could miss, so only its own heartbeat shows that it is out. */
+function endsMembership(request: RequestEvent["request"]): boolean {
+  const { api, sender } = request;
+  if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";
+  return sender.isLeaving === true || losesAssignment(request);
 }
 
 function isMemberAfter({ seenMs, endMs }: Membership, timeMs: number): boolean {

@@ -3,7 +3,12 @@ import { verdictOf } from "../../../../src/harness/checks/verdict.ts";
 import { LIVENESS_WORDS } from "../../../../src/harness/report/liveness.ts";
 import type { FailoverGoal, RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { Script } from "./support/script.ts";
-import { requestFacts, type RunChanges, ScriptedRun } from "./support/scripted-run.ts";
+import {
+  requestFacts,
+  type RequestOptions,
+  type RunChanges,
+  ScriptedRun,
+} from "./support/scripted-run.ts";
 
 const RECOVERED = { state: "recovered" };
 const HELD = { stalls: [], doubts: [], hasRecoveryEnded: true };
@@ -598,6 +603,8 @@ describe("of two instances, one", () => {
     return run;
   }
   const leave = (run: ScriptedRun): void => run.send("LeaveGroup", second);
+  const heartbeatWith = (options: RequestOptions) => (run: ScriptedRun) =>
+    run.send("ConsumerGroupHeartbeat", { ...second, ...options });
   function missRebalance(run: ScriptedRun): void {
     run.tick();
     run.send("JoinGroup", first);
@@ -609,6 +616,8 @@ describe("of two instances, one", () => {
 
   test.for([
     ["has left its group", leave],
+    ["has left with a heartbeat (KIP-848)", heartbeatWith({ isLeaving: true })],
+    ["has been fenced (KIP-848)", heartbeatWith({ errors: ["FENCED_MEMBER_EPOCH"] })],
     ["has let its session expire", (run: ScriptedRun) => run.tick(10)],
     ["has missed a rebalance", missRebalance],
     ["has not joined since its restart", restart],

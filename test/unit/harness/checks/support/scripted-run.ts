@@ -18,6 +18,7 @@ export interface RequestOptions {
   readonly acks?: number;
   readonly timeoutMs?: number;
   readonly pollIntervalMs?: number;
+  readonly isLeaving?: true;
   /** The errors of the response, or null for none. Default: a success. */
   readonly errors?: readonly string[] | null;
   /** The action of the fault that it gets. */
@@ -36,6 +37,8 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     errors = [],
     clientId = "app",
     process = "application",
+    pollIntervalMs,
+    isLeaving,
   } = options;
   const acks = api === "Produce" ? (options.acks ?? -1) : null;
   const arrival = {
@@ -49,7 +52,7 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     topics: [{ topic, partitions: [partition] }],
     groups: group === undefined ? [] : [group],
     transactionalIds: options.transactionalIds ?? [],
-    sender: { port: 40_000, acks, timeoutMs, pollIntervalMs: options.pollIntervalMs },
+    sender: { port: 40_000, acks, timeoutMs, pollIntervalMs, isLeaving },
   };
   const requests = errors === null ? [arrival] : [arrival, { ...arrival, errors }];
   return requests.map((request) => ({ kind: "request", process, request }));
