@@ -231,8 +231,15 @@ export class Liveness {
     const doubt = findBlindSpot(this.#work, silence.endMs);
     this.#isBlind ||= doubt !== null;
     if (doubt !== null) return { state: "unknown", doubt };
-    const block = name === "failover" ? null : this.#blocks.explain(status, silence.endMs);
+    if (name === "failover" || this.#isPassingInputOn(status, silence)) return status;
+    const block = this.#blocks.explain(status, silence.endMs);
     return block === null ? status : { state: "blocked", block };
+  }
+
+  /** Whether all input has kept arriving during a stall, as in an alternative sink. The application has then stopped at none. */
+  #isPassingInputOn(status: WaitStatus, silence: Silence): boolean {
+    const isWithoutInput = status.state === "stalled" && status.stalls[0]?.inputs === undefined;
+    return isWithoutInput && this.#work.isFed && this.#pendingThroughout(silence).length === 0;
   }
 
   #endRecovery(goal: RecoveryGoal, { state }: WaitStatus): void {

@@ -567,6 +567,23 @@ describe("with an alternative sink, new input", () => {
     ]);
   });
 
+  test.for([
+    ["is a stall", false, { stalls: [{ pending: "expected-output" }] }],
+    ["is a block if other input waits", true, { state: "blocked" }],
+  ] as const)(
+    "that goes there after an invalid one, with a later stage, %s",
+    ([, isHeld, status]) => {
+      const run = pipeline({ sinks });
+      const offsets = [{ topic: "retries", partition: 0, offset: 1 }];
+      const lag = { group: "retrier", startMs: run.nowMs, pending: 0, committed: 1, offsets };
+      run.append({ kind: "group-lag", ...lag });
+      run.acceptAfter(0, [0], "truncated");
+      run.accept(0);
+      if (isHeld) run.pending.clear();
+      expect(run.wait("input", () => route(run, () => true))).toMatchObject(status);
+    },
+  );
+
   test("may go there until a circuit breaker closes", () => {
     const run = pipeline({ sinks });
     const status = run.wait("recovery", (second) => route(run, () => second < 60));

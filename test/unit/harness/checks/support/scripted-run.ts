@@ -9,6 +9,7 @@ import type {
   RunFact,
   WaitGoal,
 } from "../../../../../src/harness/timeline/run-events.ts";
+import type { IrregularVariant } from "../../../../../src/harness/timeline/variants.ts";
 
 export interface RequestOptions {
   readonly partition?: number;
@@ -121,10 +122,10 @@ export class ScriptedRun {
   }
 
   /** Like `accept`, for inputs that were sent `latencyMs` ago. */
-  acceptAfter(latencyMs: number, partitions: readonly number[]): void {
+  acceptAfter(latencyMs: number, partitions: readonly number[], variant?: IrregularVariant): void {
     for (const partition of partitions) {
       this.pending.set(this.#inputCount, partition);
-      this.append({ kind: "input", id: String(this.#inputCount++), partition, latencyMs });
+      this.append({ kind: "input", id: String(this.#inputCount++), partition, latencyMs, variant });
     }
   }
 
