@@ -1,4 +1,5 @@
 import type { Liveness } from "../../checks/liveness/liveness.ts";
+import type { PlanStep } from "../../faults/plan.ts";
 import type { RunEvent, StepOutcome } from "../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
@@ -11,6 +12,8 @@ export interface Attempt {
   startMs: number | null;
   /** One for each step that has ended. */
   readonly outcomes: StepOutcome[];
+  /** For each step that had nothing to test but has disturbed the application, a step that does as much. */
+  readonly substitutes: Map<PlanStep, PlanStep>;
   readonly requests: RequestSample;
   /** When the application worked again, and all input so far had reached the sink. Null if it never did. */
   recoveredMs: number | null;
@@ -48,6 +51,10 @@ export class Attempts implements Strategy {
     else if (this.#endsRecovery(event)) attempt.recoveredMs ??= event.timeMs;
   }
 
+  noteSubstitute(step: PlanStep, substitute: PlanStep): void {
+    this.#current?.substitutes.set(step, substitute);
+  }
+
   planned(): readonly Point[] {
     return [];
   }
@@ -59,6 +66,7 @@ export class Attempts implements Strategy {
       point,
       startMs: null,
       outcomes: [],
+      substitutes: new Map(),
       requests: new RequestSample(),
       recoveredMs: null,
     };

@@ -12,7 +12,7 @@ import type { PointResult } from "./state.ts";
 /** `unknown` means that the point is to be tried again, and that this attempt does not count. */
 export type Share =
   | { readonly state: "unknown" }
-  | { readonly state: "survived" | "accepted" | "not-reached"; readonly note?: string }
+  | { readonly state: "survived" | "accepted" | "not-reached"; readonly note?: string | undefined }
   | { readonly state: "inconclusive"; readonly doubt: Doubt }
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
@@ -49,20 +49,25 @@ export class Attribution {
     if (doubt !== undefined) return { state: "inconclusive", doubt };
     if (acceptedIn(this.#report).some((finding) => this.#suspectOf(finding) === attempt))
       return { state: "accepted" };
-    if (!hasHit(attempt)) return { state: "not-reached" };
+    if (!hasHit(attempt)) return { state: "not-reached", note: this.#skipReasonOf(attempt) };
     return { state: "survived" };
   }
 
   /** A command may have ended before the point's turn. Only as the first of a run has it had its chance. */
   #shareOfMiss(attempt: Attempt): Share {
-    const reason = stepResultsOf([attempt], this.#attempts, this.#report)
-      .find(({ isSkipped }) => isSkipped)
-      ?.steps.at(-1);
+    const reason = this.#skipReasonOf(attempt);
     if (reason !== undefined) return { state: "not-reached", note: reason };
     const hasHadChance = attempt.recoveredMs !== null || attempt === this.#attempts[0];
     return hasHadChance && !this.#report.run.isInterrupted
       ? { state: "not-reached" }
       : { state: "unknown" };
+  }
+
+  /** Returns why a step of the point had nothing to test, if so. */
+  #skipReasonOf(attempt: Attempt): string | undefined {
+    return stepResultsOf([attempt], this.#attempts, this.#report)
+      .find(({ isSkipped }) => isSkipped)
+      ?.steps.at(-1);
   }
 
   #isUnknown(attempt: Attempt): boolean {
@@ -88,7 +93,7 @@ export class Attribution {
       this.#attempts.at(-1)?.recoveredMs === null &&
       !findings.some(({ kind }) => kind === "missing");
     const doubted = hasEndedFaults ? this.#injected.slice(-DOUBTED_COUNT) : this.#injected;
-    return doubted.includes(attempt) ? doubts[0] : undefined;
+    return doubted.includes(attempt) ? (doubts.find(isLasting) ?? doubts[0]) : undefined;
   }
 
   /** Returns the point that has most likely caused a finding. Shrinking checks it. */
@@ -132,12 +137,17 @@ export function resultOf(
     : { ...result, doubt, note: doubt.reason };
 }
 
+/** A doubt may be about another point of the run, so each gets a run to itself. */
+function getsOwnRun(doubt: Doubt, earlier: PointResult | undefined): boolean {
+  return earlier?.doubt === undefined && !isLasting(doubt);
+}
+
 /**
- * A doubt may be about another point of the run, so each gets a run to itself. But a service that has rejected all input
- * was seen to be down, which no luckier run undoes (rule `harm-stays`).
+ * Whether the application was seen to do something that no luckier run undoes (rule `harm-stays`): it was down, or has
+ * accepted an id again, as after losing the first input with it.
  */
-function getsOwnRun({ code }: Doubt, earlier: PointResult | undefined): boolean {
-  return earlier?.doubt === undefined && code !== "input-rejected";
+function isLasting({ code }: Doubt): boolean {
+  return code === "input-rejected" || code === "reused-id";
 }
 
 function isWorthRetrying(
@@ -149,10 +159,13 @@ function isWorthRetrying(
 
 /** Returns the points that have had an effect on a run, so that playing them again repeats it. */
 export function playedOf(attempts: readonly Attempt[]): Point[] {
-  return attempts.filter(hasPartlyHit).map(({ point: { id, steps }, outcomes }) => ({
+  return attempts.filter(hasPartlyHit).map(({ point: { id, steps }, outcomes, substitutes }) => ({
     id,
     // A step that has missed would only make a replay inconclusive.
-    steps: withoutSteps(steps, (_, index) => outcomes[index] !== "hit"),
+    steps: withoutSteps(
+      steps.map((step) => substitutes.get(step) ?? step),
+      (step, index) => step === steps[index] && outcomes[index] !== "hit",
+    ),
   }));
 }
 
@@ -179,9 +192,9 @@ export function signatureOf(
   return [...new Set(parts)].sort().join("\n");
 }
 
-/** Whether at least one of its faults was injected. */
-function hasPartlyHit({ outcomes }: Attempt): boolean {
-  return outcomes.includes("hit");
+/** Whether at least one of its faults was injected, or a lesser one in its place. */
+function hasPartlyHit({ outcomes, substitutes }: Attempt): boolean {
+  return outcomes.includes("hit") || substitutes.size > 0;
 }
 
 /** Whether all of its faults were injected. */

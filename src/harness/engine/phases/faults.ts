@@ -213,6 +213,10 @@ export class FaultPhase {
     this.#armed = null;
     // The sessions of the points have queued up by now, so they take over the held writes.
     await Promise.all([playing, this.#releaseWrites()]);
+    for (const step of points.flatMap(({ steps }) => steps)) {
+      const substitute = this.#player.substitutes.get(step);
+      if (substitute !== undefined) this.#dependencies.strategy.noteSubstitute?.(step, substitute);
+    }
   }
 
   #begin(points: readonly Point[], onArmed: () => void): Promise<void> {

@@ -37,6 +37,8 @@ export interface Strategy extends EventReader {
   waitForMore?(until: Until, endMs: number): Promise<boolean>;
   /** The number of steps that have begun, and of those that are left. Default: as counted in `named`. */
   readonly progress?: { readonly begun: number; readonly left: number };
+  /** Called for a step of the latest points that had nothing to test, but has disturbed the application as `substitute` would. */
+  noteSubstitute?(step: PlanStep, substitute: PlanStep): void;
   /** Returns the plan that repeats the played steps with the same verdict. Default: those steps. */
   replayOf?(played: readonly PlanStep[], isExcused: (step: PlanStep) => boolean): PlanStep[];
 }

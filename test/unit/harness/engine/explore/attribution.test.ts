@@ -23,6 +23,7 @@ function statesOf(
   const attempts = played.map(({ hits = [true], hasRecovered = true }, index) => ({
     point: { steps: hits },
     outcomes: hits.map((hasHit) => (hasHit ? "hit" : "missed")),
+    substitutes: new Map(),
     startMs: 10 * (index + 1),
     recoveredMs: hasRecovered ? 10 * (index + 2) : null,
   })) as unknown as Attempt[];

@@ -92,6 +92,44 @@ test("a scenario that has nothing to test is not reached, and prevents no pass",
   ]);
 });
 
+describe("a scenario that has nothing to test, but disturbs the application,", () => {
+  const model: Model = { skips: (step) => step === "reassignment", playedAs: "disturbance" };
+  const options = { faults: ["leader-move", "reassignment"] };
+
+  test("prevents no pass", async () => {
+    expect((await exploreModel(model)).report.verdict).toBe("passed");
+  });
+
+  test("is blamed for its harm, with a plan that does as much", async () => {
+    const harm = (history: readonly string[]) => (at("disturbance")(history) ? {} : null);
+    const { report } = await exploreModel({ ...model, harm }, options);
+    expect([idsOf(report, "failed"), plansOf(report)]).toEqual([
+      ["Scenario: reassignment"],
+      [["disturbance"]],
+    ]);
+  });
+
+  test("keeps its doubt", async () => {
+    const { report } = await exploreModel(
+      { ...model, doubts: (history) => (history.includes("disturbance") ? ["not-started"] : []) },
+      options,
+    );
+    expect(idsOf(report, "inconclusive")).toEqual(["Scenario: reassignment"]);
+  });
+});
+
+test.for([
+  [["sink-unreadable"], "passed"],
+  [["reused-id"], "inconclusive"],
+  [["sink-unreadable", "input-rejected"], "inconclusive"],
+] as const)("the doubts %j of a single run leave an exploration %s", async ([codes, verdict]) => {
+  const { report } = await exploreModel(
+    { doubts: (_, count) => (count === 2 ? [...codes] : []) },
+    { faults: ["leader-move"] },
+  );
+  expect(report.verdict).toBe(verdict);
+});
+
 test("the option skip leaves a scenario out", async () => {
   const { report } = await exploreModel({}, { skip: ["reassignment"] });
   expect(report).toMatchObject({ verdict: "passed" });

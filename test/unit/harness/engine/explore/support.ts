@@ -1,5 +1,5 @@
 // A model of a pipeline and of its runs, on a scripted clock. It lets the search be tested without a cluster.
-import type { Finding } from "../../../../../src/harness/report/types.ts";
+import type { Doubt, Finding } from "../../../../../src/harness/report/types.ts";
 import type { RunReport } from "../../../../../src/harness/report/reporter.ts";
 import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
 import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
@@ -47,6 +47,10 @@ export interface Model {
   readonly misses?: (step: string) => boolean;
   /** Whether a scenario has nothing to test. */
   readonly skips?: (step: string) => boolean;
+  /** The scenario that does as much as those that `skips` selects. */
+  readonly playedAs?: string;
+  /** Returns the doubts of a run with these steps, given the number of all runs so far. */
+  readonly doubts?: (history: readonly string[], runCount: number) => Doubt["code"][];
   /** Whether the application starts, given the number of its copies that are running and of all runs so far. */
   readonly starts?: (runningCount: number, runCount: number) => boolean;
 }
@@ -138,12 +142,15 @@ class World {
     while (hasStarted && steps.length > 0) {
       parsePlan("point", { version: 1, steps });
       append({ kind: "step-begin", names: [] });
-      for (const name of steps.map(nameOf)) {
+      for (const step of steps) {
+        const [name, { playedAs }] = [nameOf(step), this.#model];
         const outcome = this.#outcomeOf(name);
+        const isSubstituted = outcome === "nothing-to-test" && playedAs !== undefined;
+        if (isSubstituted) strategy.noteSubstitute?.(step, { scenario: playedAs });
         append({ kind: "step-end", name, steps: [], outcome });
         results.push({ name, steps: [name], isSkipped: outcome === "nothing-to-test" });
         if (outcome === "missed") continue;
-        history.push(name);
+        history.push(isSubstituted ? playedAs : name);
         findings.push(...this.#harmOf(history));
         send(PROVOKED[name.split(" ").at(-1)!] ?? []);
       }
@@ -158,9 +165,12 @@ class World {
     append({ kind: "phase", phase: "stopping" });
     send(["LeaveGroup"]);
     this.#runningCount -= 1;
+    const codes = this.#model.doubts?.(history, this.runs.length) ?? [];
+    const doubts = codes.map((code) => ({ code, reason: "", remedy: "" }));
     return {
       report: {
         ...reportWith(findings, hasStarted, results),
+        ...(doubts.length > 0 && { ok: false, verdict: "inconclusive", doubts }),
         target,
         dependencies: this.#model.dependencies?.(history),
       },
