@@ -97,6 +97,8 @@ export interface Observed {
 
 /** A time in which the application need not make progress. One without an end was still in force when the run ended. */
 interface Obstacle {
+  /** The kind of fault, if it is one. */
+  readonly kind?: string;
   readonly startMs: number;
   readonly endMs: number | null;
 }
@@ -160,7 +162,9 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const awaited = firstOfEach(due);
   for (const { id } of absences.get("beforeStart") ?? []) awaited.delete(id);
   const idleMs = partitionIdleMsOf(awaited, arrived, endMs);
-  const obstacles = [...faults, ...blocks].toSorted((a, b) => a.startMs - b.startMs);
+  const obstacles = [...faults, ...blocks, ...startsOf(observed)].toSorted(
+    (a, b) => a.startMs - b.startMs,
+  );
   return {
     accepted: accepted.size,
     arrived: arrived.size,
@@ -176,6 +180,15 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
       (idleMs >= STALL_MS && !isBlockedAtEnd) ||
       pausesOf(accepted, arrived).some((each) => isStall(each, obstacles)),
   };
+}
+
+/** Returns the times in which the application was starting. A restart may take as long as the first start and the baseline. */
+function startsOf({ inputs, firstStepMs, faults }: Observed): Obstacle[] {
+  const firstMs = inputs.reduce((min, { timeMs }) => Math.min(min, timeMs), firstStepMs);
+  const restarts = faults
+    .filter(({ kind }) => kind === "application-crash" || kind === "application-restart")
+    .map(({ startMs, endMs }) => ({ startMs, endMs: endMs && endMs + firstStepMs - firstMs }));
+  return [{ startMs: firstMs, endMs: firstStepMs }, ...restarts];
 }
 
 /** Whether a group commits the record's topic, and would read the record after a restart. */

@@ -197,6 +197,14 @@ describe("a pause that has ended", () => {
     expect(isStalled(at(0, FIRST), at(99_000, FIRST), { faults })).toBe(false);
   });
 
+  test("was no stall if it is a start, or a restart that is as slow", () => {
+    const inputs = [...at(-80_000, FIRST), ...at(0, SECOND)];
+    const output = [...at(-1_000, FIRST), ...at(82_000, SECOND)];
+    const after = (kind: string) => ({ faults: [{ kind, startMs: 0, endMs: 1_000 }] });
+    expect(isStalled(inputs, output, after("application-crash"))).toBe(false);
+    expect(isStalled(inputs, output, after("kill"))).toBe(true);
+  });
+
   test("was no stall if the partition went on, or had only input that was lost", () => {
     const inputs = at(0, FIRST, SECOND);
     expect(isStalled(inputs, [...at(45_000, SECOND), ...at(90_000, FIRST)])).toBe(false);
