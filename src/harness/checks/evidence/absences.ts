@@ -1,12 +1,13 @@
 // The waits leave out some accepted input, such as probes. That excuses none of it: the ledger must show why it is absent.
+import type { Deliveries } from "../deliveries.ts";
 import type { SinkOutputs } from "../outputs.ts";
+import type { InputStatus } from "../status.ts";
 import type { OffsetRange } from "../types.ts";
-import type { Arrivals } from "./arrivals.ts";
 import { getOrCreate } from "./collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";
-import { journeysOf } from "./journeys.ts";
+import { type IdSearch, journeysOf } from "./journeys.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /**
@@ -17,7 +18,12 @@ export type Absence = "pending" | "unchecked" | "beforeStart" | "removed" | "hel
 
 const NO_OFFSETS: OffsetRange = { first: Infinity, last: -1 };
 
-type Outputs = Pick<Arrivals, "deliveries" | "statusOf" | "sinksLacking" | "beginPass">;
+/** The part of `Arrivals` that is known before the absences are. */
+interface Outputs extends IdSearch {
+  readonly deliveries: Deliveries;
+  statusOf(input: number): InputStatus;
+  sinksLacking(input: number): readonly SinkOutputs[];
+}
 
 /** Explains the absence of accepted inputs that no wait has required. An input that the result lacks is missing. */
 export function explainAbsences(

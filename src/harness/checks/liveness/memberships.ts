@@ -1,6 +1,5 @@
 import { must } from "../../../base/assert.ts";
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
-import { getOrCreate } from "../evidence/collections.ts";
 import { losesAssignment, MEMBER_APIS } from "../traffic.ts";
 
 /** The last sign that an instance was a member of a group. */
@@ -77,9 +76,9 @@ export class Memberships {
   /** The logs of the nodes are read one after another, so a request may be older than the last one. */
   #note(membership: Membership): void {
     const { process, group, seenMs } = membership;
-    const groups = getOrCreate(this.#all, process, () => new Map<string, Membership>());
+    const groups = this.#all.get(process) ?? new Map<string, Membership>();
     if (seenMs < (groups.get(group)?.seenMs ?? 0)) return;
-    groups.set(group, membership);
+    this.#all.set(process, groups.set(group, membership));
     const current = this.#inGroup(group).filter((each) => this.#endOf(each) > seenMs).length;
     this.#sizes.set(group, { current, max: Math.max(current, this.#sizes.get(group)?.max ?? 0) });
   }
