@@ -416,7 +416,7 @@ export interface DescriptionEvent {
   readonly hasCheck?: boolean | undefined;
 }
 
-/** Where the outputs of a sink have their id: one location, or one for each kind of output, by its name. */
+/** The location of the id in a sink's outputs, or a map with one location for each kind of output. */
 export type IdAt = string | Readonly<Record<string, string>>;
 
 /** A place where the outputs of the application arrive. */

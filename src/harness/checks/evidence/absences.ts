@@ -100,7 +100,7 @@ class ArrivedOffsets {
   }
 }
 
-/** Where the consumers have begun and ended in each partition, according to the ledger. */
+/** The consumers' start offsets and committed offsets in each partition, according to the ledger. */
 class Positions {
   readonly #evidence: Evidence;
   readonly #progress = new Map<LogIndex, GroupProgress[]>();

@@ -55,7 +55,7 @@ export type Reaction =
   /** It gets an invalid input amid ordinary ones. */
   | { readonly kind: "invalid"; readonly handling: Handling };
 
-/** What the application does at an invalid input. */
+/** The application's reaction to an invalid input. */
 export type Handling =
   /** It goes on, with a dead letter if it has a sink for those. */
   | "skip"
@@ -66,14 +66,14 @@ export type Handling =
   | "drop-batch"
   | "drop-all";
 
-/** What has become of the ordinary inputs, from the model's own state. No code of the checks has a part in it. */
+/** The outcome of the ordinary inputs, computed from the model's own state without any code of the checks. */
 export interface Truth {
   accepted: number;
   arrived: number;
   deadLettered: number;
   /** The inputs that are absent, and that the group would get again. */
   uncommitted: number;
-  /** Of the other absent inputs, those that the application has dropped, and those that it still holds. */
+  /** The other absent inputs, divided into those that the application has dropped and those that it still holds. */
   dropped: number;
   held: number;
 }

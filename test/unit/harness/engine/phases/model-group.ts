@@ -4,7 +4,7 @@ import { GROUP } from "./model-topic.ts";
 
 const [HEARTBEAT_MS, SESSION_MS] = [3_000, 10_000];
 
-/** Of two instances, the first has the even partitions, and may drop out of the group while its process lives. */
+/** With two instances, the first has the even partitions, and may drop out of the group while its process lives. */
 export class ModelGroup {
   readonly processes: readonly string[];
   readonly #run: ScriptedRun;
