@@ -12,3 +12,8 @@ topic: [orders:2, invoices:2]
 feed: topic:orders
 expect: topic:invoices
 guarantee: exactly-once
+accept:
+  - finding: stalled
+    cause: silent-after-error
+    step: write-rejection
+    reason: The embedded TaskManager exits at a rejected write, and its process lives on. A real cluster starts another TaskManager.
