@@ -63,7 +63,7 @@ export type {
   PointState,
 } from "./harness/report/exploration/types.ts";
 export type { Part, Reproduction, RunDetails, Shard } from "./harness/report/reporter.ts";
-export type { AcceptEntry, FindingSignature } from "./harness/timeline/accept-entry.ts";
+export type { KnownEntry, FindingSignature } from "./harness/timeline/known-entry.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { DependencyOptions } from "./harness/application/dependency-option.ts";
 export type { RequestStep } from "./harness/application/delivery/common/request-step.ts";

@@ -84,7 +84,7 @@ test(
 /** Puts a variant in `folder`, and returns a function that runs `holdfast` there. All runs share one table. */
 async function ledgerIn(folder: string, name: string) {
   const [variant] = variantsOf(`ledger/${name}`);
-  const description = { reset: null, guarantee: null, accept: null, topic: null };
+  const description = { reset: null, guarantee: null, known: null, topic: null };
   const env = await prepare({ ...variant, description }, folder, onTestFinished);
   const tables = "create table orders (id bigint); create table inbox (id bigint primary key)";
   await outputOf("psql", [env["DATABASE_URL"]!, "-c", tables]);

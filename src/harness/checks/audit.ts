@@ -70,7 +70,7 @@ export async function runChecks(
     ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
     findings,
     warnings: [
-      ...(run ? [...run.acceptance.warnings(findings), ...run.warnings] : []),
+      ...(run ? [...run.known.warnings(findings), ...run.warnings] : []),
       ...findWarnings(evidence, results),
     ],
     assumptions: findAssumptions(evidence),
@@ -96,7 +96,7 @@ export async function runChecks(
 
 function findingsOf(collected: Findings, options: AuditOptions, run: CheckedRun | undefined) {
   const findings = collected.finish((tally) => severityOf(tally, options, run));
-  return run?.acceptance.apply(findings) ?? findings;
+  return run?.known.apply(findings) ?? findings;
 }
 
 /** A failed setup explains why there was no input, no traffic and no fault. */

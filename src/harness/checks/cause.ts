@@ -198,7 +198,7 @@ export interface Fix {
   readonly framework?: Framework | undefined;
 }
 
-/** A framework that commits for the application, and has its own words for when it does, or its own known bugs. */
+/** A framework that commits for the application, and has its own words for when it does, or its own reported bugs. */
 export type Framework =
   | "spring"
   | "camel"

@@ -21,7 +21,7 @@ export type CodedDoubt =
       "nothing-checked": { topics: readonly string[] };
       /** The first offset that was acknowledged for two writes, and lies below the log start offset. */
       "loss-removed": { topic: string; partition: number; offset: number };
-      "ended-by-accepted": object;
+      "ended-by-known": object;
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */
       "failed-writes": { count: number; mayRetry: boolean };

@@ -6,8 +6,8 @@ import { failingKindsOf } from "./findings/doubts.ts";
 import type { Liveness } from "./liveness/liveness.ts";
 import { TIMES } from "./times.ts";
 import type { AuditOptions, FindingKind } from "./types.ts";
-import type { AcceptEntry } from "../timeline/accept-entry.ts";
-import { mayAccept } from "./acceptance.ts";
+import type { KnownEntry } from "../timeline/known-entry.ts";
+import { mayBeKnown } from "./known.ts";
 
 /** Harm that a run has seen while it goes on. Only the audit decides whether it is a finding. */
 export interface LikelyFinding {
@@ -41,7 +41,7 @@ interface Stragglers {
   inputs: readonly number[];
 }
 
-/** Tells from the sinks what will probably fail the run, and so leaves out the kinds that may be accepted. No verdict depends on it. */
+/** Tells from the sinks what will probably fail the run, and so leaves out the kinds that may be known. No verdict depends on it. */
 export class LikelyFindings implements EventReader {
   /** The first one that still stands. */
   current: LikelyFinding | null = null;
@@ -53,7 +53,7 @@ export class LikelyFindings implements EventReader {
   /** By sink, the number of outputs that are no duplicates. */
   readonly #firstOutputCounts = new Map<string, number>();
   #steps: readonly string[] = [];
-  #accept: readonly AcceptEntry[] = [];
+  #known: readonly KnownEntry[] = [];
   readonly #failedCalls = new Map<number, DependencyCallEvent>();
   /** Oldest first. Each has a pending input. */
   #stragglers: Stragglers[] = [];
@@ -75,7 +75,7 @@ export class LikelyFindings implements EventReader {
   }
 
   read(event: RunEvent): void {
-    if (event.kind === "run-begin") this.#accept = event.accept ?? [];
+    if (event.kind === "run-begin") this.#known = event.known ?? [];
     else if (event.kind === "step-begin") this.#steps = event.names;
     else if (event.kind === "wait-end") this.#addStragglers(event.timeMs);
     else if (event.kind === "sink-read") this.#readSink(event);
@@ -108,7 +108,7 @@ export class LikelyFindings implements EventReader {
 
   /** An input that its group has not committed yet will be delivered again. */
   #findMissing(nowMs: number): LikelyFinding | null {
-    if (mayAccept(this.#accept, "missing", "lost")) return null;
+    if (mayBeKnown(this.#known, "missing", "lost")) return null;
     const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
     for (const { steps, timeMs, inputs } of this.#stragglers) {
       if (nowMs < timeMs + graceMs) break;
@@ -146,7 +146,7 @@ export class LikelyFindings implements EventReader {
     ] as const;
     const found = counts.find(
       ([kind, count]) =>
-        count > 0 && this.#failingKinds.includes(kind) && !mayAccept(this.#accept, kind),
+        count > 0 && this.#failingKinds.includes(kind) && !mayBeKnown(this.#known, kind),
     );
     return found === undefined ? null : { kind: found[0], count: found[1], steps: this.#steps };
   }

@@ -11,7 +11,7 @@ import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.t
 import { Pace } from "./pace.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
-import { Acceptance } from "./acceptance.ts";
+import { KnownEntries } from "./known.ts";
 
 /** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
 const UNFINISHED = {
@@ -26,7 +26,7 @@ export interface CheckedRun {
   readonly liveness: LivenessResult;
   readonly deliveries: Deliveries;
   readonly coverage: Coverage;
-  readonly acceptance: Acceptance;
+  readonly known: KnownEntries;
   readonly dependencies: DependencyUse;
   /** Null if the run has no sink. */
   readonly arrivals: Arrivals | null;
@@ -43,12 +43,12 @@ export interface CheckedRun {
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [views, coverage, acceptance] = [new RunViews(), new Coverage(), new Acceptance()];
+  const [views, coverage, known] = [new RunViews(), new Coverage(), new KnownEntries()];
   const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
-    for (const reader of [views, coverage, acceptance, dependencies, pace]) reader.read(event);
+    for (const reader of [views, coverage, known, dependencies, pace]) reader.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
@@ -71,7 +71,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     wrongOutput: checked.wrongOutput,
     liveness,
     coverage,
-    acceptance,
+    known,
     dependencies,
     deliveries,
     arrivals,

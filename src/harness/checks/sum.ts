@@ -55,7 +55,7 @@ export function sumOf(
 
 /** The loss of an ordinary input is a warning only if a step has forced the unclean election that destroyed it. */
 function termOf({ kind, severity }: TalliedFinding): AbsenceTerm {
-  if (severity === "accepted") return "known";
+  if (severity === "known") return "known";
   if (severity === "warning") return "removed";
   return kind === "stalled" ? "stalled" : "missing";
 }

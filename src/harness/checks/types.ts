@@ -19,14 +19,14 @@ export const FINDING_KINDS = [
 ] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
-/** The option `check` says only that the output is wrong, so to accept that would accept every bug. */
-export const ACCEPTABLE_KINDS: readonly FindingKind[] = FINDING_KINDS.filter(
+/** The option `check` says only that the output is wrong, so an entry of `known` for that would hide every bug. */
+export const KNOWN_ENTRY_KINDS: readonly FindingKind[] = FINDING_KINDS.filter(
   (kind) => kind !== "wrong-output",
 );
 
-/** Only an `error` fails a run. `accepted` is an error that the option `accept` lists. */
+/** Only an `error` fails a run. `known` is an error that the option `known` lists. */
 export type Severity = (typeof SEVERITIES)[number];
-export const SEVERITIES = ["error", "accepted", "warning"] as const;
+export const SEVERITIES = ["error", "known", "warning"] as const;
 
 /**
  * What an application promises. Every record arrives `at-least-once`; `exactly-once` makes duplicates and

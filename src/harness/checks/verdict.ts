@@ -2,7 +2,7 @@ import type { Severity, Verdict } from "./types.ts";
 
 /** The results of all checks. A check that has held adds nothing. */
 export interface Results {
-  /** The guarantees that were violated are errors, unless they are accepted. The other findings are warnings. */
+  /** The guarantees that were violated are errors, unless they are known. The other findings are warnings. */
   readonly findings: readonly { readonly severity: Severity }[];
   /** The questions that the checks could not decide. A run that broke always has one. */
   readonly doubts: readonly unknown[];

@@ -1,6 +1,6 @@
 import type { UnsupportedRequestEvent } from "../timeline/run-events.ts";
 import type { Coded, Fix } from "./cause.ts";
-import type { AcceptEntry } from "../timeline/accept-entry.ts";
+import type { KnownEntry } from "../timeline/known-entry.ts";
 
 /** A producer or consumer whose configs or behaviour could lose or duplicate records, whether or not they did. */
 export interface Exposure {
@@ -28,8 +28,8 @@ export type CodedWarning = Coded<{
   /** `partitions` are those of the input whose commits had not resumed by the end, such as "orders-0". */
   "commits-stalled": { group: string; partitions: readonly string[] };
   "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
-  /** `number` is the position of the entry in the option `accept`, counted from 1. */
-  "unmatched-accept": { number: number; entry: AcceptEntry };
+  /** `number` is the position of the entry in the option `known`, counted from 1. */
+  "unmatched-known": { number: number; entry: KnownEntry };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

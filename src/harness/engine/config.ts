@@ -27,7 +27,7 @@ import { isService, mainCommandOf, processesOf, targetsOf } from "../application
 import { type Description, descriptionOf, situationOf } from "./description.ts";
 import type { AuditOptions } from "../checks/types.ts";
 import type { Reporter, Shard } from "../report/reporter.ts";
-import type { AcceptEntry } from "../timeline/accept-entry.ts";
+import type { KnownEntry } from "../timeline/known-entry.ts";
 
 const MAX_RANDOM_SEED = 100_000;
 
@@ -65,8 +65,8 @@ export interface RunConfig extends Description {
   /** Whether to play no further fault once the sinks show harm. */
   readonly bails: boolean;
   readonly audit: AuditOptions;
-  readonly accept: readonly AcceptEntry[];
-  /** The sinks as `accept` names them, with `{job}` and `{port}`. */
+  readonly known: readonly KnownEntry[];
+  /** The sinks as `known` names them, with `{job}` and `{port}`. */
   readonly givenSinks: readonly string[];
   /** The directory in which the run is saved, if any. */
   readonly reportPath: string | undefined;
@@ -160,7 +160,7 @@ export function configOf(options: RunOptions): RunConfig {
     skip,
     bails: options.bail === true,
     audit,
-    ...acceptanceOf(options),
+    ...knownOf(options),
     reportPath: options.report,
     reporters: options.reporters ?? [],
     signal: options.signal ?? new AbortController().signal,
@@ -207,8 +207,8 @@ export function readJsonFile(file: string, remedy: string): unknown {
   }
 }
 
-function acceptanceOf({ accept = [], expect = [], orExpect = [] }: RunOptions) {
-  return { accept, givenSinks: [...expect, ...orExpect] };
+function knownOf({ known = [], expect = [], orExpect = [] }: RunOptions) {
+  return { known, givenSinks: [...expect, ...orExpect] };
 }
 
 /** A command may keep its output until it ends. */

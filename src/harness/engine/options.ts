@@ -5,7 +5,7 @@ import type { ClusterSpec } from "../control/api/types.ts";
 import type { Reporter, Shard } from "../report/reporter.ts";
 import type { Plan } from "../faults/plan.ts";
 import type { Scenario } from "../faults/types.ts";
-import type { AcceptEntry } from "../timeline/accept-entry.ts";
+import type { KnownEntry } from "../timeline/known-entry.ts";
 
 /** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
 export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {
@@ -52,7 +52,7 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   /** The kinds of finding that are errors although they are warnings by default. */
   readonly failOn?: readonly FindingKind[] | undefined;
   /** The known findings, which are reported but do not fail the run. Each error has its entries as `signatures`. */
-  readonly accept?: readonly AcceptEntry[] | undefined;
+  readonly known?: readonly KnownEntry[] | undefined;
   /** Whether to play only the steps that have failed in the run that `report` holds, instead of `faults` or `plan`. */
   readonly lastFailed?: boolean | undefined;
   /** The directory for the report files and the saved run, which replace an earlier run's. Default: nothing is written. */

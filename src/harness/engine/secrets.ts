@@ -271,15 +271,15 @@ export function redactFact(fact: RunFact, redact: Redact, redactSink = redact): 
   return redactError("sink" in fact ? { ...fact, sink: redactSink(fact.sink) } : fact, redact);
 }
 
-/** An entry of `accept` may name its sink with the password, as `expect` does, or without, as the summary does. */
+/** An entry of `known` may name its sink with the password, as `expect` does, or without, as the summary does. */
 function redactBeginning(event: RunBeginEvent, redact: Redact): RunBeginEvent {
-  const { givenSinks = [], accept = [] } = event;
+  const { givenSinks = [], known = [] } = event;
   const shown = givenSinks.map(distinctly(redact));
   const nameOf = (sink: string): string => shown[givenSinks.indexOf(sink)] ?? redact(sink);
   return {
     ...event,
     givenSinks: shown,
-    accept: accept.map((entry) => ({ ...entry, sink: entry.sink && nameOf(entry.sink) })),
+    known: known.map((entry) => ({ ...entry, sink: entry.sink && nameOf(entry.sink) })),
   };
 }
 

@@ -109,7 +109,7 @@ export function partsOf(
   const operator = operatorOf(cluster, { application, tracker, state, notify });
   const recovery = new Recovery(state, liveness, operator);
   if (config.situation.isService) announceTimeout(outputs);
-  // This reader takes the entries of `accept` from the first event.
+  // This reader takes the entries of `known` from the first event.
   const likely = likelyFindingsOf(cluster, outputs);
   timeline.append(beginningOf(cluster));
   const faults = new FaultPhase(
@@ -357,7 +357,7 @@ function beginningOf({ config, owned, stack }: TrialCluster): RunBeginEvent {
     recoveryTimeoutMs: recoveryTimeoutMs === null ? null : finite(recoveryTimeoutMs),
     commandTimeoutMs: finite(commandTimeoutMs),
     dependencies: [...config.dependencies.map(describeDependency), ...(stack?.unrelayed ?? [])],
-    accept: config.accept,
+    known: config.known,
     givenSinks: config.givenSinks,
   };
 }

@@ -338,7 +338,7 @@ export const CLIENT_CHANGES = {
     ),
   },
 
-  // The workarounds of known-bug-table.ts, each for one library.
+  // The workarounds of client-bug-table.ts, each for one library.
   "exit-at-coordinator-error": {
     scope: "consumer",
     unknown: {
@@ -475,7 +475,7 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
     "Process such a record or, if the application does not support it, keep it in a dead letter topic (--or-expect).",
   "resume-or-exit":
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
-    "Otherwise it must be restarted from outside: if a liveness probe does that, accept this finding. " +
+    "Otherwise it must be restarted from outside: if a liveness probe does that, mark this finding as known. " +
     "If the process is only slow, raise --recovery-timeout.",
   "end-diversion":
     "Try the usual path again when a failure is over, for example by letting a circuit breaker close. If that takes longer, raise --recovery-timeout.",

@@ -14,7 +14,7 @@ export interface Repository {
 export function annotationsOf(report: Report, repository: Repository): string[] {
   const problems = [
     ...groupsOf(report).map(({ severity, title, fix, findings }) => ({
-      severity: severity === "accepted" ? "notice" : severity,
+      severity: severity === "known" ? "notice" : severity,
       title,
       sentences: [findings[0].cause, `Fix: ${fix.text}`],
       quotes: findings.flatMap(({ quotes = [] }) => quotes),

@@ -6,7 +6,7 @@ import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
 import { filterTopics } from "../timeline/topic-filter.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
-import { knownBugOf } from "./known-bugs.ts";
+import { clientBugOf } from "./client-bugs.ts";
 import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./quotes.ts";
 import { describeWarning } from "./warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
@@ -24,7 +24,7 @@ export async function auditCluster(
   const findings = traceFindings(evidence, results.findings, arrivals).map(
     ({ finding, id, trace }) => {
       const described = {
-        ...describeFinding(finding, trace, knownBugOf(evidence, finding)),
+        ...describeFinding(finding, trace, clientBugOf(evidence, finding)),
         originMs,
       };
       focuses.set(described, focusOnFinding(described, id));

@@ -85,7 +85,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
     "The application writes each input to several places, one after the other. It failed in between, and neither completed nor undid the earlier write.",
   "dropped-too-large": () =>
     "The broker rejected these records as too large while the topic's max.message.bytes was low, and the " +
-    "application did not send them again. If that is on purpose, because such a record never fits, accept this finding.",
+    "application did not send them again. If that is on purpose, because such a record never fits, mark this finding as known.",
   "unusual-passed-over": ({ variant }) =>
     `This was ${IRREGULAR_INPUTS[variant]}, which is valid. The application dropped it, and went on.`,
 

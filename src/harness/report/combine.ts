@@ -18,7 +18,7 @@ export const JOBS_WARNING =
   "Copies of the application ran side by side (--jobs), so any state that they share can cause or hide a loss. Give each its own files and database with {job}.";
 
 /** The warnings that something has not happened. They hold for the whole only if every trial has them. */
-const OF_ALL_TRIALS = new Set<Warning["code"]>(["idle-during-faults", "unmatched-accept"]);
+const OF_ALL_TRIALS = new Set<Warning["code"]>(["idle-during-faults", "unmatched-known"]);
 
 /** Returns the sum of at least one report. It has every finding and every doubt, so its verdict is the worst of theirs. */
 export function combine(reports: readonly AuditReport[]): AuditReport {

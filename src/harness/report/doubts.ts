@@ -48,8 +48,8 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
       "The saved run did not play all of its steps, and a replay has only those that it played.",
     remedy: "Use holdfast run to play all steps.",
   }),
-  "ended-by-accepted": () => ({
-    reason: "An accepted finding ended the run early, so it may hide other findings.",
+  "ended-by-known": () => ({
+    reason: "A known finding ended the run early, so it may hide other findings.",
     remedy: "Fix it, or leave out the step that provokes it with --skip.",
   }),
   "container-unrecognized": ({ container, service }) => ({

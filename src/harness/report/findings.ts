@@ -8,8 +8,8 @@ import { describeFix } from "./advice.ts";
 import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
 import { describeError } from "./errors.ts";
-import type { KnownBug } from "./known-bug-table.ts";
-import { describeKnownBug } from "./known-bugs.ts";
+import type { ClientBug } from "./client-bug-table.ts";
+import { describeClientBug } from "./client-bugs.ts";
 import { agree, countOf, list, partitionName, quote, records } from "./text.ts";
 import type { Finding, Trace } from "./types.ts";
 
@@ -145,7 +145,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
 export function describeFinding(
   { tally, ...finding }: TalliedFinding,
   trace: Trace,
-  bug?: KnownBug,
+  bug?: ClientBug,
 ): Omit<Finding, "originMs"> {
   const { incident, count } = tally;
   const place =
@@ -154,7 +154,7 @@ export function describeFinding(
     ...finding,
     message: FINDING_WORDS[finding.kind].message({ ...incident, count }, place),
     causeCode: finding.cause.code,
-    cause: [describeCause(finding.cause), ...(bug ? [describeKnownBug(bug)] : [])].join(" "),
+    cause: [describeCause(finding.cause), ...(bug ? [describeClientBug(bug)] : [])].join(" "),
     fix: describeFix(
       bug?.workaround ? { changes: bug.workaround, library: bug.library } : finding.fix,
     ),

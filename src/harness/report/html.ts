@@ -32,7 +32,7 @@ import { traitsOf } from "../timeline/target-traits.ts";
 import { COVERAGE_STYLES, renderCoverage } from "./exploration/coverage-map.ts";
 import { describeEffort, describeShrinking, formatDuration } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
-import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
+import { knownEntriesOf, knownReasonsOf } from "./known.ts";
 
 /** A longer list of faults is collapsed. */
 const MAX_OPEN_FAULTS = 12;
@@ -171,18 +171,18 @@ function renderGroup(group: ShownGroup, index: number, all: readonly ShownGroup[
 <h3><span class="badge">${trial?.name ?? group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
 ${isFirstOfTrial && "plan" in trial && renderPlan(trial)}
 ${renderFix(group.fix)}
-${renderAcceptance(group)}
+${renderKnown(group)}
 ${renderFindings(group)}
 ${isFirstOfTrial && fields({ ...replayFieldsOf(trial), "Full report": renderLink(trial) })}
 </article>`;
 }
 
-function renderAcceptance({ severity, findings }: ShownGroup): Content {
-  if (severity === "accepted") return fields({ Reason: acceptReasonsOf(findings) });
-  const lines = acceptEntriesOf(findings).map((entry) => markup`\n  ${entry}`);
+function renderKnown({ severity, findings }: ShownGroup): Content {
+  if (severity === "known") return fields({ Reason: knownReasonsOf(findings) });
+  const lines = knownEntriesOf(findings).map((entry) => markup`\n  ${entry}`);
   return (
     lines.length > 0 &&
-    markup`<details><summary>Accept it in holdfast.yaml</summary><pre>accept:${lines}</pre></details>`
+    markup`<details><summary>Mark it as known in holdfast.yaml</summary><pre>known:${lines}</pre></details>`
   );
 }
 

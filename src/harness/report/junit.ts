@@ -2,11 +2,11 @@ import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { Report } from "./reporter.ts";
 import { formatDoubt, formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
-import { acceptedIn, breakdownsIn, durationMsOf, errorsIn, groupsOf, titlesOf } from "./verdict.ts";
+import { knownIn, breakdownsIn, durationMsOf, errorsIn, groupsOf, titlesOf } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { STATE_NAMES } from "./exploration/text.ts";
 import type { FaultPoint } from "./exploration/types.ts";
-import { acceptReasonsOf } from "./accept.ts";
+import { knownReasonsOf } from "./known.ts";
 
 interface TestCase {
   readonly name: string;
@@ -21,7 +21,7 @@ interface TestCase {
  * them across runs: one for the run, one for the doubts, and one for each kind of finding. A test
  * case with only warnings passes, and has them as its output. Harm is a `failure`; a doubt or a run that
  * broke is an `error`, as for a test that could not be carried out. An exploration adds one for each point.
- * Accepted harm is `skipped`, as pytest reports an expected failure.
+ * Known harm is `skipped`, as pytest reports an expected failure.
  */
 export function renderJunit(report: Report): string {
   const cases = [
@@ -91,14 +91,12 @@ function reasonsCase(name: string, reasons: readonly string[], details = reasons
 
 function findingsCase(kind: FindingKind, report: Report): TestCase {
   const findings = report.findings.filter((finding) => finding.kind === kind);
-  const [errors, accepted] = [errorsIn({ findings }), acceptedIn({ findings })];
-  const isAccepted = errors.length === 0 && accepted.length > 0;
+  const [errors, known] = [errorsIn({ findings }), knownIn({ findings })];
+  const isKnown = errors.length === 0 && known.length > 0;
   return {
     name: `no ${kind} records`,
-    failure: isAccepted
-      ? `Accepted (${acceptReasonsOf(accepted)}): ${titlesOf(accepted)}`
-      : titlesOf(errors),
-    element: isAccepted ? "skipped" : "failure",
+    failure: isKnown ? `Known (${knownReasonsOf(known)}): ${titlesOf(known)}` : titlesOf(errors),
+    element: isKnown ? "skipped" : "failure",
     details: groupsOf(report, kind).flatMap((group) => formatGroup(group).split("\n")),
   };
 }

@@ -13,7 +13,7 @@ const STYLES = {
   failed: "1;31",
   inconclusive: "1;33",
   error: "1;31",
-  accepted: "33",
+  known: "33",
   warning: "33",
   heading: "1",
   fix: "36",

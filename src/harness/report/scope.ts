@@ -7,7 +7,7 @@ import type { FaultEvent, Timeline } from "../checks/types.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import { isDependencyFault } from "../faults/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
-import { describeAvoidedBugs } from "./known-bugs.ts";
+import { describeAvoidedBugs } from "./client-bugs.ts";
 import { passLimitsOf } from "./target.ts";
 import { countOf, formatList, formatSeconds, list } from "./text.ts";
 import type { Report } from "./reporter.ts";

@@ -9,7 +9,7 @@ import {
 import { card, type Content, type Markup, markup, section } from "./markup.ts";
 import type { Report } from "./reporter.ts";
 import type { Finding } from "./types.ts";
-import { acceptedIn, errorsIn, type ShownGroup } from "./verdict.ts";
+import { knownIn, errorsIn, type ShownGroup } from "./verdict.ts";
 
 /** Each outcome is a symbol and a word, so that the table can be read without color. The classes are the coverage map's. */
 const OUTCOMES = {
@@ -19,7 +19,7 @@ const OUTCOMES = {
     meaning: "it hit, and no finding names it",
   },
   failed: { text: "✕ failed", style: "is-failed", meaning: "links to its finding" },
-  accepted: { text: "! accepted", style: "is-accepted", meaning: "its finding is accepted" },
+  known: { text: "! known", style: "is-known", meaning: "its finding is known" },
   unclear: {
     text: "? unclear",
     style: "is-inconclusive",
@@ -102,14 +102,12 @@ function outcomeOf(name: string, report: Report): keyof typeof OUTCOMES {
   const part = report.parts?.find(({ hit }) => hit.includes(name));
   const errors = part?.findings ?? errorsIn(report);
   if (errors.some((error) => blames(error, name))) return "failed";
-  const accepted = acceptedIn(report);
-  if (accepted.some(({ fault }) => fault?.scenario === name)) return "accepted";
+  const known = knownIn(report);
+  if (known.some(({ fault }) => fault?.scenario === name)) return "known";
   if (report.coverage?.hit.includes(name) !== true) return "not-played";
   // A finding names a step through its fault. A step that only changes the input has none, so no finding can name it.
   const canBeBlamed = report.timeline.faults.some(({ scenario }) => scenario === name);
-  const mayHaveHarmed = [...errors, ...accepted].some(
-    ({ fault }) => !canBeBlamed || !fault?.scenario,
-  );
+  const mayHaveHarmed = [...errors, ...known].some(({ fault }) => !canBeBlamed || !fault?.scenario);
   const isInDoubt = part?.verdict !== "passed" && hasDoubtAbout(name, report);
   return mayHaveHarmed || isInDoubt ? "unclear" : "survived";
 }

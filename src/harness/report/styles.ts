@@ -27,7 +27,7 @@ export const STYLES = `
 }
 .passed { --tone: var(--good); --tone-background: var(--good-background); }
 .failed, .error { --tone: var(--error); --tone-background: var(--error-background); }
-.inconclusive, .accepted, .warning { --tone: var(--warning); --tone-background: var(--warning-background); }
+.inconclusive, .known, .warning { --tone: var(--warning); --tone-background: var(--warning-background); }
 
 * { box-sizing: border-box; }
 body { margin: 0; background: var(--background); color: var(--text); font: 15px/1.5 system-ui, sans-serif; }

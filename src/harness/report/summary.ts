@@ -35,7 +35,7 @@ import {
   withoutZeros,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
-import { acceptEntriesOf, acceptReasonsOf } from "./accept.ts";
+import { knownEntriesOf, knownReasonsOf } from "./known.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -61,7 +61,7 @@ export function summaryOf(report: Report): Summary {
     reasons: [
       ...withSeverity("error").map((group, index) => causeEntry(group, index === 0)),
       ...report.doubts.map(doubtEntry),
-      ...withSeverity("accepted").map((group) => causeEntry(group, false)),
+      ...withSeverity("known").map((group) => causeEntry(group, false)),
     ],
     warnings: [
       ...Array.from(warned.values(), warnedKindEntry),
@@ -125,7 +125,7 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   );
   const cause = field("Cause", finding.cause);
   const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
-  const ending = [...fixLines(fix), ...acceptLines(findings), ...trialLines(trial, isMain)];
+  const ending = [...fixLines(fix), ...knownLines(findings), ...trialLines(trial, isMain)];
   const [quotes, bestQuote] = quoteForms(finding.quotes);
   if (!isMain)
     return [...[quotes, bestQuote].map((each) => [head, cause, each, ending].flat()), [brief]];
@@ -141,11 +141,11 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   ];
 }
 
-/** Says how to accept errors, or why they are accepted. An entry is never wrapped, because the user copies it. */
-function acceptLines(findings: readonly Finding[]): Line[] {
-  const entries = acceptEntriesOf(findings);
-  if (entries.length === 0) return field("Reason", acceptReasonsOf(findings));
-  const heading = 'To accept it for now, add this to "accept:" in holdfast.yaml, with your reason:';
+/** Says how to mark errors as known, or why they are marked. An entry is never wrapped, because the user copies it. */
+function knownLines(findings: readonly Finding[]): Line[] {
+  const entries = knownEntriesOf(findings);
+  if (entries.length === 0) return field("Reason", knownReasonsOf(findings));
+  const heading = 'To mark it as known, add this to "known:" in holdfast.yaml, with your reason:';
   return [heading, ...entries].map((text) => ({ text: `  ${text}` }));
 }
 

@@ -52,9 +52,9 @@ export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[]
   return findings.filter(({ severity }) => severity === "error");
 }
 
-/** Returns the findings that would fail a run without the option `accept`. */
-export function acceptedIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
-  return findings.filter(({ severity }) => severity === "accepted");
+/** Returns the findings that would fail a run without the option `known`. */
+export function knownIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
+  return findings.filter(({ severity }) => severity === "known");
 }
 
 /** Returns the reasons why the run of an audit broke. */
@@ -86,7 +86,7 @@ export function conclusionOf(report: Report): Conclusion {
       headline: titlesOf(errorsIn(report)),
       notes: notes.concat(breakdown ?? []),
     };
-  const subject = acceptedIn(report).length > 0 ? "Harm beyond the accepted findings" : "Data loss";
+  const subject = knownIn(report).length > 0 ? "Harm beyond the known findings" : "Data loss";
   return breakdown === undefined
     ? { ...common, headline: `${subject} is neither shown nor ruled out` }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
@@ -233,9 +233,8 @@ export function totalOf(findings: readonly Finding[]): number {
 }
 
 function passingHeadline({ findings, totals, scope }: AuditReport): string {
-  const accepted = acceptedIn({ findings });
-  if (accepted.length > 0)
-    return `No error other than the accepted findings: ${titlesOf(accepted)}`;
+  const known = knownIn({ findings });
+  if (known.length > 0) return `No error other than the known findings: ${titlesOf(known)}`;
   // Only the loss of an unusual input is a `missing` that lets a run pass.
   const dropped = findings.filter(({ kind }) => kind === "missing");
   const titles = [

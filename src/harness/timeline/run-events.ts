@@ -2,7 +2,7 @@
 import type { CommittedOffset } from "../../client/group-lag.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import type { IrregularVariant } from "./variants.ts";
-import type { AcceptEntry } from "./accept-entry.ts";
+import type { KnownEntry } from "./known-entry.ts";
 
 /** The client id of the run's feed. Its requests are on the timeline, but they are not the application's. */
 export const FEED_CLIENT_ID = "holdfast-feed";
@@ -67,9 +67,9 @@ export interface RunBeginEvent {
   readonly commandTimeoutMs: number;
   /** Absent in a timeline from before there were dependencies. */
   readonly dependencies?: readonly DependencyDescription[] | undefined;
-  /** The option `accept`. */
-  readonly accept?: readonly AcceptEntry[] | undefined;
-  /** The sinks in the order of the description, with `{job}` and `{port}` in place, as `accept` names them. */
+  /** The option `known`. */
+  readonly known?: readonly KnownEntry[] | undefined;
+  /** The sinks in the order of the description, with `{job}` and `{port}` in place, as `known` names them. */
   readonly givenSinks?: readonly string[] | undefined;
 }
 

@@ -1,4 +1,4 @@
-// Gates an application with two bugs as docs/testing/ci.md describes: accept one, fix the other.
+// Gates an application with two bugs as docs/testing/ci.md describes: mark one as known, fix the other.
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect } from "vitest";
@@ -15,7 +15,7 @@ recovery-timeout: 10s
 `;
 
 test(
-  "an accepted bug neither hides another one nor fails the run",
+  "a known bug neither hides another one nor fails the run",
   { timeout: 600_000 },
   async ({ folder }) => {
     const run = async (flags: string) => {
@@ -32,20 +32,20 @@ test(
         stderr,
         hit: coverage?.hit,
         failed: stepsOf("error"),
-        accepted: stepsOf("accepted"),
+        known: stepsOf("known"),
       };
     };
-    const [failed, accepted] = [["application-crash"], ["dependency-error"]];
+    const [failed, known] = [["application-crash"], ["dependency-error"]];
     writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
     const first = await run(`--seed 1 -- ${NOTIFIER}`);
     const entry = /^ +- \{.*error: 503.*$/m.exec(first.stdout)![0].replace('""', "TICKET-1");
-    writeFileSync(join(folder, "holdfast.yaml"), `${DESCRIPTION}accept:\n${entry}\n`);
+    writeFileSync(join(folder, "holdfast.yaml"), `${DESCRIPTION}known:\n${entry}\n`);
 
     for (const seed of [2, 3, 4])
       expect(await run(`--seed ${seed} -- ${NOTIFIER}`)).toMatchObject({
         code: 3,
         failed,
-        accepted,
+        known,
       });
 
     expect(await run(`--last-failed -- ${NOTIFIER} --fixed`)).toMatchObject({
@@ -53,8 +53,8 @@ test(
       hit: failed,
     });
     const last = await run(`--seed 5 -- ${NOTIFIER} --fixed`);
-    expect(last).toMatchObject({ code: 0, failed: [], accepted });
-    expect(last.stdout).toContain("PASSED: No error other than the accepted findings");
+    expect(last).toMatchObject({ code: 0, failed: [], known });
+    expect(last.stdout).toContain("PASSED: No error other than the known findings");
     expect(last.stderr).not.toContain("Likely finding");
   },
 );

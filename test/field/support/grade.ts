@@ -59,7 +59,7 @@ export function gradeOf(
     "stalled",
     ...guarantee.flatMap((each) => PROMISES[each] ?? []),
   ];
-  const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm) && !isAccepted(harm, run));
+  const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm) && !isKnown(harm, run));
   const outcome = outcomeOf(variant, run, isHarmed);
   const errors = report.findings.filter(({ severity }) => severity === "error");
   const isComparable = variant.truth.countsDiffer === undefined && report.scope !== "aggregate";
@@ -110,15 +110,13 @@ export function regressionOf(
   return null;
 }
 
-/** Whether accepted findings account for every record that the truth has with this harm. */
-function isAccepted(harm: Harm, { report, truth }: CheckedRun): boolean {
+/** Whether known findings account for every record that the truth has with this harm. */
+function isKnown(harm: Harm, { report, truth }: CheckedRun): boolean {
   if (truth === null || harm === "blocked") return false;
   const kind = harm === "aborted" ? "aborted-read" : harm;
-  const accepted = report.findings.filter(
-    (each) => each.severity === "accepted" && each.kind === kind,
-  );
-  if (harm === "stalled") return accepted.length > 0;
-  return totalOf(accepted) >= (truth[harm] ?? 0);
+  const known = report.findings.filter((each) => each.severity === "known" && each.kind === kind);
+  if (harm === "stalled") return known.length > 0;
+  return totalOf(known) >= (truth[harm] ?? 0);
 }
 
 function outcomeOf(

@@ -66,7 +66,7 @@ describe("holdfast.yaml", () => {
     const { properties }: { readonly properties?: object } = runFileJsonSchema();
     expect(
       [...Object.keys(properties!), "file", "json", "last-failed", "list", "verbose"].sort(),
-    ).toEqual([...flags, "accept", "command", "processes", "services", "env", "setup"].sort());
+    ).toEqual([...flags, "known", "command", "processes", "services", "env", "setup"].sort());
   });
 
   test("has an up-to-date JSON Schema (npm run generate)", () => {

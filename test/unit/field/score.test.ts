@@ -143,15 +143,15 @@ describe("a grade", () => {
   test.for([
     [1, "passed"],
     [2, "false pass"],
-  ] as const)("with one accepted loss of %i is: %s", ([missing, outcome]) => {
+  ] as const)("with one known loss of %i is: %s", ([missing, outcome]) => {
     const run = runOf("passed", [LOSS], { missing });
-    Object.assign(run.report.findings[0]!, { severity: "accepted" });
+    Object.assign(run.report.findings[0]!, { severity: "known" });
     expect(gradeOf(CORRECT, run, {}).outcome).toBe(outcome);
   });
 
-  test("is a pass with a stall that the user has accepted", () => {
+  test("is a pass with a stall that the user has marked as known", () => {
     const run = runOf("passed", ["stalled stall"], { isStalled: true });
-    Object.assign(run.report.findings[0]!, { severity: "accepted" });
+    Object.assign(run.report.findings[0]!, { severity: "known" });
     expect(gradeOf(CORRECT, run, {}).outcome).toBe("passed");
   });
 

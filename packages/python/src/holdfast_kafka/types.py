@@ -140,7 +140,7 @@ class Fault(TypedDict):
 
 class Finding(TypedDict):
     kind: FindingKind
-    severity: Literal["error", "accepted", "warning"]
+    severity: Literal["error", "known", "warning"]
     message: str
     topic: Optional[str]
     partition: Optional[int]

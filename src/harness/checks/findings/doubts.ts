@@ -69,7 +69,7 @@ export function findDoubts(
   ];
   // Any other doubt says more precisely why nothing was checked.
   if (run === undefined) return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options);
-  return [...doubts, ...doubtUndecided(run, arrivals), ...doubtAccepted(results.findings, run)];
+  return [...doubts, ...doubtUndecided(run, arrivals), ...doubtKnown(results.findings, run)];
 }
 
 /** Other doubts cover the required inputs that are undecided: those in a gap of a sink, or of a run that ended early. */
@@ -91,14 +91,14 @@ function doubtUndecided(run: RunResults, arrivals: Arrivals | null): CodedDoubt[
 }
 
 /** A lasting stall or block leaves steps and input unchecked. A run that does not fail for it must not pass either. */
-function doubtAccepted(findings: readonly CodedFinding[], run: RunResults): CodedDoubt[] {
+function doubtKnown(findings: readonly CodedFinding[], run: RunResults): CodedDoubt[] {
   if (findings.some(({ severity }) => severity === "error")) return [];
   const hasEndedRun = ({ kind, severity, cause }: CodedFinding): boolean =>
-    severity === "accepted" &&
+    severity === "known" &&
     (kind === "blocked"
       ? run.deliveries.irregular.givenUpAt !== null
       : stallsOf(cause).some(({ resumedAt }) => resumedAt === undefined));
-  return findings.some(hasEndedRun) ? [{ code: "ended-by-accepted" }] : [];
+  return findings.some(hasEndedRun) ? [{ code: "ended-by-known" }] : [];
 }
 
 function doubtTraffic(

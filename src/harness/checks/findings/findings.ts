@@ -19,7 +19,7 @@ import {
   SEVERITIES,
   type Severity,
 } from "../types.ts";
-import type { FindingSignature } from "../../timeline/accept-entry.ts";
+import type { FindingSignature } from "../../timeline/known-entry.ts";
 
 /** Records of one partition and one client that met the same fate for the same reason. */
 export interface CodedFinding {
@@ -53,10 +53,10 @@ export interface CodedFinding {
   readonly isUnaccepted?: boolean | undefined;
   /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
   readonly sameRecordsAs?: FindingKind | undefined;
-  /** For an error of a run, the entries that the option `accept` needs for it: one for each sink. */
+  /** For an error of a run, the entries that the option `known` needs for it: one for each sink. */
   readonly signatures?: readonly FindingSignature[] | undefined;
-  /** For an accepted finding, the reason in its entry. */
-  readonly acceptReason?: string | undefined;
+  /** For a known finding, the reason in its entry. */
+  readonly knownReason?: string | undefined;
 }
 
 /** Why something happened to a record, and what prevents it. */

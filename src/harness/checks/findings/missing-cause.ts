@@ -95,7 +95,7 @@ function replacementTestOf(trails: Trails): (absentee: Absentee) => boolean {
     (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next;
 }
 
-/** An oversized record may be dropped on purpose, so it has its own finding, which the option `accept` can name. */
+/** An oversized record may be dropped on purpose, so it has its own finding, which the option `known` can name. */
 function explainByItself({ evidence }: Trails, { trail: { write } }: Absentee): Explanation | null {
   return write === undefined ? null : explainTooLarge(evidence, write.send);
 }

@@ -1,7 +1,7 @@
 // Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
 import type { Doubt, Finding } from "../../report/types.ts";
 import type { RunReport } from "../../report/reporter.ts";
-import { acceptedIn, errorsIn } from "../../report/verdict.ts";
+import { knownIn, errorsIn } from "../../report/verdict.ts";
 import type { ScenarioResult } from "../../faults/types.ts";
 import { withoutSteps } from "../../faults/plan.ts";
 import type { Point } from "../strategies/strategy.ts";
@@ -12,7 +12,7 @@ import type { PointResult } from "./state.ts";
 /** `unknown` means that the point is to be tried again, and that this attempt does not count. */
 export type Share =
   | { readonly state: "unknown" }
-  | { readonly state: "survived" | "accepted" | "not-reached"; readonly note?: string | undefined }
+  | { readonly state: "survived" | "known" | "not-reached"; readonly note?: string | undefined }
   | { readonly state: "inconclusive"; readonly doubt: Doubt }
   | { readonly state: "failed"; readonly findings: readonly Finding[] };
 
@@ -47,8 +47,8 @@ export class Attribution {
     if (this.#isUnknown(attempt)) return { state: "unknown" };
     const doubt = this.#doubtAbout(attempt);
     if (doubt !== undefined) return { state: "inconclusive", doubt };
-    if (acceptedIn(this.#report).some((finding) => this.#suspectOf(finding) === attempt))
-      return { state: "accepted" };
+    if (knownIn(this.#report).some((finding) => this.#suspectOf(finding) === attempt))
+      return { state: "known" };
     if (!hasHit(attempt)) return { state: "not-reached", note: this.#skipReasonOf(attempt) };
     return { state: "survived" };
   }
@@ -77,7 +77,7 @@ export class Attribution {
     if (this.#errors.length > 0 && attempt.recoveredMs === null) return true;
     // A finding has one suspect, but its records may have met the faults of later points too.
     const startMs = attempt.startMs ?? Infinity;
-    return [...this.#errors, ...acceptedIn(this.#report)].some(
+    return [...this.#errors, ...knownIn(this.#report)].some(
       (finding) =>
         startMs > (this.#suspectOf(finding)?.startMs ?? Infinity) && startMs <= finding.endMs,
     );

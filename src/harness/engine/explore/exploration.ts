@@ -72,7 +72,7 @@ export class Exploration {
     const { points, open } = this.#search;
     const counts: Record<PointState, number> = {
       survived: 0,
-      accepted: 0,
+      known: 0,
       failed: 0,
       inconclusive: 0,
       "not-reached": 0,

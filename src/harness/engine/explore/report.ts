@@ -10,7 +10,7 @@ import type {
 import { atPoints, doubtUntried } from "../../report/exploration/doubts.ts";
 import { describeDoubt } from "../../report/doubts.ts";
 import type { Doubt } from "../../report/types.ts";
-import { acceptedIn, titlesOf } from "../../report/verdict.ts";
+import { knownIn, titlesOf } from "../../report/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
@@ -62,13 +62,13 @@ export function totalAfter({ total, survey }: State, report: RunReport): RunRepo
   const added = {
     ...report,
     doubts: [],
-    findings: report.ok ? report.findings : acceptedIn(report),
+    findings: report.ok ? report.findings : knownIn(report),
     warnings: report.warnings.filter(({ code }) => code !== "run"),
     coverage: report.coverage && { ...report.coverage, missed: [] },
   };
   const sum = combine(survey === null ? [added] : [total, added]);
-  const byCause = groupBy(sum.findings, ({ kind, causeCode, acceptReason }) =>
-    [kind, causeCode, acceptReason].join(),
+  const byCause = groupBy(sum.findings, ({ kind, causeCode, knownReason }) =>
+    [kind, causeCode, knownReason].join(),
   );
   const findings = Array.from(byCause.values(), (same) => ({
     ...same[0],

@@ -455,8 +455,8 @@ export const REPORT_OPTIONS = {
     help: `Treat these kinds of finding as errors: ${FINDING_KINDS.join(", ")}`,
     save: save.asIs,
   },
-  accept: {
-    type: values.acceptEntries,
+  known: {
+    type: values.knownEntries,
     help: "Known findings that do not fail the run. The summary prints the entry for each error.",
     save: save.asIs,
   },

@@ -10,8 +10,8 @@ import type { DependencyOptions } from "../../application/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
-import { ACCEPTABLE_KINDS } from "../../checks/types.ts";
-import type { AcceptEntry } from "../../timeline/accept-entry.ts";
+import { KNOWN_ENTRY_KINDS } from "../../checks/types.ts";
+import type { KnownEntry } from "../../timeline/known-entry.ts";
 
 export interface ValueType<T> {
   /** Validates the value that the library takes. */
@@ -321,17 +321,17 @@ export const feed: ValueType<string | readonly RequestStep[]> = {
     ),
 };
 
-const REASON = 'must say why the finding is accepted, such as "TICKET-123"';
+const REASON = 'must say why the finding may stay, such as "TICKET-123"';
 
-export const acceptEntries: ValueType<readonly AcceptEntry[]> = {
-  schema: (kit) => acceptList(kit, nonEmpty(kit)),
+export const knownEntries: ValueType<readonly KnownEntry[]> = {
+  schema: (kit) => knownList(kit, nonEmpty(kit)),
   // YAML reads an HTTP status as a number.
-  file: (kit) => acceptList(kit, kit.z.union([nonEmpty(kit), kit.z.int()]).transform(String)),
+  file: (kit) => knownList(kit, kit.z.union([nonEmpty(kit), kit.z.int()]).transform(String)),
 };
 
-function acceptList(kit: SchemaKit, error: ZodType<string>): ZodType<AcceptEntry[]> {
+function knownList(kit: SchemaKit, error: ZodType<string>): ZodType<KnownEntry[]> {
   const entry = kit.input({
-    finding: kit.oneOf("acceptable finding", ACCEPTABLE_KINDS),
+    finding: kit.oneOf("finding", KNOWN_ENTRY_KINDS),
     process: nonEmpty(kit).optional(),
     sink: nonEmpty(kit).optional(),
     cause: kit.z.string("must be the code of a cause; copy the entry from the summary"),

@@ -15,7 +15,7 @@ import { expectsFirstCommit, type Point, type Strategy } from "../strategies/str
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 import { StepLog } from "./step-log.ts";
-import { mayAccept } from "../../checks/acceptance.ts";
+import { mayBeKnown } from "../../checks/known.ts";
 import type { Finding } from "../../report/types.ts";
 import { failedStepsOf, type StepSpan } from "./failed-steps.ts";
 
@@ -260,13 +260,13 @@ export class FaultPhase {
 
   /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
   async #waitOrRestart(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
-    const [{ recovery }, { bails, catchUp, accept }] = [this.#dependencies, this.#config];
+    const [{ recovery }, { bails, catchUp, known }] = [this.#dependencies, this.#config];
     const { liveness } = recovery;
     // A wait within the step may have run out already.
     const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
     if (catchUp && liveness.lapseCount > 0) return false;
-    // A wait that has run out for an accepted finding does not fail the run.
-    const failureCount = mayAccept(accept, "missing", "lost", "stalled") ? 0 : liveness.lapseCount;
+    // A wait that has run out for a known finding does not fail the run.
+    const failureCount = mayBeKnown(known, "missing", "lost", "stalled") ? 0 : liveness.lapseCount;
     if (bails && works && failureCount > 0) return this.#bail();
     if (failureCount >= (bails ? 1 : MAX_LAPSE_COUNT)) return false;
     return works || (await recovery.restart(signal));

@@ -9,7 +9,7 @@ const STATES: Readonly<Record<PointState, { readonly symbol: string; readonly me
   {
     survived: { symbol: "✓", meaning: "the fault did no harm" },
     failed: { symbol: "✕", meaning: "links to its failure" },
-    accepted: { symbol: "!", meaning: "its harm is accepted" },
+    known: { symbol: "!", meaning: "its harm is known" },
     inconclusive: { symbol: "?", meaning: "harm is not ruled out" },
     "not-reached": { symbol: "–", meaning: "the request was not sent" },
     untried: { symbol: "·", meaning: "the exploration ended first" },
@@ -29,7 +29,7 @@ export const COVERAGE_STYLES = `
 .cell { display: inline-block; padding: 0 7px; border: 1px solid transparent; border-radius: 4px; color: var(--muted); font-size: 12px; line-height: 20px; text-decoration: none; }
 .is-survived { background: var(--good-background); color: var(--good); }
 .is-failed { background: var(--error); color: var(--surface); font-weight: 700; }
-.is-accepted { background: var(--warning-background); color: var(--warning); }
+.is-known { background: var(--warning-background); color: var(--warning); }
 .is-inconclusive { border-color: var(--warning); background: var(--warning-background); color: var(--warning); font-weight: 700; }
 .is-not-reached { background: var(--grid); }
 .is-untried { border: 1px dashed var(--muted); }

@@ -12,7 +12,7 @@ import {
 
 export const STATE_NAMES: Readonly<Record<PointState, string>> = {
   survived: "survived",
-  accepted: "accepted",
+  known: "known",
   failed: "failed",
   inconclusive: "inconclusive",
   "not-reached": "not reached",

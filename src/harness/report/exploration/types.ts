@@ -30,13 +30,13 @@ export interface ExplorationDetails {
 /**
  * `survived`: the fault hit and did no harm. `failed`: it did harm. `inconclusive`: it hit, and neither is shown.
  * `not-reached`: the application did not send the request. `untried`: the exploration ended first.
- * `accepted`: it did only harm that the option `accept` lists.
+ * `known`: it did only harm that the option `known` lists.
  */
 export type PointState = (typeof POINT_STATES)[number];
 export const POINT_STATES = [
   "survived",
   "failed",
-  "accepted",
+  "known",
   "inconclusive",
   "not-reached",
   "untried",
@@ -68,7 +68,7 @@ export interface FaultPoint {
 export interface DistinctFailure extends SavedTrial {
   /** Counted from 1. */
   readonly number: number;
-  /** For example "12 accepted records missing". */
+  /** For example "12 known records missing". */
   readonly title: string;
   /** The shortest plan that has failed in this way. It has no step if the application fails without faults. */
   readonly plan: Plan;

@@ -9,7 +9,7 @@ env:
 topic: [logs:3]
 feed: file:app.log
 expect: [topic:logs]
-accept:
+known:
   - finding: stalled
     cause: silent-after-error
     step: write-rejection

@@ -5,5 +5,5 @@ reset: psql -c "drop table if exists orders, inbox; create table orders (id bigi
 dependency: [DATABASE_URL]
 expect: ['exec:psql -Atc "select id from orders"']
 # kafka-go delivers transaction markers as records, which the fixed twin tries to store forever.
-# That stall ends the run, so to accept it would make the run inconclusive.
+# That stall ends the run, so an entry of `known` for it would make the run inconclusive.
 skip: [aborted-input]

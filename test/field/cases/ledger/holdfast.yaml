@@ -5,7 +5,7 @@ reset: psql -c "drop table if exists orders, inbox; create table orders (id bigi
 dependency: [DATABASE_URL]
 expect: ['exec:psql -Atc "select id from orders"']
 guarantee: [exactly-once]
-accept:
+known:
   - finding: aborted-read
     cause: aborted-not-dropped
     reason: kafkajs delivers some records of aborted transactions that overlap.

@@ -4,7 +4,7 @@ feed: topic:orders
 dependency: [SERVICE_URL]
 expect: [file:service.log]
 guarantee: [exactly-once]
-accept:
+known:
   - finding: aborted-read
     cause: aborted-not-dropped
     reason: kafkajs delivers some records of aborted transactions that overlap.

@@ -12,7 +12,7 @@ topic: [orders:2, invoices:2]
 feed: topic:orders
 expect: topic:invoices
 guarantee: exactly-once
-accept:
+known:
   - finding: stalled
     cause: silent-after-error
     step: write-rejection

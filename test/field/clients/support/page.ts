@@ -35,7 +35,7 @@ exits after an error is started again.
 - An exploration that ends at its budget leaves points untried. Settings are known to survive only the points that are counted.
 - A "bug" is any failure with the safest settings. Its cause can also be a limit that the client documents.
 - The consumers were checked for at-least-once delivery, which allows aborted records. Bugs that we know from other tests or from public
-  reports are marked "known". That list is not complete.
+  reports are marked "reported". That list is not complete.
 
 This page is generated from \`test/field/clients/results\` by \`npm run study:clients -- page\`. To repeat the study, delete those
 results and run \`npm run study:clients\`.`;
@@ -48,7 +48,7 @@ export function currentClientsPage(): string {
 }
 
 export function clientsPage(results: readonly Result[], reports: Reports): string {
-  const sections = Object.entries(CLIENTS).flatMap(([client, { title, knownBugs }]) => {
+  const sections = Object.entries(CLIENTS).flatMap(([client, { title, reportedBugs }]) => {
     const own = results.filter((each) => each.client === client);
     if (own.length === 0) return [`## ${title}`, "This client has not been explored yet."];
     const versions = [...new Set(own.map(({ version }) => version))].join(" and ");
@@ -56,20 +56,20 @@ export function clientsPage(results: readonly Result[], reports: Reports): strin
       `## ${title} ${versions}`,
       ...overviewOf(own),
       ...failuresOf(own, reports[client] ?? {}),
-      ...knownBugs.flatMap((bug) => [`### Known bug: ${bug.title}`, bug.details]),
+      ...reportedBugs.flatMap((bug) => [`### Reported bug: ${bug.title}`, bug.details]),
     ];
   });
   return `${[INTRODUCTION, summaryOf(results), ...sections].join("\n\n")}\n`;
 }
 
 function summaryOf(results: readonly Result[]): string {
-  const rows = Object.entries(CLIENTS).flatMap(([client, { title, knownBugs }]) => {
+  const rows = Object.entries(CLIENTS).flatMap(([client, { title, reportedBugs }]) => {
     const own = results.filter((each) => each.client === client);
     const titlesOf = (kind: keyof typeof HEADINGS): string[] =>
       distinctFailuresOf(own)
         .filter((each) => each.kind === kind)
         .map(({ result, failure }) => titleOf(result, failure));
-    const bugs = [...titlesOf("bug"), ...knownBugs.map((bug) => `${bug.title} (known)`)];
+    const bugs = [...titlesOf("bug"), ...reportedBugs.map((bug) => `${bug.title} (reported)`)];
     const cells = [bugs, titlesOf("unsafe-default")].map((each) => each.join("; ") || "None found");
     return own.length === 0 ? [] : [[title, ...cells]];
   });

@@ -30,7 +30,7 @@ const clientEntry = z.strictObject({
   producer: roleEntry,
   consumer: roleEntry,
   /** Bugs that the safest settings do not prevent, and that this study has not shown. The texts are Markdown. */
-  knownBugs: z.array(z.strictObject({ title: z.string(), details: z.string() })).default([]),
+  reportedBugs: z.array(z.strictObject({ title: z.string(), details: z.string() })).default([]),
 });
 
 export const CLIENTS = z

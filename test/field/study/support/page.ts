@@ -41,7 +41,7 @@ const RUNS = `## The default runs
 
 Each program got one [\`holdfast run\`](../testing/run.md) with its description and default options, two at a time on two busy cores.
 *Found* means that the run failed for real harm, from a bug or a documented limit.
-*Missed* means that the run did not provoke the program's known bugs, so that no harm was done.
+*Missed* means that the run did not provoke the program's reported bugs, so that no harm was done.
 
 These runs are not blind. A first round on 2026-12-30 gave each program a default run and a ten-minute exploration with an earlier build.
 It had no false pass and no false failure, but Flink and Spark were inconclusive until they got a longer start timeout. It also showed

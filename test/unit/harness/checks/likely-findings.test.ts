@@ -63,10 +63,10 @@ class Pipeline extends ScriptedRun {
 }
 
 describe("a likely finding", () => {
-  test("is not announced if it may be accepted", () => {
+  test("is not announced if it may be known", () => {
     const run = new Pipeline();
-    const accept = [{ finding: "missing", cause: "any", reason: "known" }];
-    run.append({ ...run.events.find((each) => each.kind === "run-begin")!, accept });
+    const known = [{ finding: "missing", cause: "any", reason: "known" }];
+    run.append({ ...run.events.find((each) => each.kind === "run-begin")!, known });
     run.lose();
     run.workFor(12);
     expect(run.likely).toEqual([]);

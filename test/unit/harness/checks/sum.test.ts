@@ -310,8 +310,8 @@ describe("input that is uncommitted when a wait runs out", () => {
   test.for([
     [[], "failed", "stalled"],
     [[{ finding: "stalled", cause: "silent-without-output", reason: "Known." }], "passed", "known"],
-  ] as const)("and arrives later, with the entries %j", async ([accept, verdict, term]) => {
-    const run = overdue(started(undefined, {}, { accept }));
+  ] as const)("and arrives later, with the entries %j", async ([known, verdict, term]) => {
+    const run = overdue(started(undefined, {}, { known }));
     run.write([1]);
     expect(sumIn(await run.audit())).toMatch(new RegExp(`^${verdict}: .* arrived \\+ 1 ${term}$`));
   });

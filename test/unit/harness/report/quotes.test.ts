@@ -205,10 +205,8 @@ describe("an annotation", () => {
     expect(annotate(file, prefix).map((each) => /file=(.*?),/.exec(each)?.[1])).toEqual(paths);
   });
 
-  test("is a notice for an accepted finding", () => {
-    const findings = [
-      { ...LOST, severity: "accepted", quotes: quotesAt("a/main.go", "") } as const,
-    ];
+  test("is a notice for a known finding", () => {
+    const findings = [{ ...LOST, severity: "known", quotes: quotesAt("a/main.go", "") } as const];
     expect(annotationsOf(auditReport({ findings }), { files, prefix: "" })[0]).toMatch(
       /^::notice /,
     );

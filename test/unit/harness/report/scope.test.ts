@@ -112,7 +112,7 @@ describe("stated-scope", () => {
     });
   });
 
-  describe("the known bug that a run avoids", () => {
+  describe("the reported bug that a run avoids", () => {
     const RUN = { run: {} } as Partial<Report>;
     async function linesOf(software: string, isMember: boolean, changes = RUN): Promise<string[]> {
       const script = new Script();
@@ -120,12 +120,12 @@ describe("stated-scope", () => {
       script.send(["a"], { clientId: "reader" });
       if (isMember) script.join();
       const lines = describeScope({ ...(await script.audit()), ...changes });
-      return lines.filter((line) => line.includes("known bug"));
+      return lines.filter((line) => line.includes("reported bug"));
     }
 
     test("is named if librdkafka is a member of a group", async () => {
       expect(await linesOf("librdkafka", true)).toEqual([
-        "Not played: starting/coordinator-move, which stalls librdkafka through a known bug (https://github.com/confluentinc/librdkafka/issues/5586).",
+        "Not played: starting/coordinator-move, which stalls librdkafka through a reported bug (https://github.com/confluentinc/librdkafka/issues/5586).",
       ]);
     });
 

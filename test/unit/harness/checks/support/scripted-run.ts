@@ -121,7 +121,7 @@ export class ScriptedRun {
     this.acceptAfter(0, partitions);
   }
 
-  /** Like `accept`, for inputs that were sent `latencyMs` ago. */
+  /** Like `known`, for inputs that were sent `latencyMs` ago. */
   acceptAfter(latencyMs: number, partitions: readonly number[], variant?: IrregularVariant): void {
     for (const partition of partitions) {
       this.pending.set(this.#inputCount, partition);

@@ -64,11 +64,11 @@ describe("a service", () => {
     ]);
   });
 
-  test("has neither survived nor failed a point whose harm is accepted", () => {
-    const findings = [{ ...MISSING, severity: "accepted" }];
+  test("has neither survived nor failed a point whose harm is known", () => {
+    const findings = [{ ...MISSING, severity: "known" }];
     expect(statesOf(SERVICE, [{}, { hasRecovered: false }], { findings })).toEqual([
       "survived",
-      "accepted",
+      "known",
     ]);
   });
 

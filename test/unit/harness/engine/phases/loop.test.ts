@@ -23,12 +23,12 @@ async function play({
   restartHelps = true,
   checkPasses = true,
   bail = false,
-  accepted = "duplicated",
+  knownKind = "duplicated",
 }) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
   const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
   const likely = new LikelyFindings(liveness, {}, ignore);
-  const accept = [{ finding: accepted, cause: "any", reason: "known" }];
+  const known = [{ finding: knownKind, cause: "any", reason: "known" }];
   const dueMs = new Map<number, number>();
   let [stepCount, isStalled] = [0, false];
   const append = run.append.bind(run);
@@ -62,7 +62,7 @@ async function play({
     },
   } as unknown as FaultPhaseDependencies;
   await new FaultPhase(dependencies, {
-    ...configOf({ ...OPTIONS, bail, accept }),
+    ...configOf({ ...OPTIONS, bail, known }),
     durationMs: 0,
   }).play(signal);
   await recovery.waitFor("end", signal);
@@ -98,8 +98,8 @@ test.for([
   ["they end if the restart does not help", { stallCount: 1, restartHelps: false }, 1, 1],
   ["they end at the third stall", { stallCount: Infinity }, 3, 3],
   [
-    "they go on if stalls may be accepted",
-    { stallCount: 4, accepted: "stalled", bail: true },
+    "they go on if stalls may be known",
+    { stallCount: 4, knownKind: "stalled", bail: true },
     PLAN.length,
     4,
   ],

@@ -5,7 +5,7 @@ import { FAILED_EXPLORATION, FAILURE } from "../../../../support/exploration-rep
 
 const PROGRESS: ExplorationProgress = {
   activities: ["Fetch: lost-response"],
-  counts: { survived: 37, failed: 2, accepted: 0, inconclusive: 0, "not-reached": 1, untried: 172 },
+  counts: { survived: 37, failed: 2, known: 0, inconclusive: 0, "not-reached": 1, untried: 172 },
   failureCount: 1,
   elapsedMs: 75_000,
   remainingMs: 330_000,

@@ -5,7 +5,7 @@ import type { CodedFinding } from "../../../../src/harness/checks/findings/findi
 import type { Stall } from "../../../../src/harness/checks/liveness/types.ts";
 import { UNKNOWN_PROCESS } from "../../../../src/harness/checks/traffic.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
-import { knownBugOf } from "../../../../src/harness/report/known-bugs.ts";
+import { clientBugOf } from "../../../../src/harness/report/client-bugs.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "../checks/support/script.ts";
@@ -33,7 +33,7 @@ function issueAfter(
     fault: { kind },
     endMs,
   } as unknown as CodedFinding;
-  return knownBugOf(evidence, finding)?.url.split("/").at(-1);
+  return clientBugOf(evidence, finding)?.url.split("/").at(-1);
 }
 
 /** A step is "restart", or an API with its error. */
@@ -150,7 +150,7 @@ test("kafkajs is not blamed for an aborted record whose transaction overlaps wit
     ...{ kind: "aborted-read", cause: { code: "aborted-not-dropped" }, clientId: "kafkajs" },
     ...{ topic: "orders", partition: 0, offsets: [{ first: 0, last: 0 }] },
   } as unknown as CodedFinding;
-  expect(knownBugOf(new Evidence(script.source()), finding)).toBeUndefined();
+  expect(clientBugOf(new Evidence(script.source()), finding)).toBeUndefined();
 });
 
 test("a client that is in the middle of a transaction does not hang", () => {
@@ -161,7 +161,7 @@ test("a finding that matches names the bug as a possible cause, and advises its 
   const path = `${FIXTURE_DIRECTORY}/reported-kafkajs-retry-skips-partition.br`;
   const { source, request } = unpack(readFileSync(path));
   const [finding] = (await auditCluster(source, request)).findings;
-  expect(finding?.cause).toMatch(/match a known bug of kafkajs .* may be the cause: \S+1798/);
+  expect(finding?.cause).toMatch(/match a reported bug of kafkajs .* may be the cause: \S+1798/);
   expect(finding?.fix.changes).toContain("one-partition-per-send");
 });
 
@@ -181,5 +181,5 @@ test.for([
   run.append({ kind: "output", process: "application", stream: "stderr", text });
   const evidence = new Evidence({ ...script.source(), runEvents: () => run.events });
   const finding = { ...facts, clientId } as unknown as CodedFinding;
-  expect(knownBugOf(evidence, finding)?.framework).toBe(framework);
+  expect(clientBugOf(evidence, finding)?.framework).toBe(framework);
 });

@@ -1,4 +1,4 @@
-// The known bugs of client libraries and frameworks, each with the evidence that a timeline must have for it.
+// The reported bugs of client libraries and frameworks, each with the evidence that a timeline must have for it.
 import { groupBy } from "../../base/group-by.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import { hasFailed } from "../checks/calls.ts";
@@ -9,7 +9,7 @@ import type { ClientUse } from "../checks/types.ts";
 import type { RequestEvent } from "../timeline/run-events.ts";
 
 /** A bug that has been reproduced, and whose cause was found in the source. */
-export interface KnownBug {
+export interface ClientBug {
   readonly library: Library;
   /** Set if the bug is in the framework that drives the library. */
   readonly framework?: Framework;
@@ -42,7 +42,7 @@ const STUDY = "holdfast-kafka/docs/reference/found.md";
 const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
 
-export const KNOWN_BUGS: readonly KnownBug[] = [
+export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "librdkafka",
     versions: "seen in 2.16",

@@ -1,12 +1,12 @@
-// The entries of `accept` that a report offers for its errors.
-import { type FindingSignature, SIGNATURE_KEYS } from "../timeline/accept-entry.ts";
+// The entries of `known` that a report offers for its errors.
+import { type FindingSignature, SIGNATURE_KEYS } from "../timeline/known-entry.ts";
 import type { Finding } from "./types.ts";
 
 /** A text that YAML reads without quotes, and as the same text. */
 const PLAIN = /^(?!(?:true|false|null)$)(?:[a-z][\w./-]*|[1-9]\d*(?:P\d+)?)$/i;
 
-/** Returns the lines of YAML that accept these findings, once the user has filled in the reason. */
-export function acceptEntriesOf(findings: readonly Finding[]): string[] {
+/** Returns the lines of YAML that mark these findings as known, once the user has filled in the reason. */
+export function knownEntriesOf(findings: readonly Finding[]): string[] {
   const entries = findings
     .flatMap(({ severity, signatures = [] }) => (severity === "error" ? signatures : []))
     .map((signature) => `- { ${formatSignature(signature)}, reason: "" }`);
@@ -22,7 +22,7 @@ export function formatSignature(signature: FindingSignature): string {
   }).join(", ");
 }
 
-/** Returns the reasons for which these findings are accepted, or "" if none is. */
-export function acceptReasonsOf(findings: readonly Finding[]): string {
-  return [...new Set(findings.flatMap(({ acceptReason }) => acceptReason ?? []))].join("; ");
+/** Returns the reasons in the entries of these findings, or "" if none is known. */
+export function knownReasonsOf(findings: readonly Finding[]): string {
+  return [...new Set(findings.flatMap(({ knownReason }) => knownReason ?? []))].join("; ");
 }

@@ -5,7 +5,7 @@ import { configOf } from "../../../../src/harness/engine/config.ts";
 import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
 import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
 import { redactFact, redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
-import { formatSignature } from "../../../../src/harness/report/accept.ts";
+import { formatSignature } from "../../../../src/harness/report/known.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
@@ -13,7 +13,7 @@ import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import type { RunBeginEvent, RunEvent } from "../../../../src/harness/timeline/run-events.ts";
-import type { AcceptEntry, AuditReport } from "../../../../src/index.ts";
+import type { KnownEntry, AuditReport } from "../../../../src/index.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 
 const LOSS = "commit-before-write";
@@ -42,52 +42,52 @@ function withoutOutputOf(input: number) {
   };
 }
 
-function read(yaml: string): readonly AcceptEntry[] {
-  return RUN_OPTIONS.accept.type.file!(SCHEMA_KIT).parse(parseYaml(yaml));
+function read(yaml: string): readonly KnownEntry[] {
+  return RUN_OPTIONS.known.type.file!(SCHEMA_KIT).parse(parseYaml(yaml));
 }
 
 /** Returns the entries that a user copies from the summary of a saved run. */
-async function pastedFrom(name: string): Promise<readonly AcceptEntry[]> {
+async function pastedFrom(name: string): Promise<readonly KnownEntry[]> {
   const lines = formatSummary(await audit(name)).match(/^ +- \{.*$/gm)!;
   return read(lines.join("\n").replaceAll('reason: ""', "reason: TICKET-1"));
 }
 
 function unmatchedIn({ warnings }: AuditReport): string[] {
-  return warnings.flatMap(({ code, message }) => (code === "unmatched-accept" ? message : []));
+  return warnings.flatMap(({ code, message }) => (code === "unmatched-known" ? message : []));
 }
 
 test("the printed entries turn a failure into a pass that shows the loss in every format", async () => {
-  const report = await audit(LOSS, { accept: await pastedFrom(LOSS) });
-  expect(report.findings[0]).toMatchObject({ severity: "accepted", acceptReason: "TICKET-1" });
+  const report = await audit(LOSS, { known: await pastedFrom(LOSS) });
+  expect(report.findings[0]).toMatchObject({ severity: "known", knownReason: "TICKET-1" });
   expect(unmatchedIn(report)).toEqual([]);
-  expect(formatSummary(report)).toMatch(/^PASSED: No error other than the accepted .* missing/);
-  expect(renderJunit(report)).toMatch(/failures="0".*<skipped message="Accepted \(TICKET-1\)/s);
-  expect(renderMarkdown(report)).toMatch(/accepted \[missing\].*Reason: TICKET-1/s);
-  expect(renderHtml(report)).toMatch(/class="card accepted".*TICKET-1/s);
+  expect(formatSummary(report)).toMatch(/^PASSED: No error other than the known .* missing/);
+  expect(renderJunit(report)).toMatch(/failures="0".*<skipped message="Known \(TICKET-1\)/s);
+  expect(renderMarkdown(report)).toMatch(/known \[missing\].*Reason: TICKET-1/s);
+  expect(renderHtml(report)).toMatch(/class="card known".*TICKET-1/s);
 });
 
-test("a loss without a fault is not accepted, because it would hide other losses", async () => {
-  const accept = read("- { finding: missing, cause: committed-without-fault, reason: TICKET-1 }");
-  const report = await audit("too-few-outputs-for-every-input", { accept });
+test("a loss without a fault cannot be known, because it would hide other losses", async () => {
+  const known = read("- { finding: missing, cause: committed-without-fault, reason: TICKET-1 }");
+  const report = await audit("too-few-outputs-for-every-input", { known });
   expect(report.verdict).toBe("failed");
-  expect(formatSummary(report)).not.toContain("To accept it");
+  expect(formatSummary(report)).not.toContain("To mark it");
 });
 
 test.for(["finding", "process", "sink", "cause", "error", "step"])(
-  "an entry with another %s accepts nothing, and gets a warning",
+  "an entry with another %s matches nothing, and gets a warning",
   async (key) => {
-    const accept = Array.from(await pastedFrom(LOSS), (entry) => ({ ...entry, [key]: "other" }));
-    const report = await audit(LOSS, { accept });
+    const known = Array.from(await pastedFrom(LOSS), (entry) => ({ ...entry, [key]: "other" }));
+    const report = await audit(LOSS, { known });
     expect(report.verdict).toBe("failed");
     expect(unmatchedIn(report)[0]).toMatch(new RegExp(`^Entry 1 .*${key}: other`));
   },
 );
 
-test("a run with several causes fails until each is accepted", async () => {
+test("a run with several causes fails until each is known", async () => {
   const name = "core-payments-no-idempotency-key";
-  const { verdict, findings } = await audit(name, { accept: (await pastedFrom(name)).slice(1) });
+  const { verdict, findings } = await audit(name, { known: (await pastedFrom(name)).slice(1) });
   expect(verdict).toBe("failed");
-  expect(findings.map(({ severity }) => severity)).toContain("accepted");
+  expect(findings.map(({ severity }) => severity)).toContain("known");
 });
 
 test("the entry for a write that failed without an error does not match every error", async () => {
@@ -95,10 +95,10 @@ test("the entry for a write that failed without an error does not match every er
 });
 
 test("an entry that has matched in one job gets no warning", async () => {
-  const accept = await pastedFrom(LOSS);
-  const [hit, other] = [await audit(LOSS, { accept }), await audit("slow-start", { accept })];
+  const known = await pastedFrom(LOSS);
+  const [hit, other] = [await audit(LOSS, { known }), await audit("slow-start", { known })];
   expect(unmatchedIn(combine([hit, other]))).toEqual([]);
-  expect(unmatchedIn(combine([other, other]))).toHaveLength(accept.length);
+  expect(unmatchedIn(combine([other, other]))).toHaveLength(known.length);
 });
 
 test("a sink has the same name in every job", async () => {
@@ -106,30 +106,30 @@ test("a sink has the same name in every job", async () => {
   expect(formatSummary(report)).toContain('sink: "file:out-{job}.log"');
 });
 
-test("an accepted stall that ends the run makes it inconclusive", async () => {
+test("a known stall that ends the run makes it inconclusive", async () => {
   const name = "reported-sarama-consumer-stalls";
-  expect(await audit(name, { accept: await pastedFrom(name) })).toMatchObject({
+  expect(await audit(name, { known: await pastedFrom(name) })).toMatchObject({
     verdict: "inconclusive",
-    doubts: [{ code: "ended-by-accepted" }],
+    doubts: [{ code: "ended-by-known" }],
   });
 });
 
-test("the entry for a stall that only delays input does not accept one that loses it", async () => {
+test("the entry for a stall that only delays input does not hide one that loses it", async () => {
   const name = "aiokafka-heartbeat-error";
-  const accept = await pastedFrom(name);
-  expect((await audit(name, { accept })).verdict).toBe("passed");
-  const { findings } = await audit(name, { accept }, withoutOutputOf(40));
+  const known = await pastedFrom(name);
+  expect((await audit(name, { known })).verdict).toBe("passed");
+  const { findings } = await audit(name, { known }, withoutOutputOf(40));
   expect(findings[0]).toMatchObject({
     severity: "error",
     signatures: [{ finding: "stalled" }, { finding: "missing" }],
   });
 });
 
-test("an accepted block leaves its doubt beside one that another job may settle", async () => {
+test("a known block leaves its doubt beside one that another job may settle", async () => {
   const name = "core-warehouse-stops-at-invalid";
   const dependencies = [{ name: "UNUSED_URL", origin: "variable", protocol: "http" }] as const;
-  const { doubts } = await audit(name, { accept: await pastedFrom(name), dependencies });
-  expect(doubts.map(({ code }) => code)).toEqual(["no-fault-hit", "ended-by-accepted"]);
+  const { doubts } = await audit(name, { known: await pastedFrom(name), dependencies });
+  expect(doubts.map(({ code }) => code)).toEqual(["no-fault-hit", "ended-by-known"]);
 });
 
 test.for([
@@ -140,7 +140,7 @@ test.for([
   const [entry] = await pastedFrom(LOSS);
   const report = await audit(LOSS, {
     givenSinks: ["exec:psql postgres://app:hunter22@db"],
-    accept: [{ ...entry!, sink: `exec:psql postgres://app:${ending}` }],
+    known: [{ ...entry!, sink: `exec:psql postgres://app:${ending}` }],
   });
   expect(report.verdict).toBe(verdict);
   expect(JSON.stringify(report)).not.toContain("hunter22");
@@ -159,8 +159,8 @@ test.for<[object, RegExp]>([
   [{ reason: " " }, /reason.*must say why/],
   [{ cause: undefined }, /cause/],
   [{ proces: "worker" }, /proces\b/],
-  [{ finding: "wrong-output" }, /acceptable finding/],
+  [{ finding: "wrong-output" }, /unknown finding/],
 ])("an entry with %o is a usage error", ([change, message]) => {
-  const accept = [{ finding: "missing", cause: "any", reason: "TICKET-1", ...change }];
-  expect(() => configOf({ command: ["app"], accept })).toThrow(message);
+  const known = [{ finding: "missing", cause: "any", reason: "TICKET-1", ...change }];
+  expect(() => configOf({ command: ["app"], known })).toThrow(message);
 });

@@ -15,8 +15,8 @@ export interface FindingSignature {
 }
 
 /** A known finding that does not fail a run. A key that is left out matches any value. */
-export interface AcceptEntry extends FindingSignature {
-  /** Why it is accepted, such as the number of a ticket. */
+export interface KnownEntry extends FindingSignature {
+  /** Why it may stay, such as the number of a ticket. */
   readonly reason: string;
 }
 

@@ -1,4 +1,4 @@
-// Matches findings with known bugs. A match changes the cause and the advice, never the verdict.
+// Matches findings with reported bugs. A match changes the cause and the advice, never the verdict.
 import { groupBy } from "../../base/group-by.ts";
 import type { RequestLogEntry } from "../../intercept/supervised/request-log.ts";
 import { stallsOf } from "../checks/cause.ts";
@@ -8,14 +8,14 @@ import type { CodedFinding } from "../checks/findings/findings.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { UNKNOWN_PROCESS } from "../checks/traffic.ts";
 import type { RunEvent } from "../timeline/run-events.ts";
-import { KNOWN_BUGS, type KnownBug } from "./known-bug-table.ts";
+import { CLIENT_BUGS, type ClientBug } from "./client-bug-table.ts";
 import type { Report } from "./reporter.ts";
 
-/** Returns the known bug that the facts of a finding match, if any. */
-export function knownBugOf(evidence: Evidence, finding: CodedFinding): KnownBug | undefined {
+/** Returns the reported bug that the facts of a finding match, if any. */
+export function clientBugOf(evidence: Evidence, finding: CodedFinding): ClientBug | undefined {
   const { clients } = evidence;
   for (const { clientId, requests } of suspectsOf(evidence, finding)) {
-    const bug = KNOWN_BUGS.find(
+    const bug = CLIENT_BUGS.find(
       (each) =>
         each.library === clients.libraryOf(clientId) &&
         (each.framework === undefined ||
@@ -28,8 +28,14 @@ export function knownBugOf(evidence: Evidence, finding: CodedFinding): KnownBug 
   return undefined;
 }
 
-export function describeKnownBug({ library, framework, versions, url, symptom }: KnownBug): string {
-  return `The requests match a known bug of ${framework ?? library} (${versions}), which may be the cause: ${url}. ${symptom}`;
+export function describeClientBug({
+  library,
+  framework,
+  versions,
+  url,
+  symptom,
+}: ClientBug): string {
+  return `The requests match a reported bug of ${framework ?? library} (${versions}), which may be the cause: ${url}. ${symptom}`;
 }
 
 /** Returns a line for each bug of the application's clients that a run has avoided by leaving out its step. */
@@ -40,7 +46,7 @@ export function describeAvoidedBugs({
   clients = [],
 }: Report): string[] {
   if (run === undefined || exploration !== undefined) return [];
-  return KNOWN_BUGS.flatMap((bug) => {
+  return CLIENT_BUGS.flatMap((bug) => {
     const { library, exposedBy, url } = bug;
     if (exposedBy === undefined || coverage?.hit.includes(exposedBy.step) === true) return [];
     const isAffected = clients.some(
@@ -48,12 +54,12 @@ export function describeAvoidedBugs({
         each.library === library && each.role === exposedBy.role && mayAffect(bug, each.version),
     );
     return isAffected
-      ? `Not played: ${exposedBy.step}, which stalls ${library} through a known bug (${url}).`
+      ? `Not played: ${exposedBy.step}, which stalls ${library} through a reported bug (${url}).`
       : [];
   });
 }
 
-function mayAffect({ since, fixedIn }: KnownBug, version: readonly number[] | undefined): boolean {
+function mayAffect({ since, fixedIn }: ClientBug, version: readonly number[] | undefined): boolean {
   if (version === undefined) return true;
   const [major = 0, minor = 0] = version;
   const isAtLeast = (other: readonly [number, number]): boolean =>

@@ -1,27 +1,23 @@
-// The option `accept`: an error that matches an entry is still reported, but does not fail the run.
+// The option `known`: an error that matches an entry is still reported, but does not fail the run.
 import { errorNamed, isRetriable } from "../../protocol/errors/kafka-error.ts";
-import {
-  type AcceptEntry,
-  type FindingSignature,
-  SIGNATURE_KEYS,
-} from "../timeline/accept-entry.ts";
+import { type KnownEntry, type FindingSignature, SIGNATURE_KEYS } from "../timeline/known-entry.ts";
 import { programOf, type RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { type Cause, stallsOf } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
 import { type Fate, isFailure } from "./fate.ts";
 import { compareFindings, type TalliedFinding } from "./findings/findings.ts";
-import { ACCEPTABLE_KINDS, type FindingKind } from "./types.ts";
+import { KNOWN_ENTRY_KINDS, type FindingKind } from "./types.ts";
 import type { CodedWarning } from "./warning.ts";
 
-/** Whether harm of one of these kinds may turn out to be accepted. Only the audit knows its cause. */
-export function mayAccept(entries: readonly AcceptEntry[], ...kinds: FindingKind[]): boolean {
+/** Whether harm of one of these kinds may turn out to be known. Only the audit knows its cause. */
+export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind[]): boolean {
   return kinds.some((kind) => entries.some(({ finding }) => finding === kind));
 }
 
 /** Gives the errors of a run their signatures, and compares those with the run's entries. */
-export class Acceptance implements EventReader {
-  #entries: readonly AcceptEntry[] = [];
+export class KnownEntries implements EventReader {
+  #entries: readonly KnownEntry[] = [];
   /** The names of the sinks in this job, and in the options, which may have `{job}` and `{port}`. */
   #sinks: readonly string[] = [];
   #givenSinks: readonly string[] = [];
@@ -32,7 +28,7 @@ export class Acceptance implements EventReader {
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") {
-      this.#entries = event.accept ?? [];
+      this.#entries = event.known ?? [];
       this.#givenSinks = event.givenSinks ?? [];
     } else if (event.kind === "description") this.#sinks = event.sinks.map(({ name }) => name);
     else if (event.kind === "step-begin") this.#steps.push(event);
@@ -45,7 +41,7 @@ export class Acceptance implements EventReader {
     }
   }
 
-  /** Returns the findings, of which those that match are now `accepted`. */
+  /** Returns the findings, of which those that match are now `known`. */
   apply(findings: readonly TalliedFinding[]): TalliedFinding[] {
     return findings.map((finding) => this.#decide(finding)).sort(compareFindings);
   }
@@ -56,22 +52,22 @@ export class Acceptance implements EventReader {
     return this.#entries.flatMap((entry, index) =>
       all.some((signature) => matches(entry, signature))
         ? []
-        : { code: "unmatched-accept", number: index + 1, entry },
+        : { code: "unmatched-known", number: index + 1, entry },
     );
   }
 
   #decide(finding: TalliedFinding): TalliedFinding {
-    if (finding.severity !== "error" || !isAcceptable(finding)) return finding;
+    if (finding.severity !== "error" || !canBeKnown(finding)) return finding;
     const signatures = this.#signaturesOf(finding);
     const reasons = signatures.map(
       (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
     );
     if (reasons.includes(undefined)) return { ...finding, signatures };
-    const acceptReason = [...new Set(reasons)].join("; ");
-    return { ...finding, signatures, severity: "accepted", acceptReason };
+    const knownReason = [...new Set(reasons)].join("; ");
+    return { ...finding, signatures, severity: "known", knownReason };
   }
 
-  /** Each sink has a signature of its own, so that the entry for one sink accepts no loss in another. */
+  /** Each sink has a signature of its own, so that the entry for one sink hides no loss in another. */
   #signaturesOf(finding: TalliedFinding): FindingSignature[] {
     const { kind, cause, topic, endMs, tally } = finding;
     const { missingFrom = [], sink = topic ?? undefined } = tally.incident;
@@ -106,19 +102,19 @@ export class Acceptance implements EventReader {
 }
 
 /** If records vanish without a fault, a small loss through another bug gets the same cause, so an entry would hide it. */
-function isAcceptable({ kind, cause }: TalliedFinding): boolean {
+function canBeKnown({ kind, cause }: TalliedFinding): boolean {
   const isUnprovokedLoss = kind === "missing" && "ending" in cause && cause.event === "no-fault";
-  return ACCEPTABLE_KINDS.includes(kind) && !isUnprovokedLoss;
+  return KNOWN_ENTRY_KINDS.includes(kind) && !isUnprovokedLoss;
 }
 
-/** A stall also counts the input that never arrived after its end. To accept a delay must not accept that loss. */
+/** A stall also counts the input that never arrived after its end. An entry for a delay must not hide that loss. */
 function hasLostInputInStall({ cause, sampleIds }: TalliedFinding): boolean {
   return (
     sampleIds !== undefined && stallsOf(cause).some(({ resumedAt }) => resumedAt !== undefined)
   );
 }
 
-function matches(entry: AcceptEntry, signature: FindingSignature): boolean {
+function matches(entry: KnownEntry, signature: FindingSignature): boolean {
   const wanted = { ...entry, sink: entry.sink && withoutTopicPrefix(entry.sink) };
   return SIGNATURE_KEYS.every((key) => wanted[key] === undefined || wanted[key] === signature[key]);
 }
