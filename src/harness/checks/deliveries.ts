@@ -15,7 +15,7 @@ import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
 import { type InputFacts, statusOf } from "./status.ts";
 
-/** The doubts about a run's input and sinks. `source` and the sinks are named by their options. */
+/** The doubts about a run's input and sinks. `source` is the text of its option, and a sink has its short name. */
 export type DeliveryDoubt = Coded<{
   /** The description of the input does not fit. `fetchedTopics` is set if the application reads others than the feed's. */
   "no-input": {

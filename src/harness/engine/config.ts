@@ -5,6 +5,7 @@ import { randomBelow, SystemRandom } from "../../base/random.ts";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
+import { sinkNamesOf } from "../application/delivery/sinks/names.ts";
 import { targetOf } from "../targets/supervisor/target-options.ts";
 import { reportedNameOf } from "../faults/combinations/table.ts";
 import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
@@ -207,8 +208,8 @@ export function readJsonFile(file: string, remedy: string): unknown {
   }
 }
 
-function knownOf({ known = [], expect = [], orExpect = [] }: RunOptions) {
-  return { known, givenSinks: [...expect, ...orExpect] };
+function knownOf(options: RunOptions) {
+  return { known: options.known ?? [], givenSinks: sinkNamesOf(options) };
 }
 
 /** A command may keep its output until it ends. */

@@ -187,7 +187,7 @@ class Observer implements EventReader {
   /** Call it when the application has ended, and so has flushed its output. */
   result({ feed, sinks }: DeliverySpec): Omit<Observation, "problems"> {
     const { ids, sinks: outputs, inputError } = this.#views.deliveries;
-    // The names on the timeline may have hidden parts.
+    // The timeline has only the short names of the sinks.
     const reached = sinks.filter((_, index) => outputs[index]?.arrivalCount);
     const fedPath = feed?.path;
     return {

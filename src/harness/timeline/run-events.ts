@@ -421,7 +421,7 @@ export type IdAt = string | Readonly<Record<string, string>>;
 
 /** A place where the outputs of the application arrive. */
 export interface SinkDescription {
-  /** The option that names it, such as `topic:invoices`. */
+  /** A short name that no other sink has, such as `topic:invoices` or `table:orders`. */
   readonly name: string;
   readonly topic: string | null;
   /** Whether an input may arrive here instead of in the other sinks, as in a dead letter topic. */
@@ -533,7 +533,7 @@ export interface GivenUpEvent {
 /** A sink has been read while the application runs. An output is a record or line with the id of an input. */
 export interface SinkReadEvent {
   readonly kind: "sink-read";
-  /** The option that names it, such as `topic:invoices`. */
+  /** Its short name, such as `topic:invoices` or `table:orders`. */
   readonly sink: string;
   /** The input of each output that no earlier read has found in this sink. Identical outputs count once. */
   readonly arrived: readonly number[];

@@ -21,6 +21,7 @@ import { TOPIC_FEED } from "./feeds/topic.ts";
 import { EXEC_SINK } from "./sinks/exec.ts";
 import { FILE_SINK } from "./sinks/file.ts";
 import { HTTP_SINK } from "./sinks/http.ts";
+import { sinkNamesOf } from "./sinks/names.ts";
 import type { SinkSpec } from "./sinks/sink.ts";
 import { STDOUT_SINK } from "./sinks/stdout.ts";
 import { TOPIC_SINK } from "./sinks/topic.ts";
@@ -99,6 +100,8 @@ export interface DeliverySpec {
   /** The command of the option `check`. */
   readonly check: string | null;
   readonly sinks: readonly (SinkSpec & {
+    /** Its name on the timeline and in reports, which no other sink has. */
+    readonly shortName: string;
     readonly isAlternative: boolean;
     readonly idAt: IdAt | undefined;
     readonly outputsPerInput: number | "varies" | undefined;
@@ -124,6 +127,7 @@ export function deliverySpecOf(
       needsSetup: savedNamesOf(options.setup).some((each) => namesIn(name, [each]).includes(each)),
     }));
   const feed = feedSpecOf(options);
+  const shortNames = sinkNamesOf(options);
   const spec: DeliverySpec = {
     feed,
     templates: { key, value, headers },
@@ -137,6 +141,7 @@ export function deliverySpecOf(
       ...sinksOf("--or-expect", options.orExpect, true),
     ].map((sink, index) => ({
       ...sink,
+      shortName: shortNames[index] ?? sink.name,
       idAt: options.idAt?.[index] ?? options.idAt?.[0],
       outputsPerInput: sink.isAlternative
         ? undefined
@@ -217,7 +222,7 @@ export function checkAssignedIds({ feed, sinks }: DeliverySpec, ids: readonly st
   );
 }
 
-/** `text` is the name without placeholders. It may have a password, so messages and events quote the name. */
+/** `text` is the name without placeholders. It may have a password, so messages quote the name. */
 function endpointOf<Parsed extends Endpoint>(
   option: string,
   name: string,
@@ -336,7 +341,7 @@ function checkIdAt(spec: DeliverySpec, { idAt = [] }: DeliveryOptions): void {
 }
 
 function checkKinds(spec: DeliverySpec): void {
-  for (const { name, idAt: kinds, outputsPerInput } of spec.sinks) {
+  for (const { shortName: name, idAt: kinds, outputsPerInput } of spec.sinks) {
     const count = locationsOf(kinds).length;
     if (count === 0)
       fail(`id-at names no kind of output for ${name}. Add one, or give a location.`);

@@ -135,7 +135,7 @@ export class DeliveryTracker {
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => this.#openSink(each));
     timeline.follow({ read: (event) => this.#holdRateDuringSteps(event) });
-    this.#waitingSinks = spec.sinks.flatMap(({ name, needsSetup }) => (needsSetup ? name : []));
+    this.#waitingSinks = spec.sinks.flatMap((each) => (each.needsSetup ? each.shortName : []));
     this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
   }
 
@@ -301,7 +301,7 @@ export class DeliveryTracker {
   }
 
   #openSink(spec: DeliverySpec["sinks"][number]) {
-    const [{ name }, { timeline, clock }] = [spec, this.#dependencies];
+    const [{ shortName: name }, { timeline, clock }] = [spec, this.#dependencies];
     const sink = spec.open(this.#dependencies, this.#schemas);
     const watcher = new SinkWatcher({
       timeline,
@@ -366,8 +366,8 @@ export class DeliveryTracker {
         ...(feed?.idPointer !== undefined && { idPointer: feed.idPointer }),
         hasDriver,
       },
-      sinks: sinks.map(({ name, topic = null, isAlternative, idAt, outputsPerInput }) => ({
-        name,
+      sinks: sinks.map(({ shortName, topic = null, isAlternative, idAt, outputsPerInput }) => ({
+        name: shortName,
         topic,
         isAlternative,
         idAt,

@@ -116,7 +116,7 @@ describe("the addresses", () => {
       dependencies: [`search=${real}`],
     });
     expect((await finish(tracker)).sinks).toMatchObject(
-      sinks.map((name) => ({ name, error: null })),
+      ["{search}/orders", "exec:test"].map((name) => ({ name, error: null })),
     );
     expect(paths).toContain("/orders");
   });
