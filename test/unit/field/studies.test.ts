@@ -83,7 +83,7 @@ describe("the page about clients", () => {
       points: {
         survived: 5,
         failed: 1,
-        accepted: 0,
+        known: 0,
         inconclusive: 0,
         "not-reached": 1,
         untried: 3,

@@ -14,7 +14,7 @@ import type { RunReport } from "../../report/reporter.ts";
 const PRECEDENCE: readonly PointState[] = [
   "failed",
   "inconclusive",
-  "accepted",
+  "known",
   "survived",
   "not-reached",
   "untried",
