@@ -1,22 +1,59 @@
 // The option `known`: an error that matches an entry is still reported, but does not fail the run.
-import { errorNamed, isRetriable } from "../../protocol/errors/kafka-error.ts";
-import { type KnownEntry, type FindingSignature, SIGNATURE_KEYS } from "../timeline/known-entry.ts";
+import { isDependencyFault } from "../faults/plan.ts";
+import {
+  allowsStep,
+  FAULT_CLASSES,
+  type FaultClass,
+  type FindingSignature,
+  type KnownEntry,
+} from "../timeline/known-entry.ts";
 import { programOf, type RunEvent } from "../timeline/run-events.ts";
+import type { LedgerFault } from "../timeline/source.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import { type Cause, stallsOf } from "./cause.ts";
+import { stallsOf } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
-import { type Fate, isFailure } from "./fate.ts";
-import { compareFindings, type TalliedFinding } from "./findings/findings.ts";
-import { KNOWN_ENTRY_KINDS, type FindingKind } from "./types.ts";
+import { compareFindings, exitMsOf, type TalliedFinding } from "./findings/findings.ts";
+import { KNOWN_PRINCIPLES, principleOf, PRINCIPLES } from "./principle.ts";
+import type { FindingKind } from "./types.ts";
 import type { CodedWarning } from "./warning.ts";
 
-/** Whether harm of one of these kinds may turn out to be known. Only the audit knows its cause. */
-export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind[]): boolean {
-  return kinds.some((kind) => entries.some(({ finding }) => finding === kind));
+/** The time from the beginning of a step until that of the next. */
+interface Period {
+  readonly startMs: number;
+  readonly names: readonly string[];
+  /** Its kind of fault if the ledger has no fault for it. */
+  readonly otherwise: FaultClass;
 }
 
-/** Gives the errors of a run their signatures, and compares those with the run's entries. */
+const START: Period = { startMs: -Infinity, names: [], otherwise: "start" };
+
+/** The faults that make the application drop the work that it holds in memory. */
+const INTERRUPTIONS: Readonly<Record<string, FaultClass>> = {
+  "application-crash": "sigkill",
+  "application-restart": "sigterm",
+  "application-freeze": "rebalance",
+  "expire-member": "rebalance",
+  rebalance: "rebalance",
+};
+
+/** The faults with which a step keeps an output in flight, so that an interruption meets it. */
+const HOLDS = new Set(["stall", "drop-request", "drop-response", "blackhole", "dependency-hang"]);
+
+/** The steps whose errors no client retries. An application may give up at those, and survive every other fault of Kafka. */
+const REJECTIONS = ["write-rejection", "record-too-large"] as const;
+
+/** Whether harm of one of these kinds may turn out to be known. Only the audit knows its principle and its fault. */
+export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind[]): boolean {
+  return Object.entries(PRINCIPLES).some(
+    ([name, itsKinds]) =>
+      entries.some(({ principle }) => principle === name) &&
+      itsKinds.some((kind) => kinds.includes(kind)),
+  );
+}
+
+/** Gives the errors of a run their signatures and their steps, and compares the signatures with the run's entries. */
 export class KnownEntries implements EventReader {
+  readonly #faults: readonly LedgerFault[];
   #entries: readonly KnownEntry[] = [];
   /** The names of the sinks in this job, and in the options, which may have `{job}` and `{port}`. */
   #sinks: readonly string[] = [];
@@ -24,14 +61,21 @@ export class KnownEntries implements EventReader {
   readonly #programs = new Set<string>();
   /** The programs behind each group, and behind each client of a topic. Many libraries have one default client id. */
   readonly #senders = new Map<string, Set<string>>();
-  readonly #steps: { readonly names: readonly string[]; readonly timeMs: number }[] = [];
+  readonly #periods = [START];
+
+  constructor(faults: readonly LedgerFault[]) {
+    this.#faults = faults;
+  }
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") {
       this.#entries = event.known ?? [];
       this.#givenSinks = event.givenSinks ?? [];
     } else if (event.kind === "description") this.#sinks = event.sinks.map(({ name }) => name);
-    else if (event.kind === "step-begin") this.#steps.push(event);
+    else if (event.kind === "step-begin")
+      this.#periods.push({ startMs: event.timeMs, names: event.names, otherwise: "input" });
+    else if (event.kind === "phase" && event.phase === "stopping")
+      this.#periods.push({ startMs: event.timeMs, names: [], otherwise: "sigterm" });
     else if (event.kind === "process-start" && event.isDriver !== true)
       this.#programs.add(programOf(event.process));
     else if (event.kind === "request") {
@@ -43,7 +87,7 @@ export class KnownEntries implements EventReader {
 
   /** Returns the findings, of which those that match are now `known`. */
   apply(findings: readonly TalliedFinding[]): TalliedFinding[] {
-    return findings.map((finding) => this.#decide(finding)).sort(compareFindings);
+    return findings.map((finding) => this.#decide(finding, findings)).sort(compareFindings);
   }
 
   /** Returns a warning for each entry that matches none of the findings that `apply` has returned. */
@@ -56,33 +100,36 @@ export class KnownEntries implements EventReader {
     );
   }
 
-  #decide(finding: TalliedFinding): TalliedFinding {
-    if (finding.severity !== "error" || !canBeKnown(finding)) return finding;
-    const signatures = this.#signaturesOf(finding);
+  #decide(finding: TalliedFinding, all: readonly TalliedFinding[]): TalliedFinding {
+    if (finding.severity !== "error") return finding;
+    const periods = [...new Set(timesOf(finding).map((timeMs) => this.#periodAt(timeMs)))];
+    const steps = [...new Set(periods.flatMap(({ names }) => finding.fault?.scenario ?? names))];
+    const kinds = canBeKnown(finding)
+      ? new Set(periods.map((period) => this.#kindsOfFaultIn(period, finding)))
+      : [undefined];
+    const signatures = this.#breachesOf(lossBehind(finding, all) ?? finding).flatMap((breach) =>
+      Array.from(kinds, (after) => ({ ...breach, after })),
+    );
     const reasons = signatures.map(
       (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
     );
-    if (reasons.includes(undefined)) return { ...finding, signatures };
+    if (reasons.includes(undefined)) return { ...finding, steps, signatures };
     const knownReason = [...new Set(reasons)].join("; ");
-    return { ...finding, signatures, severity: "known", knownReason };
+    return { ...finding, steps, signatures, severity: "known", knownReason };
   }
 
   /** Each sink has a signature of its own, so that the entry for one sink hides no loss in another. */
-  #signaturesOf(finding: TalliedFinding): FindingSignature[] {
-    const { kind, cause, topic, endMs, tally } = finding;
+  #breachesOf(finding: TalliedFinding): FindingSignature[] {
+    const { cause, topic, tally } = finding;
     const { missingFrom = [], sink = topic ?? undefined } = tally.incident;
-    const signatures = (missingFrom.length > 0 ? missingFrom : [sink]).map((name) => ({
-      finding: kind,
+    const breaches = (missingFrom.length > 0 ? missingFrom : [sink]).map((name) => ({
+      principle: principleOf(finding, cause.code),
       process: this.#processOf(finding),
       sink: name && withoutTopicPrefix(this.#givenSinks[this.#sinks.indexOf(name)] ?? name),
-      cause: cause.code,
-      error: errorOf(cause),
-      // Two stalls may look the same from outside, and differ only in what has provoked them.
-      step: kind === "stalled" ? this.#stepBefore(endMs) : undefined,
     }));
     return hasLostInputInStall(finding)
-      ? signatures.flatMap((each) => [each, { ...each, finding: "missing" }])
-      : signatures;
+      ? breaches.flatMap((each) => [each, { ...each, principle: "output-first" }])
+      : breaches;
   }
 
   #processOf({ cause, group, clientId, topic }: TalliedFinding): string {
@@ -96,15 +143,59 @@ export class KnownEntries implements EventReader {
     return names.sort().join("+") || "unknown";
   }
 
-  #stepBefore(endMs: number): string {
-    return this.#steps.findLast(({ timeMs }) => timeMs < endMs)?.names.join("+") ?? "none";
+  #periodAt(timeMs: number): Period {
+    return this.#periods.findLast(({ startMs }) => startMs < timeMs) ?? START;
+  }
+
+  /**
+   * Returns the kinds of all faults of a step, such as `sigterm+dependency`. Which of them a record meets first is a
+   * race, so the finding's own fault only chooses among steps that a plan has played without a pause.
+   */
+  #kindsOfFaultIn(period: Period, { fault: own }: TalliedFinding): string {
+    const faults = this.#faults.filter(
+      ({ startMs, scenario }) =>
+        this.#periodAt(startMs) === period &&
+        (own === null || period.names.length < 2 || scenario === own.scenario),
+    );
+    const isInterrupted = faults.some(({ kind }) => kind in INTERRUPTIONS);
+    const kinds = faults.filter(({ kind }) => !isInterrupted || !HOLDS.has(kind)).map(classOf);
+    return FAULT_CLASSES.filter((each) => kinds.includes(each)).join("+") || period.otherwise;
   }
 }
 
-/** If records vanish without a fault, a small loss through another bug gets the same cause, so an entry would hide it. */
-function canBeKnown({ kind, cause }: TalliedFinding): boolean {
+function classOf(fault: LedgerFault): FaultClass {
+  const rejection = REJECTIONS.find((name) => fault.scenario?.endsWith(name));
+  return (
+    INTERRUPTIONS[fault.kind] ?? (isDependencyFault(fault) ? "dependency" : (rejection ?? "kafka"))
+  );
+}
+
+/** Returns a time in each step that has provoked a finding. A stall belongs to the step whose wait has run out. */
+function timesOf({ kind, fault, endMs, tally }: TalliedFinding): readonly number[] {
+  const timeMs = kind === "stalled" ? endMs : (fault?.startMs ?? exitMsOf(tally.incident));
+  if (timeMs !== undefined) return [timeMs];
+  return tally.timesMs.length > 0 ? tally.timesMs : [endMs];
+}
+
+/** The brokers see a loss in a topic on the way. If inputs are missing for it, it has their process and their sinks. */
+function lossBehind(finding: TalliedFinding, all: readonly TalliedFinding[]) {
+  if (finding.kind === "missing" || finding.topic === null) return undefined;
+  const principle = principleOf(finding, finding.cause.code);
+  return all.find(
+    (each) =>
+      each.sameRecordsAs !== undefined &&
+      each.topic === finding.topic &&
+      principleOf(each, each.cause.code) === principle,
+  );
+}
+
+/** If records vanish without a fault, they do so in every step, so an entry would hide any other loss. */
+function canBeKnown(finding: TalliedFinding): boolean {
+  const { kind, cause } = finding;
   const isUnprovokedLoss = kind === "missing" && "ending" in cause && cause.event === "no-fault";
-  return KNOWN_ENTRY_KINDS.includes(kind) && !isUnprovokedLoss;
+  return (
+    KNOWN_PRINCIPLES.some((each) => each === principleOf(finding, cause.code)) && !isUnprovokedLoss
+  );
 }
 
 /** A stall also counts the input that never arrived after its end. An entry for a delay must not hide that loss. */
@@ -114,31 +205,18 @@ function hasLostInputInStall({ cause, sampleIds }: TalliedFinding): boolean {
   );
 }
 
-function matches(entry: KnownEntry, signature: FindingSignature): boolean {
-  const wanted = { ...entry, sink: entry.sink && withoutTopicPrefix(entry.sink) };
-  return SIGNATURE_KEYS.every((key) => wanted[key] === undefined || wanted[key] === signature[key]);
-}
-
-/** Returns the error that an entry must name, because without that key it would match every error. */
-function errorOf(cause: Cause): string | undefined {
-  // A write that is not idempotent is duplicated after whichever failure the seed gives it.
-  if ("between" in cause) return undefined;
-  if ("ending" in cause) return errorOfFate(cause);
-  if ("variant" in cause) return cause.variant;
-  return "error" in cause ? stableNameOf(cause.error) : undefined;
-}
-
-function errorOfFate(fate: Fate): string | undefined {
-  // Whether a write was in flight at an exit depends on the seed.
-  if (fate.ending === "exited") return undefined;
-  if (fate.event === "no-response" && fate.api !== undefined) return "retriable";
-  return isFailure(fate) || "error" in fate ? stableNameOf(fate.error) : fate.variant;
-}
-
-/** The seed and the timing decide which of Kafka's retriable errors a request gets, or whether it gets no response. */
-function stableNameOf(error: string | null = null): string {
-  if (error === null) return "none";
-  return isRetriable(errorNamed(error)) ? "retriable" : error;
+function matches(
+  entry: KnownEntry,
+  { principle, process, sink, after }: FindingSignature,
+): boolean {
+  return (
+    entry.principle === principle &&
+    (entry.process ?? process) === process &&
+    (entry.sink === undefined ||
+      [entry.sink].flat().some((name) => withoutTopicPrefix(name) === sink)) &&
+    after !== undefined &&
+    entry.after.some((item) => allowsStep(item, after))
+  );
 }
 
 function clientKeyOf(clientId: string | null, topic: string | null): string {

@@ -43,7 +43,11 @@ export interface CheckedRun {
  */
 export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [views, coverage, known] = [new RunViews(), new Coverage(), new KnownEntries()];
+  const [views, coverage, known] = [
+    new RunViews(),
+    new Coverage(),
+    new KnownEntries(evidence.cluster.faults),
+  ];
   const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];

@@ -19,11 +19,6 @@ export const FINDING_KINDS = [
 ] as const;
 export type FindingKind = (typeof FINDING_KINDS)[number];
 
-/** The option `check` says only that the output is wrong, so an entry of `known` for that would hide every bug. */
-export const KNOWN_ENTRY_KINDS: readonly FindingKind[] = FINDING_KINDS.filter(
-  (kind) => kind !== "wrong-output",
-);
-
 /** Only an `error` fails a run. `known` is an error that the option `known` lists. */
 export type Severity = (typeof SEVERITIES)[number];
 export const SEVERITIES = ["error", "known", "warning"] as const;

@@ -279,7 +279,10 @@ function redactBeginning(event: RunBeginEvent, redact: Redact): RunBeginEvent {
   return {
     ...event,
     givenSinks: shown,
-    known: known.map((entry) => ({ ...entry, sink: entry.sink && nameOf(entry.sink) })),
+    known: known.map(({ sink, ...entry }) => ({
+      ...entry,
+      sink: typeof sink === "string" ? nameOf(sink) : sink?.map(nameOf),
+    })),
   };
 }
 

@@ -170,6 +170,7 @@ function renderGroup(group: ShownGroup, index: number, all: readonly ShownGroup[
   return markup`<article class="card ${group.severity}" id="finding-${index + 1}">
 <h3><span class="badge">${trial?.name ?? group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
 ${isFirstOfTrial && "plan" in trial && renderPlan(trial)}
+${group.steps.length > 0 && fields({ After: codes(group.steps) })}
 ${renderFix(group.fix)}
 ${renderKnown(group)}
 ${renderFindings(group)}

@@ -1,25 +1,48 @@
 // The entries of `known` that a report offers for its errors.
-import { type FindingSignature, SIGNATURE_KEYS } from "../timeline/known-entry.ts";
+import { groupBy } from "../../base/group-by.ts";
+import { allowsStep, FAULT_CLASSES, type KnownEntry } from "../timeline/known-entry.ts";
 import type { Finding } from "./types.ts";
 
 /** A text that YAML reads without quotes, and as the same text. */
-const PLAIN = /^(?!(?:true|false|null)$)(?:[a-z][\w./-]*|[1-9]\d*(?:P\d+)?)$/i;
+const PLAIN = /^(?!(?:true|false|null)$)[a-z][\w./+-]*$/i;
 
-/** Returns the lines of YAML that mark these findings as known, once the user has filled in the reason. */
+/** Returns the lines of YAML that mark a group of errors as known, once the user has filled in the reason. */
 export function knownEntriesOf(findings: readonly Finding[]): string[] {
-  const entries = findings
-    .flatMap(({ severity, signatures = [] }) => (severity === "error" ? signatures : []))
-    .map((signature) => `- { ${formatSignature(signature)}, reason: "" }`);
-  return [...new Set(entries)];
+  const all = findings.flatMap(({ severity, signatures = [] }) =>
+    severity === "error" ? signatures : [],
+  );
+  if (all.some(({ after }) => after === undefined)) return [];
+  return Array.from(groupBy(all, ({ principle }) => principle).values(), (same) => {
+    const sinks = [...new Set(same.flatMap(({ sink }) => sink ?? []))];
+    const after = fewestItemsFor([...new Set(same.flatMap((each) => each.after ?? []))]);
+    const sink = sinks.length > 1 ? sinks : sinks[0];
+    return `- { ${formatEntry({ ...same[0], sink, after })}, reason: "" }`;
+  });
 }
 
-/** Such as `finding: missing, sink: orders, cause: dual-write`. */
-export function formatSignature(signature: FindingSignature): string {
-  return SIGNATURE_KEYS.flatMap((key) => {
-    const value = signature[key];
-    if (value === undefined) return [];
-    return `${key}: ${PLAIN.test(value) ? value : JSON.stringify(value)}`;
-  }).join(", ");
+/** Leaves out `sigterm+dependency` if the harm also occurs after `sigterm` alone, which allows both. */
+function fewestItemsFor(steps: readonly string[]): string[] {
+  const rankOf = (item: string): number => FAULT_CLASSES.findIndex((kind) => item.startsWith(kind));
+  return steps
+    .filter((step) => !steps.some((other) => other !== step && allowsStep(other, step)))
+    .sort((a, b) => rankOf(a) - rankOf(b));
+}
+
+/** Such as `principle: output-first, sink: orders, after: [sigkill]`. */
+export function formatEntry({
+  principle,
+  process,
+  sink,
+  after,
+}: Omit<KnownEntry, "reason">): string {
+  return Object.entries({ principle, process, sink, after })
+    .flatMap(([key, value]) => (value === undefined ? [] : `${key}: ${formatValue(value)}`))
+    .join(", ");
+}
+
+function formatValue(value: string | readonly string[]): string {
+  if (typeof value !== "string") return `[${value.map(formatValue).join(", ")}]`;
+  return PLAIN.test(value) ? value : JSON.stringify(value);
 }
 
 /** Returns the reasons in the entries of these findings, or "" if none is known. */

@@ -45,6 +45,7 @@ export interface SummaryOptions {
 /** The number of steps that a trace keeps at each end, in each of its forms. */
 const TRACE_END_STEPS = [5, 3, 1];
 const MAX_LISTED_ITEMS = 3;
+const MAX_LISTED_STEPS = 8;
 
 /** Formats a report for a file or a test's failure message. The first line is the verdict. */
 export function formatSummary(report: Report, { color }: SummaryOptions = {}): string {
@@ -115,20 +116,26 @@ function totalsOf(report: Report): string[] {
 
 /** The main cause has a trace and is never reduced to a line. */
 function causeEntry(group: ShownGroup, isMain: boolean): Entry {
-  const { kind, severity, title, findings, fix, trial } = group;
+  const { kind, severity, title, steps, findings, fix, trial } = group;
   const [finding] = findings;
   const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
   const head = wrap(
     "",
-    isMain || trial || severity !== "error" ? heading : `${heading}, by another cause`,
+    isMain || trial || severity !== "error" ? heading : `${heading}, by another mistake`,
     severity,
   );
+  // The line with the main example's fault names its step.
+  const isNamed = isMain && steps.every((step) => step === finding.fault?.scenario);
+  const after = field("After", isNamed ? "" : formatList(steps, MAX_LISTED_STEPS));
   const cause = field("Cause", finding.cause);
   const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
   const ending = [...fixLines(fix), ...knownLines(findings), ...trialLines(trial, isMain)];
   const [quotes, bestQuote] = quoteForms(finding.quotes);
   if (!isMain)
-    return [...[quotes, bestQuote].map((each) => [head, cause, each, ending].flat()), [brief]];
+    return [
+      ...[quotes, bestQuote].map((each) => [head, after, cause, each, ending].flat()),
+      [brief],
+    ];
   const example = [
     ...field(findings.length > 1 ? "Example" : "Found", finding.message),
     ...field("Where", placesOf(findings)),
@@ -136,8 +143,10 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   ];
   const traces = tracesOf(finding);
   return [
-    ...traces.map((trace) => [head, example, cause, trace, quotes, ending].flat()),
-    ...[...traces.slice(-1), []].map((trace) => [head, cause, trace, bestQuote, ending].flat()),
+    ...traces.map((trace) => [head, after, example, cause, trace, quotes, ending].flat()),
+    ...[...traces.slice(-1), []].map((trace) =>
+      [head, after, cause, trace, bestQuote, ending].flat(),
+    ),
   ];
 }
 

@@ -1,4 +1,5 @@
 import { groupBy } from "../../base/group-by.ts";
+import { principleOf } from "../checks/principle.ts";
 import {
   ABSENCE_TERMS,
   type AbsenceTerm,
@@ -13,7 +14,7 @@ import { nounOf, FINDING_WORDS } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf, formatCount, formatList } from "./text.ts";
+import { countOf, formatList } from "./text.ts";
 import { limitsOf } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
 
@@ -28,23 +29,27 @@ export interface Conclusion {
   readonly notes: readonly string[];
 }
 
-/** Findings of one severity, cause and client library. `kind` and `fix` are those of the first. */
+/** One mistake: findings of one severity, broken principle, process and sink. The first is its best example, and has its `kind` and `fix`. */
 export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix"> {
   /** For example "12 acknowledged records lost". */
   readonly title: string;
+  /** The steps after which it has occurred, in their order. */
+  readonly steps: readonly string[];
   readonly findings: readonly [Finding, ...Finding[]];
 }
 
-/** A group in its report. An error in one of several trials has that `trial`. */
+/** A group in its report. In one of several trials, an error has the `trial` of its best example. */
 export interface ShownGroup extends FindingGroup {
-  readonly trial?: Part | DistinctFailure;
+  readonly trial?: Part | DistinctFailure | undefined;
 }
 
-/** A loss without a fault comes first, because it also happens in production every day. One that nothing explains comes last. */
+/**
+ * A loss without a fault comes first, because it also happens in production every day. One that nothing explains comes
+ * last, with that of an oversized record, whose fix prevents no other loss.
+ */
 function rankOfCause({ causeCode }: Finding): number {
-  return (
-    Number(causeCode.endsWith("-without-output")) - Number(causeCode.endsWith("-without-fault"))
-  );
+  if (causeCode.endsWith("-without-fault")) return -1;
+  return Number(causeCode.endsWith("-without-output") || causeCode === "dropped-too-large");
 }
 
 /** Returns the findings that fail a run. */
@@ -120,50 +125,68 @@ export function durationMsOf({ timeline, exploration }: Report): number {
   return exploration?.elapsedMs ?? timeline.endMs - timeline.startMs;
 }
 
-/** Returns the findings as every format shows them: the errors of each trial by cause, and then the warnings. */
+/** Returns the findings as every format shows them: the errors first. Each failure of an exploration has its own. */
 export function groupsOf(report: Report, onlyKind?: Finding["kind"]): ShownGroup[] {
   const grouped = (findings: readonly Finding[]): FindingGroup[] =>
     groupFindings(findings.filter(({ kind }) => kind === (onlyKind ?? kind)));
   const trials = trialsOf(report);
   if (trials === undefined) return grouped(report.findings);
+  const all = trials.map(({ findings }) => findings);
   return [
-    ...trials.flatMap((trial) => grouped(trial.findings).map((group) => ({ ...group, trial }))),
+    ...(report.parts ? [all.flat()] : all).flatMap(grouped).map((group) => ({
+      ...group,
+      trial: trials.find(({ findings }) => findings.includes(group.findings[0])),
+    })),
     ...grouped(report.findings.filter(({ severity }) => severity !== "error")),
   ];
 }
 
-/** Groups the findings by their cause. The group whose fix matters most comes first, and errors precede warnings. */
+/** Groups the findings by their mistake. The group whose fix matters most comes first, and errors precede warnings. */
 export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
-  const groups = groupBy(
-    findings,
-    ({ causeCode, severity, fix }) => `${causeCode} ${severity} ${fix.library}`,
-  );
-  return [...groups.values()].sort(byImportance).map((group) => {
-    const byError = byErrorOf(group);
-    const [main] = byError[0]?.[1] ?? group;
-    const shares = byError.map(([error, some]) => `${error}: ${formatCount(totalOf(some))}`);
-    const title = titlesOf(group) + (shares.length > 1 ? ` (${shares.join(", ")})` : "");
-    const { kind, severity, fix } = main;
-    return {
-      kind,
-      severity,
-      fix,
-      title,
-      findings: [main, ...group.filter((each) => each !== main)],
-    };
-  });
+  const mistakes = [...groupBy(findings, breachOf).values()].flatMap(bySinks);
+  return mistakes
+    .map(bestFirst)
+    .sort(byImportance)
+    .map((group) => {
+      const [{ kind, severity, fix }] = group;
+      const inOrder = group.toSorted((a, b) => a.startMs - b.startMs);
+      const steps = [...new Set(inOrder.flatMap((each) => each.steps ?? []))];
+      const title = titlesOf(group.toSorted(byKind));
+      return { kind, severity, fix, title, steps, findings: group };
+    });
 }
 
-/** One mistake loses records at several errors, but the words of a cause name only one. The most costly comes first. */
-function byErrorOf(group: FindingGroup["findings"]): [string, FindingGroup["findings"]][] {
-  const losses = group.filter(
-    ({ kind, causeCode }) => kind === "missing" && causeCode.endsWith("-after-error"),
+/** Only an error of a run has a process. Otherwise, the client library stands for it. */
+function breachOf(finding: Finding): string {
+  const { severity, causeCode, signatures, fix } = finding;
+  return [
+    severity,
+    principleOf(finding, causeCode),
+    signatures?.[0]?.process ?? fix.library,
+  ].join();
+}
+
+/** A mistake that costs a record its outputs in two sinks costs another only the second, so those share a group. */
+function bySinks(findings: readonly Finding[]): FindingGroup["findings"][] {
+  const sinksOf = ({ signatures = [] }: Finding) => [
+    ...new Set(signatures.map(({ sink }) => sink)),
+  ];
+  const widestFirst = findings.map(sinksOf).sort((a, b) => b.length - a.length);
+  const groups = groupBy(findings, (finding) =>
+    widestFirst.find((sinks) => sinksOf(finding).every((sink) => sinks.includes(sink))),
   );
-  const byError = groupBy(losses, ({ signatures }) => {
-    const error = signatures?.[0]?.error ?? "none";
-    return error === "none" ? "no error code" : error;
-  });
-  return [...byError].sort(([, a], [, b]) => totalOf(b) - totalOf(a));
+  return [...groups.values()];
+}
+
+/** The best example is the first finding of the most important cause. */
+function bestFirst(findings: FindingGroup["findings"]): FindingGroup["findings"] {
+  const byCause = groupBy(findings, ({ kind, causeCode }) => `${kind} ${causeCode}`);
+  const [best] = [...byCause.values()].sort(byImportance)[0] ?? findings;
+  return [best, ...findings.filter((each) => each !== best)];
+}
+
+function byKind(a: Finding, b: Finding): number {
+  return FINDING_KINDS.indexOf(a.kind) - FINDING_KINDS.indexOf(b.kind);
 }
 
 function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]): number {
@@ -171,7 +194,7 @@ function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]):
   return (
     difference(({ severity }) => SEVERITIES.indexOf(severity)) ||
     difference(({ fix }) => Number(fix.changes.length === 0)) ||
-    difference(({ kind }) => FINDING_KINDS.indexOf(kind)) ||
+    byKind(a[0], b[0]) ||
     difference(rankOfCause) ||
     totalOf(b) - totalOf(a)
   );

@@ -13,7 +13,7 @@ import {
   type WordsByCode,
 } from "./text.ts";
 import type { AuditReport, Warning } from "./types.ts";
-import { formatSignature } from "./known.ts";
+import { formatEntry } from "./known.ts";
 
 /** The words for each warning. A code without them does not compile. */
 const WORDS: WordsByCode<CodedWarning, string> = {
@@ -51,7 +51,7 @@ const WORDS: WordsByCode<CodedWarning, string> = {
       ? "Kafka 4.0 has removed that version (KIP-896), so upgrade the client library or raise its protocol version."
       : "Holdfast does not support that request, so lower the client's protocol version or turn off the feature that sends it."),
   "unmatched-known": ({ number, entry }) =>
-    `Entry ${number} of "known" matched no finding (${formatSignature(entry)}). Remove it if its bug is fixed.`,
+    `Entry ${number} of "known" matched no finding (${formatEntry(entry)}). Remove it if its bug is fixed.`,
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>

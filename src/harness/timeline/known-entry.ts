@@ -1,24 +1,44 @@
-/** The facts that tell one bug from another. It has no time, count, partition or client id, which vary from run to run. */
+/** What an entry of the option `known` must allow for a finding. It has nothing that varies from run to run. */
 export interface FindingSignature {
-  /** The kind of the finding, such as `missing`. */
-  readonly finding: string;
+  /** The broken principle, such as `output-first`. */
+  readonly principle: string;
   /** The process or Compose service, or `unknown`. That of the option `command` is `application`. */
-  readonly process?: string | undefined;
-  /** The name of a topic, or another sink as the option `expect` names it. */
+  readonly process: string;
+  /** The name of a topic, or the short name of another sink. */
   readonly sink?: string | undefined;
-  /** The code of the cause. */
-  readonly cause: string;
-  /** The error in the cause, such as `40P01`, or `none`. All of Kafka's retriable errors are `retriable`. */
-  readonly error?: string | undefined;
-  /** For a stall, the step that it has followed, or `none`. */
-  readonly step?: string | undefined;
+  /** The kinds of fault in the step that has provoked it, such as `sigterm+dependency`. Absent if no entry can allow it. */
+  readonly after?: string | undefined;
 }
 
-/** A known finding that does not fail a run. A key that is left out matches any value. */
-export interface KnownEntry extends FindingSignature {
+/** A known finding, which does not fail a run. */
+export interface KnownEntry {
+  /** The broken principle, such as `output-first`. */
+  readonly principle: string;
+  /** The process or Compose service. Default: any. */
+  readonly process?: string | undefined;
+  /** A topic or the short name of another sink, or several. Default: any. */
+  readonly sink?: string | readonly string[] | undefined;
+  /** The kinds of fault after which it may occur, such as `sigkill`. `sigterm+dependency` is a step with both. */
+  readonly after: readonly string[];
   /** Why it may stay, such as the number of a ticket. */
   readonly reason: string;
 }
 
-/** The keys of a signature, in the order in which they are printed. */
-export const SIGNATURE_KEYS = ["finding", "process", "sink", "cause", "error", "step"] as const;
+/** The kinds of fault that an entry can name, in the order in which they are printed. docs/reference/findings.md defines each. */
+export const FAULT_CLASSES = [
+  "sigkill",
+  "sigterm",
+  "rebalance",
+  "kafka",
+  "write-rejection",
+  "record-too-large",
+  "dependency",
+  "input",
+  "start",
+] as const;
+export type FaultClass = (typeof FAULT_CLASSES)[number];
+
+/** Whether an item of an entry's `after` allows harm in a step with these kinds of fault. */
+export function allowsStep(item: string, after: string): boolean {
+  return item.split("+").every((kind) => after.split("+").includes(kind));
+}

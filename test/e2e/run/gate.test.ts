@@ -38,7 +38,10 @@ test(
     const [failed, known] = [["application-crash"], ["dependency-error"]];
     writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
     const first = await run(`--seed 1 -- ${NOTIFIER}`);
-    const entry = /^ +- \{.*error: 503.*$/m.exec(first.stdout)![0].replace('""', "TICKET-1");
+    const entry = /^ +- \{.*after: \[sigkill, dependency\].*$/m
+      .exec(first.stdout)![0]
+      .replace("sigkill, ", "")
+      .replace('""', "TICKET-1");
     writeFileSync(join(folder, "holdfast.yaml"), `${DESCRIPTION}known:\n${entry}\n`);
 
     for (const seed of [2, 3, 4])

@@ -53,7 +53,9 @@ export interface CodedFinding {
   readonly isUnaccepted?: boolean | undefined;
   /** For `missing`, the kind of another finding that counts these records too, such as `lost`. */
   readonly sameRecordsAs?: FindingKind | undefined;
-  /** For an error of a run, the entries that the option `known` needs for it: one for each sink. */
+  /** For an error of a run, the names of the steps after which it has occurred. */
+  readonly steps?: readonly string[] | undefined;
+  /** For an error of a run, what the option `known` must allow: one signature for each sink and kind of fault. */
   readonly signatures?: readonly FindingSignature[] | undefined;
   /** For a known finding, the reason in its entry. */
   readonly knownReason?: string | undefined;
@@ -140,6 +142,8 @@ export class Tally {
   readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
   /** Whether the final log has the records, so that their keys can be read from it. */
   isStored = false;
+  /** If no fault explains the records, the time of each. They may be from several steps. */
+  readonly timesMs: number[] = [];
   count = 0;
   startMs = Infinity;
   endMs = -Infinity;
@@ -178,6 +182,7 @@ export class Tally {
     this.count += countOffsets(ranges);
     this.startMs = Math.min(this.startMs, startMs);
     this.endMs = Math.max(this.endMs, endMs);
+    if (this.incident.explanation.fault === null) this.timesMs.push(endMs);
   }
 }
 
@@ -207,7 +212,7 @@ export class Findings {
       clientId,
       group,
       fault?.kind,
-      fault?.startMs,
+      fault?.startMs ?? exitMsOf(incident),
       JSON.stringify(cause),
       isEndToEnd,
       sink,
@@ -275,6 +280,11 @@ export class Findings {
     });
     return findings.sort(compareFindings);
   }
+}
+
+/** Returns the time of the exit that has cost the records, if one has. */
+export function exitMsOf({ explanation }: Incident): number | undefined {
+  return explanation.proof?.clues.find((clue) => "exit" in clue)?.exit.timeMs;
 }
 
 type Sortable = Pick<CodedFinding, "severity" | "kind" | "startMs" | "partition">;

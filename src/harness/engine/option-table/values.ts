@@ -10,8 +10,8 @@ import type { DependencyOptions } from "../../application/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
 import type { TopicOptions } from "../../control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
-import { KNOWN_ENTRY_KINDS } from "../../checks/types.ts";
-import type { KnownEntry } from "../../timeline/known-entry.ts";
+import { KNOWN_PRINCIPLES } from "../../checks/principle.ts";
+import { FAULT_CLASSES, type KnownEntry } from "../../timeline/known-entry.ts";
 
 export interface ValueType<T> {
   /** Validates the value that the library takes. */
@@ -322,25 +322,23 @@ export const feed: ValueType<string | readonly RequestStep[]> = {
 };
 
 const REASON = 'must say why the finding may stay, such as "TICKET-123"';
+const AFTER = `must list the kinds of fault after which the finding may occur, of ${FAULT_CLASSES.join(", ")}`;
+const FAULT_CLASS = `(?:${FAULT_CLASSES.join("|")})`;
+const AFTER_ITEM = new RegExp(`^${FAULT_CLASS}(?:\\+${FAULT_CLASS})*$`);
 
 export const knownEntries: ValueType<readonly KnownEntry[]> = {
-  schema: (kit) => knownList(kit, nonEmpty(kit)),
-  // YAML reads an HTTP status as a number.
-  file: (kit) => knownList(kit, kit.z.union([nonEmpty(kit), kit.z.int()]).transform(String)),
+  schema(kit) {
+    const { z } = kit;
+    const entry = kit.input({
+      principle: kit.oneOf("principle", KNOWN_PRINCIPLES),
+      process: nonEmpty(kit).optional(),
+      sink: z.union([nonEmpty(kit), z.array(nonEmpty(kit))]).optional(),
+      after: z.array(z.string(AFTER).regex(AFTER_ITEM, AFTER), AFTER).min(1, AFTER),
+      reason: z.string(REASON).regex(/\S/, REASON),
+    });
+    return z.array(entry, "must be a list of entries, as the summary prints them");
+  },
 };
-
-function knownList(kit: SchemaKit, error: ZodType<string>): ZodType<KnownEntry[]> {
-  const entry = kit.input({
-    finding: kit.oneOf("finding", KNOWN_ENTRY_KINDS),
-    process: nonEmpty(kit).optional(),
-    sink: nonEmpty(kit).optional(),
-    cause: kit.z.string("must be the code of a cause; copy the entry from the summary"),
-    error: error.optional(),
-    step: nonEmpty(kit).optional(),
-    reason: kit.z.string(REASON).regex(/\S/, REASON),
-  });
-  return kit.z.array(entry, "must be a list of entries, as the summary prints them");
-}
 
 /** An object that another module validates, such as a plan. */
 export function objectOf<T extends object>({ z }: SchemaKit, message?: string): ZodType<T> {

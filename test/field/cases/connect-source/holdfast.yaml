@@ -10,11 +10,6 @@ topic: [logs:3]
 feed: file:app.log
 expect: [topic:logs]
 known:
-  - finding: stalled
-    cause: silent-after-error
-    step: write-rejection
-    reason: &dead-task Connect kills a task at an error that it does not retry, and its worker lives on. An operator restarts the task.
-  - finding: stalled
-    cause: silent-without-output
-    step: record-too-large
-    reason: *dead-task
+  - principle: keep-working
+    after: [write-rejection, record-too-large]
+    reason: Connect kills a task at an error that it does not retry, and its worker lives on. An operator restarts the task.

@@ -6,6 +6,6 @@ dependency: [DATABASE_URL]
 expect: ['exec:psql -Atc "select id from orders"']
 guarantee: [exactly-once]
 known:
-  - finding: aborted-read
-    cause: aborted-not-dropped
+  - principle: drop-aborted
+    after: [input]
     reason: kafkajs delivers some records of aborted transactions that overlap.

@@ -5,6 +5,6 @@ dependency: [SERVICE_URL]
 expect: [file:service.log]
 guarantee: [exactly-once]
 known:
-  - finding: aborted-read
-    cause: aborted-not-dropped
+  - principle: drop-aborted
+    after: [input]
     reason: kafkajs delivers some records of aborted transactions that overlap.

@@ -13,7 +13,6 @@ feed: topic:orders
 expect: topic:invoices
 guarantee: exactly-once
 known:
-  - finding: stalled
-    cause: silent-after-error
-    step: write-rejection
+  - principle: keep-working
+    after: [write-rejection]
     reason: The embedded TaskManager exits at a rejected write, and its process lives on. A real cluster starts another TaskManager.

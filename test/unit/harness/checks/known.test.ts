@@ -5,13 +5,14 @@ import { configOf } from "../../../../src/harness/engine/config.ts";
 import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
 import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
 import { redactFact, redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
-import { formatSignature } from "../../../../src/harness/report/known.ts";
+import { formatEntry } from "../../../../src/harness/report/known.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import { renderMarkdown } from "../../../../src/harness/report/markdown.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { errorsIn, groupsOf } from "../../../../src/harness/report/verdict.ts";
 import type { RunBeginEvent, RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import type { KnownEntry, AuditReport } from "../../../../src/index.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
@@ -43,12 +44,16 @@ function withoutOutputOf(input: number) {
 }
 
 function read(yaml: string): readonly KnownEntry[] {
-  return RUN_OPTIONS.known.type.file!(SCHEMA_KIT).parse(parseYaml(yaml));
+  return RUN_OPTIONS.known.type.schema(SCHEMA_KIT).parse(parseYaml(yaml));
 }
 
 /** Returns the entries that a user copies from the summary of a saved run. */
 async function pastedFrom(name: string): Promise<readonly KnownEntry[]> {
-  const lines = formatSummary(await audit(name)).match(/^ +- \{.*$/gm)!;
+  return entriesIn(await audit(name));
+}
+
+function entriesIn(report: AuditReport): readonly KnownEntry[] {
+  const lines = formatSummary(report).match(/^ +- \{.*$/gm)!;
   return read(lines.join("\n").replaceAll('reason: ""', "reason: TICKET-1"));
 }
 
@@ -67,31 +72,60 @@ test("the printed entries turn a failure into a pass that shows the loss in ever
 });
 
 test("a loss without a fault cannot be known, because it would hide other losses", async () => {
-  const known = read("- { finding: missing, cause: committed-without-fault, reason: TICKET-1 }");
+  const known = read("- { principle: output-first, after: [start, input, kafka], reason: x }");
   const report = await audit("too-few-outputs-for-every-input", { known });
   expect(report.verdict).toBe("failed");
   expect(formatSummary(report)).not.toContain("To mark it");
 });
 
-test.for(["finding", "process", "sink", "cause", "error", "step"])(
-  "an entry with another %s matches nothing, and gets a warning",
-  async (key) => {
-    const known = Array.from(await pastedFrom(LOSS), (entry) => ({ ...entry, [key]: "other" }));
-    const report = await audit(LOSS, { known });
-    expect(report.verdict).toBe("failed");
-    expect(unmatchedIn(report)[0]).toMatch(new RegExp(`^Entry 1 .*${key}: other`));
-  },
-);
-
-test("a run with several causes fails until each is known", async () => {
-  const name = "core-payments-no-idempotency-key";
-  const { verdict, findings } = await audit(name, { known: (await pastedFrom(name)).slice(1) });
-  expect(verdict).toBe("failed");
-  expect(findings.map(({ severity }) => severity)).toContain("known");
+test.for([
+  { principle: "acks-all" },
+  { process: "other" },
+  { sink: "other" },
+  { after: ["sigterm"] },
+  { after: ["sigkill+kafka"] },
+])("an entry with %o matches nothing, and gets a warning", async (change) => {
+  const name = "input-in-a-killed-process";
+  const known = Array.from(await pastedFrom(name), (entry) => ({ ...entry, ...change }));
+  const report = await audit(name, { known });
+  expect(report.verdict).toBe("failed");
+  expect(unmatchedIn(report)[0]).toMatch(new RegExp(`^Entry 1 .*${Object.keys(change)[0]}: `));
 });
 
-test("the entry for a write that failed without an error does not match every error", async () => {
-  expect(await pastedFrom("core-offsets-apart")).toMatchObject([{ error: "none" }]);
+test("an entry for SIGKILL does not hide a loss at SIGTERM, and the summary prints the missing entry", async () => {
+  const known = read("- { principle: output-first, after: [sigkill], reason: TICKET-1 }");
+  const report = await audit("core-billing-send-not-awaited", { known });
+  expect(groupsOf(report).slice(0, 2)).toMatchObject([
+    { severity: "error", steps: ["application-restart", "record-too-large"] },
+    { severity: "known", steps: ["application-crash"] },
+  ]);
+  expect(entriesIn(report)).toMatchObject([{ after: ["sigterm", "record-too-large"] }]);
+});
+
+test.for([
+  ["core-billing-send-not-awaited", "output-first", ["sigkill", "sigterm", "record-too-large"]],
+  // Some records are lost at the stop that ends the run.
+  ["pitfall-exit-without-flush", "output-first", ["sigterm"]],
+  // The brokers see these records as `lost`, `skipped` or `abandoned` too.
+  ["reported-kafka-python-default-acks", "acks-all", ["kafka"]],
+  ["reported-librdkafka-reset-during-validation", "read-every-record", ["kafka"]],
+  ["pitfall-retries-off", "output-first", ["kafka"]],
+  ["kafkajs-overlapping-aborts", "drop-aborted", ["input"]],
+  ["core-worker-dies-at-start-buggy", "keep-working", ["sigterm+kafka"]],
+] as const)("%s is one error, which one entry marks as known", async ([name, principle, after]) => {
+  const first = await audit(name);
+  expect(groupsOf(first).filter(({ severity }) => severity === "error")).toHaveLength(1);
+  const known = entriesIn(first);
+  expect(known).toMatchObject([{ principle, after }]);
+  expect(errorsIn(await audit(name, { known }))).toEqual([]);
+});
+
+test("a run with two mistakes fails until each is known", async () => {
+  const name = "faust-exactly-once";
+  const known = await pastedFrom(name);
+  expect(known).toMatchObject([{ principle: "output-first" }, { principle: "idempotent-output" }]);
+  const report = await audit(name, { known: known.slice(1) });
+  expect(entriesIn(report)).toEqual(known.slice(0, 1));
 });
 
 test("an entry that has matched in one job gets no warning", async () => {
@@ -121,7 +155,7 @@ test("the entry for a stall that only delays input does not hide one that loses 
   const { findings } = await audit(name, { known }, withoutOutputOf(40));
   expect(findings[0]).toMatchObject({
     severity: "error",
-    signatures: [{ finding: "stalled" }, { finding: "missing" }],
+    signatures: [{ principle: "keep-working" }, { principle: "output-first" }],
   });
 });
 
@@ -146,21 +180,23 @@ test.for([
   expect(JSON.stringify(report)).not.toContain("hunter22");
 });
 
-test.for(["503", "08006", "40P01", "2E000", "null", 'exec:psql -c "select a, b" # {x}'])(
+test.for(["503", "2E000", "null", 'exec:psql -c "select a, b" # {x}'])(
   "YAML reads the printed value %s back",
-  (error) => {
-    const signature = { finding: "missing", cause: "any", error };
-    expect(read(`- { ${formatSignature(signature)}, reason: x }`)).toMatchObject([signature]);
+  (sink) => {
+    const entry = { principle: "output-first", sink: [sink, "b"], after: ["sigterm+kafka"] };
+    expect(read(`- { ${formatEntry(entry)}, reason: x }`)).toMatchObject([entry]);
   },
 );
 
 test.for<[object, RegExp]>([
   [{ reason: undefined }, /reason.*must say why/],
   [{ reason: " " }, /reason.*must say why/],
-  [{ cause: undefined }, /cause/],
+  [{ after: undefined }, /after.*must list the kinds of fault.*sigkill/],
+  [{ after: [] }, /after.*must list/],
+  [{ after: ["sigterm+crash"] }, /after.*must list/],
   [{ proces: "worker" }, /proces\b/],
-  [{ finding: "wrong-output" }, /unknown finding/],
+  [{ principle: "right-output" }, /unknown principle/],
 ])("an entry with %o is a usage error", ([change, message]) => {
-  const known = [{ finding: "missing", cause: "any", reason: "TICKET-1", ...change }];
+  const known = [{ principle: "output-first", after: ["sigkill"], reason: "TICKET-1", ...change }];
   expect(() => configOf({ command: ["app"], known })).toThrow(message);
 });

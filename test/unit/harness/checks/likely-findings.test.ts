@@ -65,7 +65,7 @@ class Pipeline extends ScriptedRun {
 describe("a likely finding", () => {
   test("is not announced if it may be known", () => {
     const run = new Pipeline();
-    const known = [{ finding: "missing", cause: "any", reason: "known" }];
+    const known = [{ principle: "output-first", after: ["sigkill"], reason: "known" }];
     run.append({ ...run.events.find((each) => each.kind === "run-begin")!, known });
     run.lose();
     run.workFor(12);

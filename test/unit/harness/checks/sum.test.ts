@@ -309,7 +309,7 @@ describe("input that is uncommitted when a wait runs out", () => {
 
   test.for([
     [[], "failed", "stalled"],
-    [[{ finding: "stalled", cause: "silent-without-output", reason: "Known." }], "passed", "known"],
+    [[{ principle: "keep-working", after: ["start"], reason: "Known." }], "passed", "known"],
   ] as const)("and arrives later, with the entries %j", async ([known, verdict, term]) => {
     const run = overdue(started(undefined, {}, { known }));
     run.write([1]);

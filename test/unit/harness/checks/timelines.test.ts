@@ -46,9 +46,7 @@ test.for([
   async ([name, change, step]) => {
     const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
     const report = await auditCluster(source, request);
-    // To drop an oversized record is a mistake of its own.
-    const errors = errorsIn(report).filter(({ causeCode }) => causeCode !== "dropped-too-large");
-    expect(groupFindings(errors).map(({ fix }) => fix.changes)).toEqual([[change]]);
+    expect(groupFindings(errorsIn(report)).map(({ fix }) => fix.changes)).toEqual([[change]]);
     const forms = summaryOf(report).reasons[0]!.map((lines) => formatLines(lines));
     expect(forms.findLast((form) => form.includes("Trace of"))).toContain(step);
   },

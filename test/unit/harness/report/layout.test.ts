@@ -25,11 +25,11 @@ const WORDY: Finding = {
 };
 const OTHER_CAUSES = (
   [
-    "deposed-leader",
+    "unclean-election",
     "reset-to-end",
-    "sought-past",
-    "committed-after-error",
-    "dropped-after-error",
+    "dual-write",
+    "committed-at-second-attempt",
+    "dropped-after-late-write",
   ] as const
 ).map((causeCode) => ({ ...WORDY, causeCode, count: 1, cause: `Because of ${causeCode}.` }));
 
@@ -111,16 +111,42 @@ test("a failed run says that it was interrupted", () => {
   expect(conclusion).toMatchObject({ label: "failed", notes: [reason] });
 });
 
-test("a cause with several errors counts each, and has the words of the most costly", () => {
-  const causeCode = "committed-after-error";
-  const lossAt = (error: string, count: number): Finding => ({
+function lossOf(step: string, after: string, sinks = ["a"], process = "app"): Finding {
+  return {
     ...LOST,
-    ...{ kind: "missing", causeCode, count, cause: `It failed with ${error}.` },
-    signatures: [{ finding: "missing", process: "app", cause: causeCode, error }],
-  });
-  const screen = screenOf([lossAt("40P01", 4), lossAt("57P03", 3), lossAt("57P03", 2)]);
-  expect(screen).toContain("9 accepted records missing (57P03: 5, 40P01: 4)");
-  expect(screen).toContain("Cause: It failed with 57P03.");
+    ...{ kind: "missing", causeCode: "committed-after-error", count: 1, steps: [step] },
+    signatures: sinks.map((sink) => ({ principle: "output-first", process, sink, after })),
+  };
+}
+
+test("one mistake is one error, with its steps, its most costly cause and one entry", () => {
+  const screen = screenOf([
+    lossOf("write-outage", "kafka"),
+    lossOf("retrying/sigterm", "sigterm+kafka"),
+    lossOf("stopping/dependency-error", "sigterm+dependency", ["a", "b"]),
+    {
+      ...lossOf("application-crash", "sigkill", ["b"]),
+      count: 4,
+      causeCode: "exited-after-commit",
+      cause: "It exited.",
+    },
+  ]);
+  expect(screen.match(/^error.*/gm)).toEqual(["error [missing]: 7 accepted records missing"]);
+  expect(screen).toContain(
+    "After: application-crash, write-outage, retrying/sigterm, stopping/dependency-error",
+  );
+  expect(screen).toContain("Cause: It exited.");
+  expect(screen.match(/- \{.*/g)).toEqual([
+    '- { principle: output-first, process: app, sink: [b, a], after: [sigkill, sigterm+dependency, kafka], reason: "" }',
+  ]);
+});
+
+test.for([
+  ["sink", lossOf("lost-ack", "kafka", ["b"])],
+  ["process", lossOf("lost-ack", "kafka", ["a"], "worker")],
+  ["principle", { ...lossOf("lost-ack", "kafka"), causeCode: "dual-write" }],
+] as const)("a loss with another %s is another error", ([, other]) => {
+  expect(screenOf([lossOf("lost-ack", "kafka"), other]).match(/^error/gm)).toHaveLength(2);
 });
 
 test("a consumer has no count of the records that it has sent", () => {

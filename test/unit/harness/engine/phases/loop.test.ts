@@ -23,12 +23,12 @@ async function play({
   restartHelps = true,
   checkPasses = true,
   bail = false,
-  knownKind = "duplicated",
+  principle = "idempotent-output",
 }) {
   const [state, run] = [new ScriptedState(), new ScriptedRun()];
   const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
   const likely = new LikelyFindings(liveness, {}, ignore);
-  const known = [{ finding: knownKind, cause: "any", reason: "known" }];
+  const known = [{ principle, after: ["kafka"], reason: "known" }];
   const dueMs = new Map<number, number>();
   let [stepCount, isStalled] = [0, false];
   const append = run.append.bind(run);
@@ -99,7 +99,7 @@ test.for([
   ["they end at the third stall", { stallCount: Infinity }, 3, 3],
   [
     "they go on if stalls may be known",
-    { stallCount: 4, knownKind: "stalled", bail: true },
+    { stallCount: 4, principle: "keep-working", bail: true },
     PLAN.length,
     4,
   ],
