@@ -51,7 +51,6 @@ test.for(partOf(Object.entries(EDITORS), process.env["HOLDFAST_PART"] ?? "1/1"))
         editFile(file, (text) => advised.reduce(edit, text));
         const run = await runChecked(variant.truth, "run.log", {
           ...options,
-          seed: 1,
           report: "holdfast-report",
         });
         for (const { severity, fix } of run.report.findings)

@@ -28,7 +28,7 @@ async function reportOf(line: string): Promise<AuditReport> {
 }
 
 function run(flags: string, program: string): Promise<AuditReport> {
-  const common = "--topic invoices --expect topic:invoices --seed 1 --data-dir cluster --json";
+  const common = "--topic invoices --expect topic:invoices --data-dir cluster --json";
   return reportOf(`run ${flags} ${common} -- ${PYTHON} ${program}`);
 }
 

@@ -1,7 +1,6 @@
 // Turns the options of a run into its configuration: validated, with defaults, and with its files loaded.
 import { readFileSync } from "node:fs";
 import type * as z from "zod";
-import { randomBelow, SystemRandom } from "../../base/random.ts";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
@@ -29,8 +28,6 @@ import { type Description, descriptionOf, situationOf } from "./description.ts";
 import type { AuditOptions } from "../checks/types.ts";
 import type { Reporter, Shard } from "../report/reporter.ts";
 import type { KnownEntry } from "../timeline/known-entry.ts";
-
-const MAX_RANDOM_SEED = 100_000;
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
 export type Schedule =
@@ -218,7 +215,7 @@ function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
 }
 
 function scheduleOf(options: RunOptions): Schedule {
-  const { plan, faults, seed = randomBelow(new SystemRandom(), MAX_RANDOM_SEED) } = options;
+  const { plan, faults, seed = RUN_OPTIONS.seed.default } = options;
   if (typeof plan === "string") {
     const value = readJsonFile(plan, "Pass a JSON file with a plan.");
     return { kind: "plan", plan: withOutage(parsePlan(plan, value), options) };

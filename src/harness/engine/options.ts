@@ -16,7 +16,7 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly faults?: readonly string[] | undefined;
   /** The scenarios to leave out, because you accept their risk. The scope of a pass names them. */
   readonly skip?: readonly string[] | undefined;
-  /** Chooses the order and the details of the rounds. Default: random. */
+  /** Chooses the details of the steps, and the order of further rounds. Default: 1. */
   readonly seed?: number | undefined;
   /** How long each output is down in milliseconds, unless the application gives up an input sooner. Default: 35,000. */
   readonly outageMs?: number | undefined;

@@ -37,7 +37,7 @@ test(
     };
     const [failed, known] = [["application-crash"], ["dependency-error"]];
     writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
-    const first = await run(`--seed 1 -- ${NOTIFIER}`);
+    const first = await run(`-- ${NOTIFIER}`);
     const entry = /^ +- \{.*after: \[sigkill, dependency\].*$/m
       .exec(first.stdout)![0]
       .replace("sigkill, ", "")

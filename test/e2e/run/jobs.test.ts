@@ -69,7 +69,7 @@ describe.concurrent("a run in two jobs", () => {
 });
 
 test("the shards of a run pass only together", async ({ folder }) => {
-  const options = "--topic orders --service --faults lost-ack,retriable-errors --seed 1";
+  const options = "--topic orders --service --faults lost-ack,retriable-errors";
   await Promise.all(
     [1, 2].map((index) =>
       holdfast(`run ${options} --shard ${index}/2 --report ${index} -- ${PRODUCER}`, { folder }),

@@ -11,7 +11,7 @@ describe.concurrent("a saved run", () => {
   }) => {
     const command = `${PRODUCER} --count 10 --acks 1`;
     const first = await holdfast(
-      `run --seed 1 --faults lost-ack,unreplicated-tail --topic orders --fail-on duplicated -- ${command}`,
+      `run --faults lost-ack,unreplicated-tail --topic orders --fail-on duplicated -- ${command}`,
       { folder },
     );
     expect(first.code, first.stdout + first.stderr).toBe(3);
@@ -55,7 +55,7 @@ describe.concurrent("a saved run", () => {
     const secured =
       "--tls --sasl plain --security security.json --config ssl.truststore.password=SECRET-config";
     const first = await holdfast(
-      `run --seed 1 ${secured} --faults lost-ack --report out -- ${PRODUCER} --count 3`,
+      `run ${secured} --faults lost-ack --report out -- ${PRODUCER} --count 3`,
       { folder, env },
     );
     expect(first.code, first.stdout + first.stderr).toBe(0);

@@ -32,10 +32,9 @@ function remembered(report: RunReport): RunReport {
   return report;
 }
 
-/** The library's `run` with a fixed seed. If the test fails, its log has the report. */
+/** The library's `run`. If the test fails, its log has the report. */
 export async function run(options: RunOptions): Promise<RunReport> {
-  const defaults = options.plan === undefined ? { seed: 1 } : {};
-  return remembered(await plainRun({ ...defaults, ...options }));
+  return remembered(await plainRun(options));
 }
 
 /** The command of the sample producer, as words and as a line. */

@@ -8,8 +8,6 @@ import { interruptSignal, writeJson } from "./study.ts";
 import { runChecked } from "./truth-reporter.ts";
 import { inWorkspace } from "./workspace.ts";
 
-/** Two scores can be compared only if they have played the same plans. */
-const SEED = 1;
 const TICKS_PER_SECOND = 100;
 
 const [name, folder, commit] = process.argv.slice(2) as [string, string, string];
@@ -18,7 +16,7 @@ const signal = interruptSignal();
 
 await inWorkspace(variant, folder, async (description) => {
   const [startMs, startTicks] = [performance.now(), cpuTicks()];
-  const options = { ...description, seed: SEED, report: "holdfast-report", signal };
+  const options = { ...description, report: "holdfast-report", signal };
   const run = await runChecked(variant.truth, "run.log", options);
   writeJson("result.json", {
     ...gradeOf(variant, run, description),

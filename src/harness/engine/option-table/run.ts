@@ -238,8 +238,8 @@ export const PLAN_OPTIONS = {
   seed: {
     type: values.integer,
     flag: "--seed <seed>",
-    help: "Chooses the fault plan",
-    defaultHelp: "random",
+    help: "Chooses the details of the steps, and the order of further rounds",
+    default: 1,
     overrides: ["plan"],
     save: save.never,
   },

@@ -74,6 +74,10 @@ describe("the options of run()", () => {
 const sink = { expect: ["topic:out"] };
 const driver = { command, driver: true, instances: 5 };
 
+test("the default seed is fixed, so that runs, jobs and shards choose the same steps", () => {
+  expect(configOf({ command: ["app"] }).schedule).toMatchObject({ seed: 1 });
+});
+
 test.for<[RunOptions, isService: boolean, instanceCount: number, survivesKill: boolean]>([
   [{ command }, false, 1, false],
   [{ command, instances: 3 }, true, 3, false],
