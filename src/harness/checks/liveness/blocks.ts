@@ -1,8 +1,7 @@
-import type { RunEvent } from "../../timeline/run-events.ts";
+import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
+import { endsMembership, MEMBERSHIP_APIS } from "./memberships.ts";
 import type { Block, WaitStatus } from "./types.ts";
-
-const MEMBER_APIS: ReadonlySet<string> = new Set(["JoinGroup", "SyncGroup", "Heartbeat"]);
 
 /** Labels a wait that has run out as `blocked` if the application has stopped at an invalid or unusual input. */
 export class Blocks {
@@ -35,7 +34,7 @@ export class Blocks {
     else if (event.kind === "process-exit") this.#exitCount += Number(event.ownCode !== undefined);
     else if (event.kind === "step-begin" || event.kind === "process-start")
       this.#leftGroups.clear();
-    else if (event.kind === "request") this.#readRequest(event.request.api, event.request.groups);
+    else if (event.kind === "request") this.#readRequest(event.request);
     else if (event.kind === "group-moved") {
       const block = this.#byInput.get(event.input);
       if (block !== undefined) this.#byInput.set(event.input, { ...block, isSkipped: true });
@@ -76,10 +75,10 @@ export class Blocks {
     return unpassed !== undefined || hasLaterStage;
   }
 
-  #readRequest(api: string, groups: readonly string[]): void {
-    for (const group of groups) {
-      if (api === "LeaveGroup") this.#leftGroups.add(group);
-      else if (MEMBER_APIS.has(api)) this.#leftGroups.delete(group);
+  #readRequest(request: RequestEvent["request"]): void {
+    for (const group of request.groups) {
+      if (endsMembership(request)) this.#leftGroups.add(group);
+      else if (MEMBERSHIP_APIS.has(request.api)) this.#leftGroups.delete(group);
     }
   }
 }

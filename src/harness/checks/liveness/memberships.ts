@@ -12,7 +12,8 @@ interface Membership {
   readonly endMs: number;
 }
 
-const MEMBERSHIP_APIS: ReadonlySet<string> = new Set([...MEMBER_APIS, "SyncGroup"]);
+/** The APIs of the requests with which a consumer joins its group or stays in it, unless `endsMembership`. */
+export const MEMBERSHIP_APIS: ReadonlySet<string> = new Set([...MEMBER_APIS, "SyncGroup"]);
 /** The default `group.consumer.session.timeout.ms`. With the consumer protocol (KIP-848), a member announces none. */
 const DEFAULT_SESSION_MS = 45_000;
 
@@ -94,7 +95,7 @@ export class Memberships {
 }
 
 /** The consumer protocol (KIP-848) has no rebalance that a member could miss, so only its own heartbeat shows that it is out. */
-function endsMembership(request: RequestEvent["request"]): boolean {
+export function endsMembership(request: RequestEvent["request"]): boolean {
   const { api, sender } = request;
   if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";
   return sender.isLeaving === true || losesAssignment(request);

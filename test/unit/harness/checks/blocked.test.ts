@@ -74,10 +74,24 @@ class IrregularRun extends PipelineRun {
   }
 }
 
+/** Sends a heartbeat of the consumer protocol (KIP-848). */
+function heartbeat(run: IrregularRun, options: Parameters<IrregularRun["send"]>[1]): void {
+  run.send("ConsumerGroupHeartbeat", { group: "billing", ...options });
+}
+
 describe("blocked", () => {
   test.for<[string, (run: IrregularRun) => void]>([
     ["exits", (run) => run.crash()],
     ["left-group", (run) => run.send("LeaveGroup", { group: "billing" })],
+    ["left-group", (run) => heartbeat(run, { isLeaving: true })],
+    ["left-group", (run) => heartbeat(run, { errors: ["FENCED_MEMBER_EPOCH"] })],
+    [
+      "no-progress",
+      (run) => {
+        heartbeat(run, { isLeaving: true });
+        heartbeat(run, {});
+      },
+    ],
   ])("has the sign %s, but only after the recovery timeout", ([sign, act]) => {
     const [stuck, going] = [new IrregularRun(), new IrregularRun()];
     expect(stuck.waitForInput(() => act(stuck))).toMatchObject({
