@@ -64,9 +64,12 @@ export function sortHistories(
   const resent = new Map<RecordHistory, "replay" | "unexplained">();
   for (const { history, reason, isReplay, count } of entries) {
     const uniqueCount = uniqueCounts.get(history.topic) ?? 0;
+    // A retry excuses an acknowledged attempt that is gone, and a replay does not: the input may not come again next time.
+    const mayHideLoss =
+      isReplay && history.attempts.some((each) => each.isMissing && !isAborted(evidence, each));
     const isSingle =
       (history.attempts.length === 1 && !history.isTruncated) ||
-      isCredible(reason, count, uniqueCount);
+      (isCredible(reason, count, uniqueCount) && !mayHideLoss);
     (isSingle ? single : repeated).push(history);
     if (isSingle || !isOtherwiseUnique(count, uniqueCount)) continue;
     if (isReplay) resent.set(history, "replay");

@@ -296,6 +296,38 @@ describe("lost", () => {
     expect(await script.findings()).toEqual([]);
   });
 
+  /** A power loss destroys the acknowledged record "a", which the application then writes again. */
+  function writeAgain(uniqueCount: number, between: (script: Script) => void) {
+    const script = new Script({ minInsyncReplicas: 1, ...NO_FSYNC });
+    script.sendUnique(uniqueCount, { partition: 1 });
+    script.shrinkIsr([1]);
+    script.send(["a"]);
+    script.fault("power-off", [1]);
+    script.elect(1, { keep: 0 });
+    between(script);
+    script.send(["other", "a"], { connection: "second" });
+    return script.findings();
+  }
+
+  test.for([
+    [1, 0],
+    [30, 0],
+    [30, 600_000],
+  ] as const)(
+    "reports a record that a replay has written again, after %i unique records and %i ms",
+    async ([uniqueCount, delayMs]) => {
+      const findings = await writeAgain(uniqueCount, (script) => {
+        script.wait(delayMs);
+        script.fault("application-crash");
+      });
+      expect(findings).toEqual(["error lost orders-0 1 at 0"]);
+    },
+  );
+
+  test("does not report a record that was written again after its response may have been lost", async () => {
+    expect(await writeAgain(30, (script) => script.wait(100))).toEqual([]);
+  });
+
   test("does not report an acknowledgement that the producer ignored", async () => {
     const script = new Script();
     script.send(["a"], { acks: 1, failedSibling: "b" });
