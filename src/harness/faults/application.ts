@@ -90,6 +90,10 @@ export interface FeedControl {
    * Resolves with those that were accepted.
    */
   pileUp(count: number, maxWorkMs: number): Promise<readonly number[]>;
+  /** Sends `count` inputs for each partition at once, or as many as the application is known to handle in `maxWorkMs`. */
+  sendBurst(count: number, maxWorkMs: number): Promise<unknown>;
+  /** Returns the number of partitions that get input. A feed that writes to no topic has one. */
+  partitionCount(): number;
   /** Sends a last input to each partition, in a transaction if the feed writes to a topic. Resolves like `send`. */
   endWithMarkers(): Promise<readonly (number | null)[]>;
   /** Runs `action` while the feed sends only what it is told to. */

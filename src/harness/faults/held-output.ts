@@ -1,6 +1,6 @@
 // The steps that hold back the application's output, and wait for a commit that is ahead of it.
 import type { EarlyCommit, OutputView } from "./application.ts";
-import type { CallFilter, CallRule } from "./dependency.ts";
+import type { CallFilter, CallRule, DependencyControl } from "./dependency.ts";
 import { COMMIT_WAIT_MS, SLOW_COMMIT_WAIT_MS, WRITES } from "./steps.ts";
 import type { HeldRequest, HoldFate } from "./target.ts";
 import type { Hold, ScenarioRun } from "./types.ts";
@@ -12,6 +12,8 @@ export const HOLD_MS = 8_000;
 /** The number of writes that may go by in the search for one whose connection carries no commits. */
 const MAX_SPARED_WRITES = 8;
 const POLL_MS = 50;
+/** The inputs for each partition in a burst, the max time that they may take, and how long to wait for a call once they are sent. */
+const BURST = { count: 3, maxWorkMs: 1_000, waitMs: 100 };
 
 export const NO_OUTPUT_HELD = "No output came that could be held.";
 
@@ -144,35 +146,77 @@ async function holdWrites(
   }
 }
 
+/** The calls for one input, while they get a fault. */
+type CallHold = Hold & { readonly isRetried: () => boolean };
+
 /** Gives a fault to the next call that passes a filter, and to all later ones for its input. It tries the filters in order. */
 export async function holdCalls(
   run: ScenarioRun,
   filters: readonly CallFilter[],
   timeoutMs: number,
   fault: CallRule["fault"] = STALL,
-): Promise<(Hold & { readonly isRetried: () => boolean }) | null> {
+): Promise<CallHold | null> {
   const { dependencies } = run;
   if (dependencies === null) return null;
   await run.allowTraffic();
   for (const filter of filters) {
-    const first = dependencies.add({ ...filter, times: 1, fault });
-    const call = await first.waitForHit(timeoutMs);
-    if (call === null) {
-      first.end();
-      continue;
-    }
-    const { endpoint, clientPort, inputs } = call;
-    const retries = dependencies.add({ endpoint, input: inputs[0], fault });
-    return {
-      clientPort,
-      api: null,
-      describe: describing(`a call to ${endpoint}`),
-      isRetried: () => retries.hits.length > 0,
-      end(fate) {
-        for (const rule of [first, retries]) rule.end(fate);
-        return Promise.resolve();
-      },
-    };
+    const hold = await holdNextInput(dependencies, { ...filter, fault }, timeoutMs);
+    if (hold !== null) return hold;
   }
   return null;
+}
+
+/**
+ * Gives a fault to further inputs, until there are as many as the feed has partitions. A consumer that works through each
+ * partition in order then retries on all of them, and a burst puts input behind each retry. A retry loop that ends at a
+ * shutdown or a rebalance may race with that input, so this gives the race a chance on every partition.
+ *
+ * It resolves as soon as no further input is reached, so that the inputs behind the retries succeed.
+ */
+export async function holdFurtherInputs(
+  { feed, dependencies }: ScenarioRun,
+  rule: CallRule,
+): Promise<Hold[]> {
+  if (feed === null || dependencies === null) return [];
+  const holds: Hold[] = [];
+  let isSending = true;
+  const holdEach = async (): Promise<void> => {
+    while (holds.length + 1 < feed.partitionCount()) {
+      const isLastTry = !isSending;
+      const hold = await holdNextInput(dependencies, rule, BURST.waitMs);
+      if (hold !== null) holds.push(hold);
+      else if (isLastTry) return;
+    }
+  };
+  await Promise.all([
+    holdEach(),
+    feed.sendBurst(BURST.count, BURST.maxWorkMs).finally(() => (isSending = false)),
+  ]);
+  return holds;
+}
+
+/** The rule is in force before the first `await`, so that no call of a burst slips through between two inputs. */
+async function holdNextInput(
+  dependencies: DependencyControl,
+  rule: CallRule,
+  timeoutMs: number,
+): Promise<CallHold | null> {
+  const first = dependencies.add({ ...rule, times: 1 });
+  const call = await first.waitForHit(timeoutMs);
+  if (call === null) {
+    first.end();
+    return null;
+  }
+  const { endpoint, clientPort, inputs } = call;
+  const retries = dependencies.add({ endpoint, input: inputs[0], fault: rule.fault });
+  return {
+    clientPort,
+    api: null,
+    describe: describing(`a call to ${endpoint}`),
+    isRetried: () => retries.hits.length > 0,
+    end(fate) {
+      for (const each of [first, retries]) each.end(fate);
+      return Promise.resolve();
+    },
+  };
 }

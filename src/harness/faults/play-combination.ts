@@ -4,7 +4,7 @@ import { handOver, restartApplication } from "./application-faults.ts";
 import type { ApplicationControl } from "./application.ts";
 import { errorFor, finalCallsOf, playOutcome, workOperationsOf } from "./dependency-steps.ts";
 import { type CallFilter, SCHEMA_REGISTRY } from "./dependency.ts";
-import { holdCalls, holdOutput, OUTPUT_WAIT_MS } from "./held-output.ts";
+import { holdCalls, holdFurtherInputs, holdOutput, OUTPUT_WAIT_MS } from "./held-output.ts";
 import type { ScenarioStep } from "./plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
@@ -20,6 +20,7 @@ import type {
   CallOptions,
   CallOutcomes,
   Combination,
+  FailureScope,
   StepRun,
 } from "./combinations/types.ts";
 
@@ -73,6 +74,7 @@ async function play(
     steadyName: reportedNameOf(`steady/${partsOf(combination).fault}`),
     subject: fault.subject,
     apis: fault.apis,
+    isAbrupt: fault.isAbrupt,
     hasTrigger: ["output", "commit", "metadata"].includes(fault.subject),
     async inject(moment) {
       const { isOver } = moment;
@@ -161,7 +163,7 @@ function stepRunOf(
       step.endpoint === undefined
         ? holdOutput(run, timeoutMs, step.topic)
         : holdCalls(run, filters, timeoutMs),
-    failOutput: () => failOutput(run, step, context),
+    failOutput: (scope) => failOutput(run, { ...step, scope }, context),
     async record(hold) {
       if (hold.api !== null) return hold;
       await session.beginDependencyFault(
@@ -239,8 +241,10 @@ async function failCalls(
   return hasHit;
 }
 
+type FailingStep = ScenarioStep & { readonly scope: FailureScope };
+
 /** Without an aim, a sink topic goes before a dependency. */
-function failOutput(run: StepRun, step: ScenarioStep, context: StepContext): Promise<Hold | null> {
+function failOutput(run: StepRun, step: FailingStep, context: StepContext): Promise<Hold | null> {
   const { application } = context;
   const topic = step.topic ?? run.output?.topics[0];
   const fallback = topic === undefined ? firstEndpointFor(CALL_ERRORS, application) : undefined;
@@ -253,21 +257,28 @@ function failOutput(run: StepRun, step: ScenarioStep, context: StepContext): Pro
 async function failCallsOfInput(
   run: StepRun,
   calls: CallSummary,
-  step: ScenarioStep,
+  step: FailingStep,
   { session }: StepContext,
 ): Promise<Hold | null> {
   const { fault, filters } = errorFor(CALL_ERRORS, calls, step.operation);
-  const hold = await holdCalls(
-    run,
-    filters,
-    step.timeoutMs ?? 0,
-    definitionOf(fault).action(fault),
-  );
+  const action = definitionOf(fault).action(fault);
+  const hold = await holdCalls(run, filters, step.timeoutMs ?? 0, action);
   if (hold === null) return null;
-  const sentence = `The calls to ${calls.name} for one input ${definitionOf(fault).predicate(fault)}`;
+  // Only the partitions of a topic are consumed side by side, and only an id tells the calls of two inputs apart.
+  const isSpread = step.scope === "each-partition" && typeof run.feed?.topic === "string";
+  const filter = isSpread ? filters.find(({ input }) => input === "any") : undefined;
+  const maxCount = filter === undefined ? 1 : (run.feed?.partitionCount() ?? 1);
+  const inputs = maxCount > 1 ? `up to ${maxCount} inputs` : "one input";
+  const sentence = `The calls to ${calls.name} for ${inputs} ${definitionOf(fault).predicate(fault)}`;
   await session.beginDependencyFault(fault.kind, sentence);
-  await run.pause(RETRY_WAIT_MS, hold.isRetried);
-  const end = (fate: HoldFate) => hold.end(fate).then(() => session.endDependencyFault());
+  const [others = []] = await Promise.all([
+    filter && holdFurtherInputs(run, { ...filter, fault: action }),
+    run.pause(RETRY_WAIT_MS, hold.isRetried),
+  ]);
+  const end = async (fate: HoldFate): Promise<void> => {
+    await Promise.all([hold, ...others].map((each) => each.end(fate)));
+    await session.endDependencyFault();
+  };
   return { ...hold, end, describe: () => `${sentence}.` };
 }
 

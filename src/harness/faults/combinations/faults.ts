@@ -53,6 +53,7 @@ export const FAULTS = {
   kill: {
     ...ON_PROCESS,
     clause: "an instance is killed and restarted",
+    isAbrupt: true,
     apis: [...WRITES, ...COMMITS, ...FETCHES],
     needs: ["requests", "application"],
     inject(run, { clientPort, request, hold }) {

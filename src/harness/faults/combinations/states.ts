@@ -47,14 +47,15 @@ export const STATES = {
     play: playWaiting,
   },
   retrying: {
-    clause: "While the output of one input keeps failing",
+    clause: "While the output of an input keeps failing",
     estimatedMs: 1_000,
     needs: ["requests", "application"],
     isPerOutput: true,
     failsOutput: true,
     rulesOut: { ...OWN_OUTPUT, commit: "an application that retries its output commits nothing" },
     async play(run, fault) {
-      const hold = await run.failOutput();
+      // A kill exposes a commit that passes the failing input, and that needs the other partitions to go on.
+      const hold = await run.failOutput(fault.isAbrupt ? "one-input" : "each-partition");
       if (hold === null || (await injectBehind(run, fault, hold))) return;
       run.skip("It had stopped at the failing output before the fault came.", "retrying/none");
     },

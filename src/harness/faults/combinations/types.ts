@@ -40,13 +40,15 @@ export interface Fault {
   readonly redelivers?: true;
   /** Whether clients do not retry its error, so that it is correct to exit. */
   readonly isFatal?: true;
+  /** Whether the application runs no code in response to it, so that it starts no race. */
+  readonly isAbrupt?: true | undefined;
   readonly appliesTo?: (situation: Situation) => boolean;
   /** Resolves when the fault has ended, with whether it has met the application. */
   inject(run: StepRun, moment: Moment): Promise<boolean>;
 }
 
 /** A fault as a state sees it. */
-export interface BoundFault extends Pick<Fault, "subject" | "apis"> {
+export interface BoundFault extends Pick<Fault, "subject" | "apis" | "isAbrupt"> {
   /** The name of the step with this fault in the steady state. */
   readonly steadyName: string;
   /** Whether it waits for a request or a call by itself, and lets all others proceed meanwhile. */
@@ -110,7 +112,7 @@ export interface StepRun extends ScenarioRun {
   /** Holds a part of the output, and lets everything else go on. Resolves with null if none comes in time. */
   holdOutput(timeoutMs?: number): Promise<Hold | null>;
   /** Like `holdOutput`, but that output fails, and so do its retries. Resolves when a retry has come, or none is likely to. */
-  failOutput(): Promise<Hold | null>;
+  failOutput(scope: FailureScope): Promise<Hold | null>;
   /** Adds the hold of a call to the faults in the report, until the hold ends. */
   record(hold: Hold): Promise<Hold>;
   /** Lets all requests proceed, with this fault for the step's duration. */
@@ -130,6 +132,9 @@ export interface StepRun extends ScenarioRun {
   /** Waits for all input so far while the feed is silent. If the wait runs out, the run reports a stall. */
   waitWhileIdle(): Promise<void>;
 }
+
+/** Whether the calls to a dependency fail for one input, or for one input of each partition. */
+export type FailureScope = "one-input" | "each-partition";
 
 /** Selects the calls that get a fault. */
 export interface CallOptions {

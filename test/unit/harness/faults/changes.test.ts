@@ -20,6 +20,8 @@ async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<s
     arrivedCount: () => 0,
     haveArrived: () => true,
     pileUp: () => Promise.resolve([]),
+    sendBurst: () => Promise.resolve(),
+    partitionCount: () => 1,
     endWithMarkers: () => Promise.resolve([]),
     whileSilent: (action) => action(),
     topic: "orders",

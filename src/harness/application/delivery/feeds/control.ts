@@ -90,13 +90,18 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
 function sendingOf(
   { feed, feeder, timeline, deliveries, inputOf }: FeedControlDependencies,
   topicFeed: TopicFeed | null,
-): Pick<FeedControl, "send" | "repeat" | "abortCopies" | "pileUp" | "endWithMarkers"> {
+): Pick<FeedControl, "send" | "repeat" | "abortCopies" | "pileUp" | "sendBurst" | "partitionCount" | "endWithMarkers"> {
   const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
     const inputs = (await feeder.sendNow(...args)).map((id) => inputOf(id));
     return args[0].map((_, at) => inputs[at] ?? null);
   };
+  const partitionCount = (): number => topicFeed?.partitionCount ?? 1;
+  const limit = (count: number, maxWorkMs: number): number =>
+    Math.ceil(Math.min(count, (feeder.provenRate * maxWorkMs) / 1_000));
   return {
     send,
+    partitionCount,
+    sendBurst: (count, maxWorkMs) => send(ordinary(limit(count * partitionCount(), maxWorkMs))),
     async repeat(inputs) {
       const ids = inputs.map((input) => must(deliveries.ids[input], "the input is accepted"));
       for (const input of inputs) timeline.append({ kind: "input-repeat", input });
@@ -117,10 +122,8 @@ function sendingOf(
     async pileUp(count, maxWorkMs) {
       // A key that recurs must stay on its partition, so each partition needs a pile.
       const hasKeys = topicFeed?.hasRecurringKeys === true;
-      const wanted = hasKeys ? count * topicFeed.partitionCount : count;
-      const length = Math.ceil(Math.min(wanted, (feeder.provenRate * maxWorkMs) / 1_000));
-      const ordinary = Array.from({ length }, () => null);
-      return (await send(ordinary, !hasKeys)).filter((input) => input !== null);
+      const length = limit(hasKeys ? count * partitionCount() : count, maxWorkMs);
+      return (await send(ordinary(length), !hasKeys)).filter((input) => input !== null);
     },
     async endWithMarkers() {
       if (topicFeed === null) return send([null]);
@@ -135,4 +138,8 @@ function sendingOf(
       return inputs;
     },
   };
+}
+
+function ordinary(length: number): null[] {
+  return Array.from({ length }, () => null);
 }

@@ -184,3 +184,11 @@ test.for([
     expect(new Set(besides.slice(-length))).toEqual(new Set([String(inputs[0])]));
   },
 );
+
+test.for([
+  [3, 3],
+  [50, 4],
+] as const)("a burst of %i inputs has %i, within a second of work", async ([count, length]) => {
+  const { control } = await withSlowApplication(() => Promise.resolve({ partition: 0 }));
+  expect(await control.sendBurst(count, 1_000)).toHaveLength(length);
+});

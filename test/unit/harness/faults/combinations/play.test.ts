@@ -78,7 +78,7 @@ describe("the order of operations", () => {
       atDb("retrying/rebalance"),
       [],
       {},
-      `error INSERT any | error 7 | The calls to db for one input failed with 40P01 | ${REBALANCE} | +5 s | end of error INSERT any | end of error 7`,
+      `error INSERT any | error 7 | The calls to db for one input failed with 40P01 | burst | ${REBALANCE} | +5 s | end of error INSERT any | end of error 7`,
     ],
     [
       atDb("retrying/kill"),
@@ -237,6 +237,35 @@ describe("stated-scope: a step does not hit", () => {
     const target = new FakeTarget(["Heartbeat"]);
     target.injectError = new ClusterError("INVALID_STATE", "It has no members.");
     expect(await play(step, target)).toMatchObject(expected);
+  });
+});
+
+describe("the state retrying, with three partitions", () => {
+  const feed = { partitionCount: () => 3 };
+  const failedInputs = (calls: string) => calls.match(/(?<=\| error )\d+/g)?.map(Number);
+
+  test("fails an input for each partition during the fault, in no more time than one", async () => {
+    const { calls } = await play(atDb("retrying/rebalance"), [], { feed, inputs: [7, 8, 9, 10] });
+    const [before = "", after = ""] = calls.split(` | ${REBALANCE} | +5 s | `);
+    expect(failedInputs(before)).toEqual([7, 8, 9]);
+    expect(before).toMatch(/for up to 3 inputs failed with 40P01 .* burst/);
+    expect(`${before} ${after}`).not.toContain("+");
+    expect(after.match(/(?<=end of error )\d+/g)).toEqual(["7", "8", "9"]);
+  });
+
+  test("lets the input behind a retry succeed, if the application has reached no other partition", async () => {
+    const { calls } = await play(atDb("retrying/rebalance"), [], { feed, inputs: [7] });
+    expect(failedInputs(calls)).toEqual([7]);
+    expect(calls).toContain(`end of error INSERT any | ${REBALANCE}`);
+  });
+
+  test.for<[string, string, Changes["feed"]]>([
+    ["a kill", "retrying/kill", feed],
+    ["a feed that is no topic", "retrying/rebalance", { ...feed, topic: null }],
+  ])("fails one input with %s", async ([, name, own]) => {
+    const { calls } = await play(atDb(name), [], { feed: own!, inputs: [7, 8, 9] });
+    expect(failedInputs(calls)).toEqual([7]);
+    expect(calls).not.toContain("burst");
   });
 });
 

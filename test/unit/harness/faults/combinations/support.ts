@@ -29,6 +29,8 @@ export interface Changes {
   /** How long an instance takes to exit after SIGTERM. */
   readonly exitMs?: number;
   readonly protocol?: "postgresql" | "http";
+  /** The inputs for which the application calls, in order. No further input is reached. Default: always 7. */
+  readonly inputs?: readonly number[];
 }
 
 /**
@@ -74,16 +76,18 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
   const operation = protocol === "http" ? "POST" : "INSERT";
   const interval = { lastMs: 1, maxGapMs: 1, isSteady: true };
   const operations = [{ name: operation, carriesInput: true, interval }];
+  const unreached = changes.inputs?.slice();
   const dependencies: DependencyControl = {
     list: () => [db],
     add({ fault, ...filter }) {
       const name = [fault.action, filter.operation, filter.input].filter(Boolean).join(" ");
-      const call = { ...db, id: 1, clientPort: 5, endpoint: "db", operation, inputs: [7] };
+      const input = filter.input === "any" && unreached ? unreached.shift() : 7;
+      const call = { ...db, id: 1, clientPort: 5, endpoint: "db", operation, inputs: [input ?? 0] };
       let hasEnded = false;
       target.calls.push(name);
       return {
         hits: [call],
-        waitForHit: () => Promise.resolve(call),
+        waitForHit: () => Promise.resolve(input === undefined ? null : call),
         end(fate = "release") {
           if (!hasEnded) target.calls.push(`${fate === "discard" ? fate : "end of"} ${name}`);
           hasEnded = true;
@@ -95,6 +99,8 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
     topic: "orders",
     send: () => log("input").then(() => [1]),
     pileUp: (count, maxWorkMs) => log(`pile up ${count} within ${maxWorkMs}`).then(() => [2, 3]),
+    sendBurst: () => log("burst"),
+    partitionCount: () => 1,
     endWithMarkers: () => log("markers").then(() => [4]),
     arrivedCount: () => 0,
     haveArrived: (inputs) => !inputs.includes(null),
