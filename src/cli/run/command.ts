@@ -73,7 +73,10 @@ export function runCommand(): Command {
     .addHelpText("before", EXAMPLES);
   return addRunFlags(runner, { ...PLAN_OPTIONS, report: RUN_OPTIONS.report })
     .option(...VERBOSE_FLAG)
-    .option("--last-failed", "Play only the steps that failed in the last run, to check a fix")
+    .option(
+      "--last-failed",
+      "Play only the steps that failed in the last run, three times each, to check a fix",
+    )
     .option("--list", "Print the steps that would be played, and start nothing")
     .action(run);
 }

@@ -22,6 +22,7 @@ import type { Situation } from "../faults/types.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
+import { withRepetitions } from "./phases/failed-steps.ts";
 import { checkPortPlaceholder, jobCountOf, newJob, sampleJob } from "./placeholders.ts";
 import { isService, mainCommandOf, processesOf, targetsOf } from "../application/processes/spec.ts";
 import { type Description, descriptionOf, situationOf } from "./description.ts";
@@ -31,7 +32,8 @@ import type { KnownEntry } from "../timeline/known-entry.ts";
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
 export type Schedule =
-  | { readonly kind: "plan"; readonly plan: Plan; readonly isLastFailed?: true }
+  /** With the option `lastFailed`, `plan` repeats the steps of `failedPlan`. */
+  | { readonly kind: "plan"; readonly plan: Plan; readonly failedPlan?: Plan }
   | { readonly kind: "rounds"; readonly names: readonly string[]; readonly seed: number };
 
 /** The parsed options of a run. Its description is that of a sample job, until `configOfJob` has replaced it. */
@@ -128,7 +130,7 @@ export function configOf(options: RunOptions): RunConfig {
   const audit = { failOn: options.failOn, guarantee: options.guarantee };
   const situation = situationOf(description, audit);
   const scenarios = new Map([...BUILT_IN_SCENARIOS, ...Object.entries(options.scenarios ?? {})]);
-  const schedule = scheduleOf(options);
+  const schedule = scheduleOf(options, application);
   // This only validates the names. The members of a set depend on the application's traffic.
   if (schedule.kind === "rounds") selectScenarios(schedule.names, scenarios, situation);
   const requested = requestedStepsOf({ schedule, scenarios });
@@ -214,18 +216,20 @@ function catchesUp(schedule: Schedule, { isService }: Situation): boolean {
   return isService && schedule.kind === "plan" && schedule.plan.catchUp === true;
 }
 
-function scheduleOf(options: RunOptions): Schedule {
+function scheduleOf(options: RunOptions, application: Description["application"]): Schedule {
   const { plan, faults, seed = RUN_OPTIONS.seed.default } = options;
   if (typeof plan === "string") {
     const value = readJsonFile(plan, "Pass a JSON file with a plan.");
     return { kind: "plan", plan: withOutage(parsePlan(plan, value), options) };
   }
-  if (plan !== undefined)
-    return {
-      kind: "plan",
-      plan: withOutage(parsePlan("run: plan", plan), options),
-      ...(options.lastFailed === true && { isLastFailed: true }),
-    };
+  if (plan !== undefined) {
+    const parsed = parsePlan("run: plan", plan);
+    // A command that runs once may end before a step is repeated.
+    const runsOn = application.isService || application.repeats;
+    return options.lastFailed === true
+      ? { kind: "plan", plan: runsOn ? withRepetitions(parsed) : parsed, failedPlan: parsed }
+      : { kind: "plan", plan: withOutage(parsed, options) };
+  }
   return { kind: "rounds", names: faults?.map(reportedNameOf) ?? ["default"], seed };
 }
 

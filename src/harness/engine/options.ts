@@ -53,7 +53,7 @@ export interface RunOptions extends ApplicationOptions, DeliveryOptions, Cluster
   readonly failOn?: readonly FindingKind[] | undefined;
   /** The known findings, which are reported but do not fail the run. Each error has its entries as `signatures`. */
   readonly known?: readonly KnownEntry[] | undefined;
-  /** Whether to play only the steps that have failed in the run that `report` holds, instead of `faults` or `plan`. */
+  /** Whether to play only the steps that have failed in the run that `report` holds, three times each, instead of `faults` or `plan`. */
   readonly lastFailed?: boolean | undefined;
   /** The directory for the report files and the saved run, which replace an earlier run's. Default: nothing is written. */
   readonly report?: string | undefined;

@@ -254,8 +254,8 @@ function lastFailedOf(
   { schedule, catchUp }: RunConfig,
   steps: readonly PlanStep[],
 ): Pick<RunDetails, "failedPlan" | "isLastFailed"> {
-  if (schedule.kind === "plan" && schedule.isLastFailed)
-    return { failedPlan: schedule.plan, isLastFailed: true };
+  if (schedule.kind === "plan" && schedule.failedPlan !== undefined)
+    return { failedPlan: schedule.failedPlan, isLastFailed: true };
   if (steps.length === 0) return {};
   return { failedPlan: { version: PLAN_VERSION, ...(catchUp && { catchUp }), steps } };
 }

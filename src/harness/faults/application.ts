@@ -87,9 +87,9 @@ export interface FeedControl {
   haveArrived(inputs: readonly (number | null)[]): boolean;
   /**
    * Sends `count` inputs to one partition at once, or as many as the application is known to handle in `maxWorkMs`.
-   * Resolves with those that were accepted.
+   * `exactCount` replaces both. Resolves with those that were accepted.
    */
-  pileUp(count: number, maxWorkMs: number): Promise<readonly number[]>;
+  pileUp(count: number, maxWorkMs: number, exactCount?: number): Promise<readonly number[]>;
   /** Sends `count` inputs for each partition at once, or as many as the application is known to handle in `maxWorkMs`. */
   sendBurst(count: number, maxWorkMs: number): Promise<unknown>;
   /** Returns the number of partitions that get input. A feed that writes to no topic has one. */

@@ -1,4 +1,5 @@
 // The rules of a plan that relate several properties or steps, and that its schema therefore cannot state.
+import { STATES } from "./combinations/states.ts";
 import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
 import { nodesOf } from "./fault-steps.ts";
 import {
@@ -52,16 +53,24 @@ function keptFor(steps: readonly PlanStep[], index: number): FaultStep[] {
 }
 
 function scenarioProblemOf(step: ScenarioStep): string | null {
-  const { scenario, endpoint, operation, process, durationMs, errorPath } = step;
-  const obstacle = obstacleTo(scenario);
-  if (obstacle !== null) return obstacle;
-  if ((durationMs ?? errorPath) !== undefined && !COMBINATIONS.has(scenario))
-    return `${scenario} is not a state with a fault. Remove "${errorPath ? "errorPath" : "durationMs"}".`;
+  const { scenario, endpoint, operation, process } = step;
+  const problem = obstacleTo(scenario) ?? stateProblemOf(step);
+  if (problem !== null) return problem;
   if (operation !== undefined && endpoint === undefined)
     return '"operation" selects a call to a dependency. Add "endpoint", or remove it.';
   return process === undefined || scenario === "application-crash"
     ? null
     : `Only application-crash can aim at a process. Remove "process".`;
+}
+
+function stateProblemOf(step: ScenarioStep): string | null {
+  const { scenario, durationMs, inputCount, errorPath } = step;
+  const state = COMBINATIONS.get(scenario)?.state;
+  if ((durationMs ?? errorPath) !== undefined && state === undefined)
+    return `${scenario} is not a state with a fault. Remove "${errorPath ? "errorPath" : "durationMs"}".`;
+  return inputCount === undefined || state === STATES.backlogged
+    ? null
+    : `${scenario} has no backlog. Remove "inputCount".`;
 }
 
 function dependencyProblemOf({ fault, repeatMs, sameInput }: DependencyStep): string | null {

@@ -91,9 +91,13 @@ const wait = z.union(
   UNTIL,
 );
 
+/** The inputs of a backlog are in memory at once. */
+const MAX_INPUT_COUNT = 1_000_000;
+
 const scenarioStep: z.ZodType<ScenarioStep> = input({
   scenario: name.transform(reportedNameOf),
   durationMs: count.optional(),
+  inputCount: z.int32().min(1).max(MAX_INPUT_COUNT).optional(),
   errorPath: z
     .array(
       z.union(

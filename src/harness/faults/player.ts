@@ -16,6 +16,7 @@ import {
   type PlannedNode,
   type PlanStep,
   type ScenarioStep,
+  type Strength,
 } from "./plan.ts";
 import { playScenario } from "./play.ts";
 import { crashProgram } from "./program-crash.ts";
@@ -59,6 +60,8 @@ export class PlanPlayer {
   readonly played: PlanStep[] = [];
   /** For each step that had nothing to test but has disturbed the application, a step that does as much. */
   readonly substitutes = new Map<PlanStep, PlanStep>();
+  /** For each step whose strength has followed from the application, a step that states it. */
+  readonly withStrength = new Map<PlanStep, PlanStep>();
   readonly #dependencies: PlayerDependencies;
   readonly #stopped = new AbortController();
 
@@ -233,6 +236,8 @@ export class PlanPlayer {
       const aim = "state" in other && other.state.isPerOutput && { topic, endpoint, operation };
       this.substitutes.set(step, { ...unaimed, ...aim, scenario: name });
     };
+    const onStrength = (strength: Strength): void =>
+      void this.withStrength.set(step, { ...step, ...strength });
     return {
       name: step.scenario,
       scenario: step.scenario,
@@ -241,7 +246,11 @@ export class PlanPlayer {
       play(context) {
         if (step.process !== undefined) return crashProgram(step.process, context);
         return "state" in scenario
-          ? playCombination(scenario, { ...step, timeoutMs }, { ...context, onPlayedAs })
+          ? playCombination(
+              scenario,
+              { ...step, timeoutMs },
+              { ...context, onPlayedAs, onStrength },
+            )
           : playScenario(scenario, { ...step, timeoutMs }, { ...context, onPlayedAs });
       },
     };

@@ -1,5 +1,5 @@
 import type { ApplicationControl } from "./application.ts";
-import type { Phase } from "./plan.ts";
+import type { Phase, Strength } from "./plan.ts";
 import type { TargetSession } from "./target.ts";
 
 /** The session and the application into which a step of a plan injects its faults, and its log. */
@@ -11,6 +11,8 @@ export interface StepContext {
   readonly log: (sentence: string, isSkipped?: boolean) => void;
   /** Called with the scenario that a replay must play instead of this step. See `ScenarioRun.skip`. */
   readonly onPlayedAs?: ((scenario: string) => void) | undefined;
+  /** See `StepRun.noteStrength`. */
+  readonly onStrength?: ((strength: Strength) => void) | undefined;
   /** Awaited just before a phase begins, with the name of the instance that stops or starts. */
   readonly beforePhase?: ((phase: Phase, instance?: string) => Promise<void>) | undefined;
 }

@@ -64,6 +64,7 @@ function propertiesOf(report: Report): Record<string, string | undefined> {
     profile: traitsOf(report.target).hasProfiles ? report.profile : undefined,
     command: run?.command.join(" "),
     seed: run?.seed?.toString(),
+    lastFailedOnly: run?.isLastFailed?.toString(),
     faults: run?.faults.join(","),
     unsupported: run?.unsupportedScenarios.join(",") || undefined,
   };

@@ -99,17 +99,22 @@ export function conclusionOf(report: Report): Conclusion {
 
 function notesOf(report: Report): string[] {
   const { verdict, exploration } = report;
-  const { reproduction, shard, isLastFailed, faults = [] } = report.run ?? {};
+  const { reproduction, shard, isLastFailed, faults = [], scenarios = [] } = report.run ?? {};
   return [
     reproduction ? describeReproduction(reproduction, report) : [],
     shard
       ? `This is shard ${shard.index} of ${shard.count}. Combine all of them with holdfast merge.`
       : [],
-    isLastFailed
-      ? `This run covers only the steps that had failed: ${formatList(faults)}. Run without --last-failed to play all.`
-      : [],
+    isLastFailed ? describeLastFailed(faults, scenarios) : [],
     exploration ? limitsOf(exploration, verdict) : [],
   ].flat();
+}
+
+function describeLastFailed(names: readonly string[], plays: readonly { name: string }[]): string {
+  const steps = names.map(
+    (name) => `${name} (${countOf(plays.filter((each) => each.name === name).length, "time")})`,
+  );
+  return `This is not a full run. It has played only the steps that had failed: ${formatList(steps)}. Run without --last-failed to play all.`;
 }
 
 /** Returns the saved trials of a report that has several trials, and undefined for that of a single one. */

@@ -1,9 +1,13 @@
 // Chooses the steps that `--last-failed` plays again. One too many costs seconds, but one too few lets the bug pass.
 import type { Plan, PlanStep } from "../../faults/plan.ts";
+import { splitAtPauses } from "../../faults/player.ts";
 import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
 import { stageOfStep, STAGES } from "../../faults/selection.ts";
 import type { RunReport } from "../../report/reporter.ts";
 import type { Finding } from "../../report/types.ts";
+
+/** How often `--last-failed` plays a step. A race that has failed once may well pass the next time. */
+const PLAY_COUNT = 3;
 
 /** Steps that were played without a gap, and their time in ms since the epoch. */
 export interface StepSpan {
@@ -37,6 +41,25 @@ export function failedPlanOfParts(reports: readonly RunReport[]): Plan | undefin
   if (first === undefined || plans.includes(undefined)) return undefined;
   const steps = plans.flatMap((plan) => plan?.steps ?? []);
   return { ...first, steps: steps.sort((a, b) => stageOf(a) - stageOf(b)) };
+}
+
+/**
+ * Returns the plan that plays each scenario several times in a row, which keeps the order of the stages. A scenario that
+ * cannot be undone comes once, and so does a single fault, whose trigger may be a request that does not recur.
+ */
+export function withRepetitions(plan: Plan): Plan {
+  const isRepeatable = (step: PlanStep): boolean =>
+    "scenario" in step && stageOfStep(step, BUILT_IN_SCENARIOS) !== "irreversible";
+  const steps = [...splitAtPauses(plan.steps)].flatMap((point) => {
+    if (!point.every(isRepeatable)) return point;
+    // The run waits for the application to recover only at a pause.
+    const paused = point.map((step, index) =>
+      index === point.length - 1 ? { ...step, pauseMs: step.pauseMs ?? 0 } : step,
+    );
+    // A run tells its steps apart by their identity, so each play needs its own copy.
+    return Array.from({ length: PLAY_COUNT }, () => paused.map((step) => ({ ...step }))).flat();
+  });
+  return { ...plan, steps };
 }
 
 type Interval = Pick<StepSpan, "startMs" | "endMs">;

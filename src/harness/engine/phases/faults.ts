@@ -97,10 +97,13 @@ export class FaultPhase {
     return this.#replayOf(this.#player.played);
   }
 
-  /** Returns those of `played` that may have caused these errors. */
+  /** Returns those of `played` that may have caused these errors, each at the strength that it had. */
   stepsBehind(errors: readonly Finding[]): readonly PlanStep[] {
     const failed = new Set(failedStepsOf(this.#spans, errors));
-    return this.#replayOf(this.#player.played.filter((step) => failed.has(step)));
+    const { played, withStrength } = this.#player;
+    return this.#replayOf(
+      played.filter((step) => failed.has(step)).map((step) => withStrength.get(step) ?? step),
+    );
   }
 
   get step(): RunProgress["step"] {

@@ -320,6 +320,7 @@ async function forEachGroup(
 /** Kills the instance once a commit has passed its held output, or has had the time to. */
 async function crashBehind(run: StepRun, hold: Hold): Promise<boolean> {
   const holdMs = Math.max(run.durationMs, 2 * (run.output?.commitIntervalMs ?? 0));
+  if (holdMs > run.durationMs) run.noteStrength({ durationMs: Math.ceil(holdMs) });
   const commit = await waitForEarlyCommit(run, holdMs);
   if (commit !== null || hold.api !== "EndTxn") return crashAndDiscard(run, hold, commit);
   // application-crash-before-commit discards the end of a transaction, so this one takes effect unnoticed.

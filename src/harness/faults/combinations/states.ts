@@ -231,8 +231,9 @@ async function playBacklogged(
   await run.allowTraffic();
   const fetch =
     feed.topic === null ? null : await run.next(FETCHES, undefined, { topic: feed.topic });
-  const inputs = await feed.pileUp(BACKLOG_COUNT, run.timeouts().stepMs);
+  const inputs = await feed.pileUp(BACKLOG_COUNT, run.timeouts().stepMs, run.inputCount);
   if (inputs.length === 0) return;
+  run.noteStrength({ inputCount: inputs.length });
   run.log(`${inputs.length} inputs piled up.`);
   if (!fault.hasTrigger) {
     await run.allowTraffic();

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { configOf } from "../../../../src/harness/engine/config.ts";
+import { configOf, requestedStepsOf } from "../../../../src/harness/engine/config.ts";
 import { emptyReportOf } from "../../../../src/harness/engine/empty-report.ts";
 import {
   failedPlanOfParts,
@@ -11,7 +11,7 @@ import {
 import { withLastFailed } from "../../../../src/harness/engine/last-failed.ts";
 import { writeReports } from "../../../../src/harness/report/files.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
-import type { Finding, Plan, RunReport, Verdict } from "../../../../src/index.ts";
+import type { Finding, Plan, RunOptions, RunReport, Verdict } from "../../../../src/index.ts";
 
 const OPTIONS = { command: ["app"], service: true, faults: ["all"], seed: 1, durationMs: 60_000 };
 const SPANS = [
@@ -29,11 +29,11 @@ function reportOf(verdict: Verdict, run: Partial<RunReport["run"]> = {}): RunRep
   return { ...empty, verdict, run: { ...empty.run, ...run } };
 }
 
-async function configAfter(last: RunReport | null) {
+async function configAfter(last: RunReport | null, changes: RunOptions = {}) {
   const report = mkdtempSync(join(tmpdir(), "holdfast-last-"));
   onTestFinished(() => rmSync(report, { recursive: true }));
   if (last !== null) await writeReports(report, last);
-  return configOf(withLastFailed({ ...OPTIONS, report, lastFailed: true }));
+  return configOf(withLastFailed({ ...OPTIONS, ...changes, report, lastFailed: true }));
 }
 
 test.for<[string, number, { faultMs?: number; lastSeenMs?: number }, string[]]>([
@@ -70,9 +70,32 @@ test("joins the steps of several jobs by stage, unless a failure has none", () =
 test("plays the failed steps with their aims, instead of the chosen faults", async () => {
   const plan = planOf("lost-ack");
   expect(await configAfter(reportOf("failed", { failedPlan: plan }))).toMatchObject({
-    schedule: { kind: "plan", plan, isLastFailed: true },
+    schedule: { kind: "plan", failedPlan: plan },
     durationMs: 0,
   });
+});
+
+async function stepsAfter(steps: Plan["steps"], changes?: RunOptions) {
+  const last = reportOf("failed", { failedPlan: { version: 1, steps } });
+  return requestedStepsOf(await configAfter(last, changes));
+}
+
+test("plays each step three times at its strength, and recovers between the plays", async () => {
+  const crash = { scenario: "application-crash", durationMs: 60_000, pauseMs: 500 };
+  const backlog = { scenario: "backlog", inputCount: 700 };
+  const paused = { ...backlog, pauseMs: 0 };
+  const changes = { feed: "topic:in", expect: ["topic:out"], outageMs: 1 };
+  const steps = await stepsAfter([crash, backlog], changes);
+  expect(steps).toEqual([crash, crash, crash, paused, paused, paused]);
+  expect(new Set(steps).size).toBe(steps.length);
+});
+
+test.for<[string, Plan["steps"][number], RunOptions]>([
+  ["that cannot be undone", { scenario: "added-input-partition" }, { feed: "topic:in" }],
+  ["that is a single fault", { fault: { kind: "application-crash" } }, {}],
+  ["of a command that ends by itself", { scenario: "lost-ack" }, { service: false }],
+])("plays a step %s once", async ([, step, changes]) => {
+  expect(await stepsAfter([step], changes)).toEqual([step]);
 });
 
 test.for<[Verdict | null, string]>([
@@ -84,8 +107,19 @@ test.for<[Verdict | null, string]>([
   await expect(configAfter(verdict && reportOf(verdict))).rejects.toThrow(message);
 });
 
-test("a pass says that it covers only these steps", () => {
-  expect(formatSummary(reportOf("passed", { isLastFailed: true, faults: ["lost-ack"] }))).toMatch(
-    /^PASSED: \(last failed steps only\).*\n.*only the steps that had failed: lost-ack\./,
-  );
-});
+test.for(["passed", "failed"] as const)(
+  "a run that has %s says that it is not a full run",
+  (verdict) => {
+    const play = { name: "lost-ack", metTraffic: true, steps: [] };
+    const run = {
+      isLastFailed: true,
+      faults: ["lost-ack"],
+      scenarios: [play, play, play],
+    } as const;
+    const summary = formatSummary(reportOf(verdict, run)).replaceAll(/\s+/g, " ");
+    expect(summary).toContain(
+      "This is not a full run. It has played only the steps that had failed: lost-ack (3 times).",
+    );
+    expect(summary.includes("PASSED: (last failed steps only)")).toBe(verdict === "passed");
+  },
+);

@@ -90,7 +90,10 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
 function sendingOf(
   { feed, feeder, timeline, deliveries, inputOf }: FeedControlDependencies,
   topicFeed: TopicFeed | null,
-): Pick<FeedControl, "send" | "repeat" | "abortCopies" | "pileUp" | "sendBurst" | "partitionCount" | "endWithMarkers"> {
+): Pick<
+  FeedControl,
+  "send" | "repeat" | "abortCopies" | "pileUp" | "sendBurst" | "partitionCount" | "endWithMarkers"
+> {
   const send = async (...args: Parameters<Feeder["sendNow"]>): Promise<(number | null)[]> => {
     const inputs = (await feeder.sendNow(...args)).map((id) => inputOf(id));
     return args[0].map((_, at) => inputs[at] ?? null);
@@ -119,10 +122,10 @@ function sendingOf(
           () => false,
         );
     },
-    async pileUp(count, maxWorkMs) {
+    async pileUp(count, maxWorkMs, exactCount) {
       // A key that recurs must stay on its partition, so each partition needs a pile.
       const hasKeys = topicFeed?.hasRecurringKeys === true;
-      const length = limit(hasKeys ? count * partitionCount() : count, maxWorkMs);
+      const length = exactCount ?? limit(hasKeys ? count * partitionCount() : count, maxWorkMs);
       return (await send(ordinary(length), !hasKeys)).filter((input) => input !== null);
     },
     async endWithMarkers() {

@@ -192,3 +192,8 @@ test.for([
   const { control } = await withSlowApplication(() => Promise.resolve({ partition: 0 }));
   expect(await control.sendBurst(count, 1_000)).toHaveLength(length);
 });
+
+test("a pile of an exact size has that, however slow the application is", async () => {
+  const { control } = await withSlowApplication(() => Promise.resolve({ partition: 0 }));
+  expect(await control.pileUp(1_000, 30_000, 200)).toHaveLength(200);
+});

@@ -8,11 +8,17 @@ import {
 } from "../../../../../src/harness/engine/phases/faults.ts";
 import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
 import type { Point } from "../../../../../src/harness/engine/strategies/strategy.ts";
+import type { Finding } from "../../../../../src/index.ts";
 import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { FakeTarget } from "../../faults/fake-target.ts";
 
-/** Plays each point against the next of `targets`, and returns the saved plan. */
-async function savedPlanAfter(points: Point[], planned: readonly Point[], targets: FakeTarget[]) {
+/** Plays each point against the next of `targets`. */
+async function phaseAfter(
+  points: Point[],
+  planned: readonly Point[],
+  targets: FakeTarget[],
+  application: object | null = null,
+) {
   const config = configOf({ command: ["app"], service: true });
   const strategy = Object.assign(new Rounds(new Traffic(), { names: [], seed: 1 }, config), {
     planned: () => planned,
@@ -21,9 +27,9 @@ async function savedPlanAfter(points: Point[], planned: readonly Point[], target
   const dependencies = {
     strategy,
     target: { open: () => targets.shift()!.open({ scenario: "lost-ack", apis: ["Produce"] }) },
-    application: null,
+    application,
     timeline: { append: ignore },
-    state: { traffic: new Traffic(), until: () => Promise.resolve(true) },
+    state: { nowMs: 0, traffic: new Traffic(), until: () => Promise.resolve(true) },
     recovery: { liveness: { hasRecovered: true }, waitFor: () => true },
     waitForCheck: () => true,
     onNext: ignore,
@@ -31,7 +37,11 @@ async function savedPlanAfter(points: Point[], planned: readonly Point[], target
   } as unknown as FaultPhaseDependencies;
   const faults = new FaultPhase(dependencies, { ...config, durationMs: 0 });
   await faults.play(new AbortController().signal);
-  return faults.played;
+  return faults;
+}
+
+async function savedPlanAfter(points: Point[], planned: readonly Point[], targets: FakeTarget[]) {
+  return (await phaseAfter(points, planned, targets)).played;
 }
 
 /** Plays one point once for each of `topics`, of which only "orders" gets a write. Returns the topics in the saved plan. */
@@ -57,6 +67,14 @@ test("the plan for a replay repeats the harm of a step that has not reached its 
   const points = [{ id: "revocation", steps: [{ scenario: "revocation", seed: 7 }] }];
   const saved = await savedPlanAfter(points, [], [new FakeTarget(["Heartbeat"])]);
   expect(saved).toMatchObject([{ scenario: "rebalance-storm", seed: 7 }]);
+});
+
+test("a failed step states the size that its backlog had", async () => {
+  const points = [{ id: "backlog", steps: [{ scenario: "backlog" }] }];
+  const feed = { topic: null, pileUp: () => Promise.resolve([1, 2, 3]), haveArrived: () => true };
+  const faults = await phaseAfter(points, [], [new FakeTarget(["Fetch"])], { feed });
+  const error = { startMs: 0, endMs: 0, fault: null, trace: { steps: [] } } as unknown as Finding;
+  expect(faults.stepsBehind([error])).toMatchObject([{ scenario: "backlog", inputCount: 3 }]);
 });
 
 test.for([

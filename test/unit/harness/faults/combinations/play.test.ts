@@ -269,6 +269,22 @@ describe("the state retrying, with three partitions", () => {
   });
 });
 
+describe("the strength of a step", () => {
+  test("is the size of its backlog, which a plan can state", async () => {
+    expect((await play("backlog", ["Fetch", "Fetch"])).strength).toEqual({ inputCount: 2 });
+    const { calls } = await play({ scenario: "backlog", inputCount: 2 }, ["Fetch", "Fetch"]);
+    expect(calls).toMatch(/pile up 2$/);
+  });
+
+  test("is the time of a hold that slow commits have extended", async () => {
+    const application = { output: { ...OUTPUT, commitIntervalMs: 30_000 } };
+    const { strength } = await play(atDb("application-crash"), [], { application });
+    expect(strength).toEqual({ durationMs: 60_000 });
+    const { calls } = await play({ ...atDb("application-crash"), ...strength }, []);
+    expect(calls).toContain("+60 s | SIGSTOP");
+  });
+});
+
 describe("the state idle", () => {
   /** The inputs are 1 before the markers, 4 with them, and 5 after the fault. */
   function playIdle(missing: readonly number[], markers: readonly (number | null)[] = [4]) {

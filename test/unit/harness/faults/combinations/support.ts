@@ -5,7 +5,7 @@ import type {
   OutputView,
 } from "../../../../../src/harness/faults/application.ts";
 import type { DependencyControl } from "../../../../../src/harness/faults/dependency.ts";
-import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
+import type { ScenarioStep, Strength } from "../../../../../src/harness/faults/plan.ts";
 import type { TargetSession, TriggerApi } from "../../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";
@@ -59,14 +59,16 @@ export async function play(
     sentences.push(sentence);
     if (isSkipped) target.calls.push("skip");
   };
+  let strength: Strength = {};
   const hasPlayed = await playStep(typeof step === "string" ? { scenario: step } : step, {
     // The methods of a real session are on its prototype, so a copy of it has none.
     session: Object.create(session) as TargetSession,
     application: applicationOf(target, changes),
     log,
     onPlayedAs: (scenario) => void target.calls.push(`as ${scenario}`),
+    onStrength: (each) => void (strength = each),
   });
-  return { hasPlayed, calls: calls.join(" | "), sentences };
+  return { hasPlayed, calls: calls.join(" | "), sentences, strength };
 }
 
 function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl {
@@ -98,7 +100,8 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
   const feed = {
     topic: "orders",
     send: () => log("input").then(() => [1]),
-    pileUp: (count, maxWorkMs) => log(`pile up ${count} within ${maxWorkMs}`).then(() => [2, 3]),
+    pileUp: (count, maxWorkMs, exactCount) =>
+      log(`pile up ${exactCount ?? `${count} within ${maxWorkMs}`}`).then(() => [2, 3]),
     sendBurst: () => log("burst"),
     partitionCount: () => 1,
     endWithMarkers: () => log("markers").then(() => [4]),

@@ -64,3 +64,9 @@ test.for([{ durationMs: 1 }, { errorPath: [{ topic: "retries" }] }])(
     );
   },
 );
+
+test("only the state backlogged takes inputCount", () => {
+  const step = { scenario: "backlog", inputCount: 5 };
+  expect(planOf(step).steps).toEqual([step]);
+  expect(() => planOf({ ...step, scenario: "idle/sigterm" })).toThrow('Remove "inputCount"');
+});
