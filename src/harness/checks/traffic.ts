@@ -63,6 +63,7 @@ export class Traffic implements TrafficView {
   readonly lags = new Map<string, GroupLagEvent>();
   /** The last request that got a response, by its API and transactional id. */
   readonly #lastInTransaction = new Map<string, RequestLogEntry>();
+  #isService = false;
   readonly #calls = new Calls();
   readonly #programs = new Programs();
   readonly #apis = new Map<string, Occurrences>();
@@ -112,6 +113,7 @@ export class Traffic implements TrafficView {
     this.#programs.read(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
     else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
+    else if (event.kind === "run-begin") this.#isService = event.isService;
     else if (event.kind === "crash") this.hasCrashed = true;
     else if (event.kind === "process-start") {
       const process = this.processes.get(event.process);
@@ -126,7 +128,7 @@ export class Traffic implements TrafficView {
   }
 
   intervalOf(apis: readonly string[]): Interval | null {
-    const seen = apis.flatMap((api) => this.#apis.get(api) ?? []);
+    const seen = apis.flatMap((api) => this.#apis.get(api) ?? this.#announcementOf(api) ?? []);
     if (seen.length === 0) return null;
     return {
       lastMs: Math.max(...seen.map(({ lastMs }) => lastMs)),
@@ -156,6 +158,14 @@ export class Traffic implements TrafficView {
 
   get #firstMs(): number {
     return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
+  }
+
+  /**
+   * Returns the requests which show that an API is about to be used. The first heartbeat of a service follows its SyncGroup
+   * request by some seconds, and the steps of a run must not depend on whether the baseline has lasted that long.
+   */
+  #announcementOf(api: string): Occurrences | undefined {
+    return api === "Heartbeat" && this.#isService ? this.#apis.get("SyncGroup") : undefined;
   }
 
   #addRequest(request: RequestLogEntry, processName: string): void {

@@ -6,6 +6,7 @@ import { Rounds } from "../../../../../src/harness/engine/strategies/rounds.ts";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../../src/harness/faults/scenarios/built-in.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
+import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 
 function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
   const traffic = new Traffic();
@@ -62,6 +63,24 @@ describe("a round", () => {
     expect(finishRound()).toEqual(["coordinator-failover"]);
     expect(rounds.planned()).toHaveLength(3);
   });
+
+  test.for([
+    [true, ["steady/eviction", "leader-crash"]],
+    [false, ["leader-crash"]],
+  ] as const)(
+    "before the first heartbeat of a member, with isService=%s, has the steps %j",
+    ([isService, names]) => {
+      const { append, send, finishRound } = setUp("steady/eviction,leader-crash", {
+        service: isService,
+      });
+      append({
+        ...new ScriptedRun().events.find(({ kind }) => kind === "run-begin"),
+        isService,
+      } as RunFact);
+      for (const api of ["JoinGroup", "SyncGroup", "Fetch", "OffsetCommit"]) send(api);
+      expect(finishRound()).toEqual(names);
+    },
+  );
 
   test("leaves a set's scenario that changes the cluster for good until after the last round", async () => {
     const { send, rounds, finishRound, endRound } = setUp("default", { feed: "topic:orders" });
