@@ -1,4 +1,4 @@
-/** What an entry of the option `known` must allow for a finding. It has nothing that varies from run to run. */
+/** The facts about a finding that an entry of the option `known` must match. None varies from run to run. */
 export interface FindingSignature {
   /** The broken principle, such as `output-first`. */
   readonly principle: string;
