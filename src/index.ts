@@ -26,6 +26,7 @@ export {
   startCluster,
 } from "./harness/control/client/start-cluster.ts";
 export type { FaultCoverage } from "./harness/checks/coverage.ts";
+export type { StepResult } from "./harness/checks/steps.ts";
 export type { MissedDependency } from "./harness/checks/doubt.ts";
 export type { DependencyScope } from "./harness/checks/dependency-use.ts";
 export type {
@@ -51,6 +52,7 @@ export type {
   Finding,
   Warning,
   Assumption,
+  Step,
   Trace,
   TraceStep,
   Quote,

@@ -1,10 +1,12 @@
+import { createLogUpdate } from "log-update";
+
 /** Work that finishes within this time shows no progress. */
 const QUIET_MS = 1_000;
 /** The interval between progress lines when stderr is a file or a pipe. */
 const LOGGED_PROGRESS_INTERVAL_MS = 10_000;
-const CLEAR_LINE = "\r\u001B[2K";
 
-let isProgressShown = false;
+/** To hide the cursor, the library would install signal handlers beside those of the commands. */
+const progress = createLogUpdate(process.stderr, { showCursor: true });
 
 /** A command's result in both output formats. */
 export interface Result {
@@ -20,27 +22,27 @@ export function printResult({ json, text }: Result, isJson: boolean): void {
 
 /** Prints a line on stdout. */
 export function print(text: string): void {
-  clearProgress();
+  progress.clear();
   process.stdout.write(`${text}\n`);
 }
 
 /** Prints a line on stderr. */
 export function printDiagnostic(text: string): void {
-  clearProgress();
+  progress.clear();
   process.stderr.write(`${text}\n`);
 }
 
-/** Shows a line that the next output replaces, or removes it for "". Does nothing unless stderr is a terminal. */
+/** Returns the width of the terminal on stderr, or null for a file, a pipe, or a terminal that cannot redraw a line. */
+export function liveColumns(): number | null {
+  const { isTTY, columns } = process.stderr;
+  // A terminal without a size has 0 columns.
+  return isTTY && columns > 0 && process.env["TERM"] !== "dumb" ? columns : null;
+}
+
+/** Shows text that the next output replaces, or removes it for "". Does nothing unless stderr is a terminal. */
 export function showProgress(text: string): void {
-  if (!process.stderr.isTTY) return;
-  if (text === "") {
-    clearProgress();
-    return;
-  }
-  // A line that wraps could not be cleared. A terminal without a size has 0 columns.
-  const { columns } = process.stderr;
-  process.stderr.write(`${CLEAR_LINE}${columns > 0 ? text.slice(0, columns - 1) : text}`);
-  isProgressShown = true;
+  if (text === "") progress.clear();
+  else if (liveColumns() !== null) progress(text);
 }
 
 /** Waits for the work, and meanwhile shows on stderr what it is and how long it has taken. */
@@ -59,19 +61,19 @@ export async function withProgress<T>(
 /** Shows on stderr what is happening and how long it has taken, until the returned function is called. */
 export function showActivity(activity: string | (() => string)): () => void {
   const startMs = performance.now();
-  const { isTTY } = process.stderr;
+  const isLive = liveColumns() !== null;
   const timer = setInterval(
     () => {
       const name = typeof activity === "string" ? activity : activity();
       const text = `${name} (${Math.round((performance.now() - startMs) / 1000)} s)`;
-      if (isTTY) showProgress(text);
+      if (isLive) showProgress(text);
       else printDiagnostic(text);
     },
-    isTTY ? QUIET_MS : LOGGED_PROGRESS_INTERVAL_MS,
+    isLive ? QUIET_MS : LOGGED_PROGRESS_INTERVAL_MS,
   );
   return () => {
     clearInterval(timer);
-    clearProgress();
+    progress.clear();
   };
 }
 
@@ -97,11 +99,6 @@ export function table(
 /** Joins the sections that are not empty, with a blank line between them. */
 export function sections(...texts: readonly string[]): string {
   return texts.filter((text) => text !== "").join("\n\n");
-}
-
-function clearProgress(): void {
-  if (isProgressShown) process.stderr.write(CLEAR_LINE);
-  isProgressShown = false;
 }
 
 /**

@@ -31,7 +31,7 @@ const FILE_FLAG = [
 const JSON_FLAG = ["--json", "Print the report as JSON"] as const;
 const VERBOSE_FLAG = [
   "--verbose",
-  "Show the application's output, which is also in evidence/output.log; with --json, on stderr",
+  "Show what each step does, and the application's output (also in evidence/output.log); with --json, on stderr",
 ] as const;
 
 const EXAMPLES = `Examples:

@@ -23,6 +23,7 @@ import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
   hasColor,
+  liveColumns,
   printDiagnostic,
   printResult,
   showActivity,
@@ -158,7 +159,8 @@ export function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal 
     printResult: (result) => printResult(result, isJson),
     printDiagnostic,
     showActivity,
-    showStatus: process.stderr.isTTY ? showProgress : null,
+    liveColumns,
+    showStatus: showProgress,
   };
 }
 

@@ -67,6 +67,8 @@ const calls: SupervisorCalls = {
     return await method.apply(object, args);
   },
   auditAndSave: (options) => started().audit(parseInput("audit", options), { endsRun: true }),
+  auditSoFar: (options, presumedMissing) =>
+    started().audit(parseInput("audit", options), { presumedMissing }),
   brokers: () => Promise.resolve(brokersOf(started())),
 };
 

@@ -14,9 +14,10 @@ import { Findings, type Incident, type Tally } from "./findings/findings.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, AuditTotals, ClientUse, Timeline } from "./types.ts";
+import type { AuditOptions, AuditRequest, AuditTotals, ClientUse, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
 import { type CheckedRun, readRun } from "./run.ts";
+import type { StepAudit } from "./steps.ts";
 import { sumOf } from "./sum.ts";
 import { verdictOf } from "./verdict.ts";
 
@@ -37,13 +38,13 @@ export interface AuditLimits {
  */
 export async function runChecks(
   source: AuditSource,
-  options: AuditOptions = {},
+  options: AuditRequest = {},
   { suspectsPerPass, sampleKeyCount }: AuditLimits = {},
 ) {
   await loadCodec("zstd");
   const evidence = new Evidence(source);
   const collected = new Findings(sampleKeyCount);
-  const run = readRun(evidence, await Decoder.of(source.runEvents()));
+  const run = readRun(evidence, await Decoder.of(source.runEvents()), options.presumedMissing);
   const arrivals = run?.arrivals ?? null;
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
@@ -67,7 +68,7 @@ export async function runChecks(
     scope,
     // The option `bail` has done what it was given for.
     doubts: doubts.filter(({ code }) => code !== "bailed" || verdict !== "failed"),
-    ...(run && { coverage: run.coverage.result, ...dependencyScopeOf(run) }),
+    ...(run && resultsOfRun(run, { verdict, findings, byInput: collected.byInput })),
     findings,
     warnings: [
       ...(run ? [...run.known.warnings(findings), ...run.warnings] : []),
@@ -112,8 +113,13 @@ function scopeOf(run: CheckedRun | undefined): "end-to-end" | "aggregate" | "bro
   return run?.hasCheck === true ? "aggregate" : "brokers";
 }
 
-function dependencyScopeOf({ dependencies: { scope } }: CheckedRun) {
-  return scope && { dependencies: scope };
+function resultsOfRun(run: CheckedRun, audit: Omit<StepAudit, "absent">) {
+  const { scope } = run.dependencies;
+  return {
+    coverage: run.coverage.result,
+    steps: run.steps.results({ ...audit, absent: run.arrivals?.absent ?? [] }),
+    ...(scope && { dependencies: scope }),
+  };
 }
 
 function shapesOf(

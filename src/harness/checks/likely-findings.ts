@@ -1,6 +1,5 @@
-import type { DependencyCallEvent, RunEvent, SinkReadEvent } from "../timeline/run-events.ts";
+import type { RunEvent, SinkReadEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
-import { hasFailed } from "./calls.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { failingKindsOf } from "./findings/doubts.ts";
 import type { Liveness } from "./liveness/liveness.ts";
@@ -17,21 +16,8 @@ export interface LikelyFinding {
   readonly count: number;
   /** The names of the scenarios or faults that it has followed. Empty in the baseline. */
   readonly steps: readonly string[];
-  /** For `missing`, the trace of the first record so far. */
-  readonly first?: {
-    readonly id: string;
-    /** Null unless the input is a topic. */
-    readonly position: {
-      readonly topic: string;
-      readonly partition: number;
-      readonly offset: number;
-    } | null;
-    /** The last failed call to a dependency that carried it. */
-    readonly failedCall: { readonly endpoint: string; readonly status: string | null } | null;
-    readonly isCommitted: boolean;
-    /** How long the run will wait for it at the end of the stage. */
-    readonly timeoutMs: number;
-  };
+  /** For `missing`, the inputs, and how long the run will wait for them at the end of the stage. */
+  readonly awaited?: { readonly inputs: readonly number[]; readonly timeoutMs: number };
 }
 
 /** The inputs that are still pending although the application has worked on later ones since `timeMs`. */
@@ -54,7 +40,6 @@ export class LikelyFindings implements EventReader {
   readonly #firstOutputCounts = new Map<string, number>();
   #steps: readonly string[] = [];
   #known: readonly KnownEntry[] = [];
-  readonly #failedCalls = new Map<number, DependencyCallEvent>();
   /** Oldest first. Each has a pending input. */
   #stragglers: Stragglers[] = [];
   #firstUnpassed = 0;
@@ -79,8 +64,6 @@ export class LikelyFindings implements EventReader {
     else if (event.kind === "step-begin") this.#steps = event.names;
     else if (event.kind === "wait-end") this.#addStragglers(event.timeMs);
     else if (event.kind === "sink-read") this.#readSink(event);
-    else if (event.kind === "dependency-call" && hasFailed(event))
-      for (const input of event.inputs) this.#failedCalls.set(input, event);
   }
 
   #addStragglers(timeMs: number): void {
@@ -115,27 +98,10 @@ export class LikelyFindings implements EventReader {
       const passed = inputs.filter(
         (input) => this.#deliveries.irregular.isCommitted(input) !== false,
       );
-      if (passed[0] !== undefined)
-        return { kind: "missing", count: passed.length, steps, first: this.#traceOf(passed[0]) };
+      const awaited = { inputs: passed, timeoutMs: this.#liveness.timeoutMs };
+      if (passed.length > 0) return { kind: "missing", count: passed.length, steps, awaited };
     }
     return null;
-  }
-
-  #traceOf(input: number): NonNullable<LikelyFinding["first"]> {
-    const { ids, source, partitions, offsets, irregular } = this.#deliveries;
-    const [topic, partition = 0, offset] = [
-      source?.topic ?? null,
-      partitions[input],
-      offsets[input],
-    ];
-    const call = this.#failedCalls.get(input);
-    return {
-      id: ids[input] ?? "",
-      position: topic === null || offset === undefined ? null : { topic, partition, offset },
-      failedCall: call === undefined ? null : { endpoint: call.endpoint, status: call.status },
-      isCommitted: irregular.isCommitted(input) === true,
-      timeoutMs: this.#liveness.timeoutMs,
-    };
   }
 
   #findSurplus(event: SinkReadEvent): LikelyFinding | null {

@@ -9,6 +9,7 @@ import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
 import { Pace } from "./pace.ts";
+import { Steps } from "./steps.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
 import { KnownEntries } from "./known.ts";
@@ -26,6 +27,7 @@ export interface CheckedRun {
   readonly liveness: LivenessResult;
   readonly deliveries: Deliveries;
   readonly coverage: Coverage;
+  readonly steps: Steps;
   readonly known: KnownEntries;
   readonly dependencies: DependencyUse;
   /** Null if the run has no sink. */
@@ -41,7 +43,11 @@ export interface CheckedRun {
  * Passes the saved events of a run to the same checks that have read them live. Returns undefined
  * if the timeline has no run.
  */
-export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | undefined {
+export function readRun(
+  evidence: Evidence,
+  decoder: Decoder,
+  presumedMissing?: readonly number[],
+): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
   const [views, coverage, known] = [
     new RunViews(),
@@ -49,10 +55,11 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     new KnownEntries(evidence.cluster.faults),
   ];
   const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
+  const steps = new Steps(views.liveness);
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
-    for (const reader of [views, coverage, known, dependencies, pace]) reader.read(event);
+    for (const reader of [views, coverage, known, dependencies, pace, steps]) reader.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
@@ -62,7 +69,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries, decoder);
   const result = check.result(arrivals && finalSinksOf(arrivals));
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
-  if (arrivals !== null) markFinal(arrivals, liveness);
+  if (arrivals !== null) markFinal(arrivals, liveness, presumedMissing);
   const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
@@ -75,6 +82,7 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
     wrongOutput: checked.wrongOutput,
     liveness,
     coverage,
+    steps,
     known,
     dependencies,
     deliveries,
@@ -85,8 +93,13 @@ export function readRun(evidence: Evidence, decoder: Decoder): CheckedRun | unde
 }
 
 /** Decides which absent inputs are absent for good, given the time that the application has had. */
-function markFinal(arrivals: Arrivals, liveness: LivenessResult): void {
+function markFinal(
+  arrivals: Arrivals,
+  liveness: LivenessResult,
+  presumedMissing?: readonly number[],
+): void {
   if (arrivals.isFinal) arrivals.timedOut = new Set(liveness.timedOutInputs);
+  if (presumedMissing !== undefined) arrivals.timedOut = new Set(presumedMissing);
   arrivals.isFinal &&= liveness.hasRecoveryEnded;
 }
 

@@ -51,6 +51,12 @@ export interface AuditOptions {
   readonly guarantee?: readonly Guarantee[] | undefined;
 }
 
+/** The options of an audit that a run may ask for while it goes on. */
+export interface AuditRequest extends AuditOptions {
+  /** Set for an audit of a run so far, which only explains a likely finding: the inputs to treat as missing. */
+  readonly presumedMissing?: readonly number[] | undefined;
+}
+
 /**
  * The result of an audit. `failed`: there is evidence of harm. `passed`: every check that was asked for
  * could be made, and held. `inconclusive`: neither is shown.

@@ -99,6 +99,7 @@ export function reportOfParts(
   return withVerdict({
     ...sum,
     doubts: open,
+    steps: reports.flatMap(({ steps = [] }) => steps),
     run: { ...run, scenarios, exitCode, exitStatus, failedPlan: failedPlanOfParts(reports) },
     parts,
   });

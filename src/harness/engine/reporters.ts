@@ -12,6 +12,11 @@ export class Reporters {
     this.#reporters = reporters;
   }
 
+  /** Whether any reporter wants an event, which may be costly to make. */
+  has(method: keyof Reporter): boolean {
+    return this.#reporters.some((reporter) => reporter[method] !== undefined);
+  }
+
   /** `notify` calls one method of a reporter. If that method is async after all, its rejection counts as an error. */
   emit(notify: (reporter: Reporter) => unknown): void {
     for (const reporter of this.#reporters) void this.#call(() => notify(reporter));

@@ -12,13 +12,18 @@ import { Application } from "../application/processes/application.ts";
 import { type Routes, sharedEnvironmentOf, targetsOf } from "../application/processes/spec.ts";
 import { Setup } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
-import { LikelyFindings } from "../checks/likely-findings.ts";
+import { type LikelyFinding, LikelyFindings } from "../checks/likely-findings.ts";
+import { Steps } from "../checks/steps.ts";
 import type { RunViews } from "../checks/views.ts";
 import type { ApplicationControl, InstanceControl } from "../faults/application.ts";
 import type { RunPhase } from "../report/reporter.ts";
+import { describeStep } from "../report/steps.ts";
+import type { Finding } from "../report/types.ts";
+import { errorsIn, groupFindings } from "../report/verdict.ts";
 import { withCount } from "../report/warnings.ts";
 import type { OutputLine, RunBeginEvent } from "../timeline/run-events.ts";
 import type { EventSink, TimelineWriter } from "../timeline/writer.ts";
+import { Forecast } from "./forecast.ts";
 import { operatorOf } from "./operator.ts";
 import type { OutputLog } from "./output-log.ts";
 import { outputRecorderOf } from "./output-recorder.ts";
@@ -30,7 +35,7 @@ import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
 import { soleBootstrapNodeOf } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
-import { type Redact, savedRedactorOf } from "./secrets.ts";
+import { type Redact, redactReport, savedRedactorOf } from "./secrets.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 
@@ -44,6 +49,7 @@ export class Announcer {
   readonly reporters: Reporters;
   readonly #warningCounts = new Map<string, number>();
   readonly #timeline: EventSink;
+  #lastSuspicion = Promise.resolve();
 
   constructor(timeline: EventSink, reporters: Reporters) {
     this.#timeline = timeline;
@@ -59,6 +65,21 @@ export class Announcer {
     this.phase = phase;
     this.#timeline.append({ kind: "phase", phase });
     this.reporters.emit((each) => each.onPhase?.(phase));
+  }
+
+  /** Reports each likely finding in order, once `explain` has settled. The final report makes a later one needless. */
+  suspect(
+    finding: LikelyFinding | null,
+    explain: (finding: LikelyFinding) => Promise<Finding | undefined>,
+  ): void {
+    if (!this.reporters.has("onLikelyFinding")) return;
+    const isOver = (): boolean => ["stopping", "auditing", "finished"].includes(this.phase);
+    this.#lastSuspicion = this.#lastSuspicion.then(async () => {
+      if (isOver()) return;
+      // A fault can make the audit fail. The finding is worth knowing even without its cause.
+      const audited = finding === null ? undefined : await explain(finding).catch(() => undefined);
+      if (!isOver()) this.reporters.emit((each) => each.onLikelyFinding?.(finding, audited));
+    });
   }
 
   notify(sentence: string): void {
@@ -91,6 +112,7 @@ export interface TrialParts extends TrialOutputs {
   readonly faults: FaultPhase;
   readonly recovery: Recovery;
   readonly phases: Phases;
+  readonly forecast: Forecast;
 }
 
 /** Creates the parts, and records the first event. The monitor polls from now on, so stop it in the end. */
@@ -99,15 +121,13 @@ export function partsOf(
   outputs: TrialOutputs,
   strategy: Strategy,
 ): TrialParts {
-  const { config, owned } = cluster;
-  const { timeline, announcer } = outputs;
-  const { liveness } = outputs.views;
+  const [{ config, owned }, { timeline, announcer, views }] = [cluster, outputs];
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
   const notify = (sentence: string): void => announcer.notify(sentence);
   const operator = operatorOf(cluster, { application, tracker, state, notify });
-  const recovery = new Recovery(state, liveness, operator);
+  const recovery = new Recovery(state, views.liveness, operator);
   if (config.situation.isService) announceTimeout(outputs);
   // This reader takes the entries of `known` from the first event.
   const likely = likelyFindingsOf(cluster, outputs);
@@ -153,7 +173,24 @@ export function partsOf(
     },
     config,
   );
-  return { ...outputs, ...parts, monitor: state, faults, recovery, phases };
+  const forecast = forecastOf(cluster, outputs, { faults, likely });
+  return { ...outputs, ...parts, monitor: state, faults, recovery, phases, forecast };
+}
+
+/** Follows the steps, and reports the result of each. */
+function forecastOf(
+  { config }: TrialCluster,
+  { timeline, announcer, views: { liveness } }: TrialOutputs,
+  parts: { readonly faults: FaultPhase; readonly likely: LikelyFindings },
+): Forecast {
+  const steps = new Steps(liveness, (step) =>
+    announcer.reporters.emit((each) => each.onStepResult?.(describeStep(step), forecast.stepCount)),
+  );
+  const forecast: Forecast = new Forecast(
+    { ...parts, steps: timeline.follow(steps), liveness },
+    config,
+  );
+  return forecast;
 }
 
 /** Reports the recovery timeout at the first step, and whenever it has grown. */
@@ -178,12 +215,19 @@ function earlyCommitsOf(
 }
 
 function likelyFindingsOf(
-  { config }: TrialCluster,
-  { timeline, announcer, views }: TrialOutputs,
+  { config, owned }: TrialCluster,
+  { timeline, announcer, views, saved }: TrialOutputs,
 ): LikelyFindings {
+  const explain = async ({ kind, awaited }: LikelyFinding): Promise<Finding | undefined> => {
+    const audit = await owned.auditSoFar(config.audit, awaited?.inputs ?? []);
+    // A log that could not be copied would look like a loss by the cluster.
+    if (audit.doubts.some(({ code }) => code === "incomplete-evidence")) return undefined;
+    const errors = errorsIn(redactReport(audit, savedRedactorOf(saved.secrets)));
+    return groupFindings(errors.filter((each) => each.kind === kind))[0]?.findings[0];
+  };
   return timeline.follow(
     new LikelyFindings(views.liveness, config.audit, (finding) =>
-      announcer.reporters.emit((each) => each.onLikelyFinding?.(finding)),
+      announcer.suspect(finding, explain),
     ),
   );
 }

@@ -263,7 +263,7 @@ function lastFailedOf(
 function progressOf({
   announcer: { phase },
   phases,
-  faults,
+  forecast,
   tracker,
   monitor,
 }: TrialParts): RunProgress {
@@ -272,7 +272,9 @@ function progressOf({
   return {
     phase,
     waitingFor: phases.waitingFor,
-    step: faults.step,
+    step: forecast.step,
+    stepCount: forecast.stepCount,
+    remainingMs: phase === "faults" ? forecast.remainingMsAt(monitor.nowMs) : null,
     accepted: source === null ? null : ids.length - unaccepted.size,
     arrived:
       sinks.length === 0

@@ -4,6 +4,7 @@ import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
 import type { Combination } from "./combinations/types.ts";
 import { SCHEMA_REGISTRY } from "./dependency.ts";
 import { type DependencyFault, isFaultStep, type PlanStep, type ScenarioStep } from "./plan.ts";
+import { DEFAULT_OUTAGE_MS } from "./play.ts";
 import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
@@ -50,6 +51,7 @@ const DEFAULT_ORDER: readonly string[] = [
   "backlog",
 ];
 
+const DEFAULT_SCENARIO_MS = 5_000;
 /** The shortest wait for a request. Clients commit offsets automatically every 5 seconds. */
 const MIN_REQUEST_TIMEOUT_MS = 12_000;
 /** The HTTP methods and SQL statements that store nothing by themselves. `OTHER` is a driver's ping or `DEALLOCATE`, as a rule. */
@@ -98,6 +100,15 @@ export interface Selected {
 /** Whether `--faults default` includes a scenario. */
 export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situation): boolean {
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
+}
+
+/** Returns the typical duration of a scenario, or of a step that is none, in milliseconds. */
+export function estimatedMsOf(
+  scenario: AnyScenario | undefined,
+  outageMs = DEFAULT_OUTAGE_MS,
+): number {
+  const { estimatedMs = DEFAULT_SCENARIO_MS } = scenario ?? {};
+  return typeof estimatedMs === "number" ? estimatedMs : estimatedMs(outageMs);
 }
 
 export function stageOfStep(step: PlanStep, scenarios: Scenarios): (typeof STAGES)[number] {

@@ -1,5 +1,5 @@
 import { type AuditLimits, runChecks } from "../checks/audit.ts";
-import type { AuditOptions } from "../checks/types.ts";
+import type { AuditRequest } from "../checks/types.ts";
 import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
@@ -8,13 +8,14 @@ import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
 import { clientBugOf } from "./client-bugs.ts";
 import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./quotes.ts";
+import { describeStep } from "./steps.ts";
 import { describeWarning } from "./warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */
 export async function auditCluster(
   whole: AuditSource,
-  request: AuditOptions = {},
+  request: AuditRequest = {},
   limits: AuditLimits = {},
 ): Promise<AuditReport> {
   const source = request.topics === undefined ? whole : filterTopics(whole, request.topics);
@@ -49,6 +50,7 @@ export async function auditCluster(
   const remedy = results.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.option;
   return {
     ...results,
+    steps: results.steps?.map(describeStep),
     doubts: doubts.map(withQuotes),
     findings: findings.map(withQuotes),
     warnings,

@@ -7,7 +7,6 @@ import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
 import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "./causes.ts";
-import { describeError } from "./errors.ts";
 import type { ClientBug } from "./client-bug-table.ts";
 import { describeClientBug } from "./client-bugs.ts";
 import { agree, countOf, list, partitionName, quote, records } from "./text.ts";
@@ -200,34 +199,9 @@ function describeLateArrival(
   return ` ${subject} arrived only after ${isRestarted ? "the run had restarted the application" : "the wait had run out"}.`;
 }
 
-/** For example "Likely finding: 3 accepted records missing after application-crash." Null is a finding taken back. */
-export function describeLikelyFinding(finding: LikelyFinding | null): string {
-  if (finding === null) return "The records that seemed to be missing have arrived.";
-  const [{ noun, fate }, { count, steps }] = [FINDING_WORDS[finding.kind], finding];
+/** For example "Likely finding: 3 accepted records missing after application-crash". */
+export function describeLikelyFinding({ kind, count, steps }: LikelyFinding): string {
+  const { noun, fate } = FINDING_WORDS[kind];
   const time = steps.length === 0 ? "before any fault" : `after ${list(steps)}`;
-  const headline = `Likely finding: ${countOf(count, noun)} ${fate} ${time}.`;
-  return finding.first === undefined
-    ? headline
-    : `${headline} ${describeLikelyLoss(finding.first)}`;
-}
-
-function describeLikelyLoss({
-  id,
-  position,
-  failedCall,
-  isCommitted,
-  timeoutMs,
-}: NonNullable<LikelyFinding["first"]>): string {
-  const trace = [
-    position === null
-      ? `Input ${id} was accepted`
-      : `Input ${id} is at offset ${position.offset} of ${position.topic}-${position.partition}`,
-    ...(failedCall === null
-      ? []
-      : [
-          `its call to ${failedCall.endpoint} got ${describeError(failedCall.status ?? "no response")}`,
-        ]),
-    ...(isCommitted ? ["its group has committed past it"] : []),
-  ];
-  return `${trace.join(", ")}, and later input has arrived. In case it is only late, the run will wait ${Math.round(timeoutMs / 1000)} s for it (--recovery-timeout shortens that).`;
+  return `Likely finding: ${countOf(count, noun)} ${fate} ${time}`;
 }

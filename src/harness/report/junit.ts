@@ -2,6 +2,7 @@ import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { Report } from "./reporter.ts";
 import { formatDoubt, formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
+import type { Step } from "./types.ts";
 import { knownIn, breakdownsIn, durationMsOf, errorsIn, groupsOf, titlesOf } from "./verdict.ts";
 import { traitsOf } from "../timeline/target-traits.ts";
 import { STATE_NAMES } from "./exploration/text.ts";
@@ -14,14 +15,16 @@ interface TestCase {
   readonly failure: string;
   readonly element: "failure" | "error" | "skipped";
   readonly details: readonly string[];
+  /** Set for a step. */
+  readonly durationMs?: number;
 }
 
 /**
- * Renders a report as JUnit XML. Every report has the same test cases, so that a CI server can track
+ * Renders a report as JUnit XML. Every report has some test cases in common, so that a CI server can track
  * them across runs: one for the run, one for the doubts, and one for each kind of finding. A test
  * case with only warnings passes, and has them as its output. Harm is a `failure`; a doubt or a run that
- * broke is an `error`, as for a test that could not be carried out. An exploration adds one for each point.
- * Known harm is `skipped`, as pytest reports an expected failure.
+ * broke is an `error`, as for a test that could not be carried out. A run adds one for each step, and an
+ * exploration one for each point. Known harm is `skipped`, as pytest reports an expected failure.
  */
 export function renderJunit(report: Report): string {
   const cases = [
@@ -32,6 +35,7 @@ export function renderJunit(report: Report): string {
       report.doubts.flatMap((doubt) => formatDoubt(doubt).split("\n")),
     ),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
+    ...(report.steps ?? []).map(stepCase),
     ...(report.exploration?.points ?? []).map((point) => pointCase(point, report)),
   ];
   const count = (element: TestCase["element"]): number =>
@@ -70,6 +74,19 @@ function propertiesOf(report: Report): Record<string, string | undefined> {
   };
 }
 
+/** A CI server takes test cases with the same name for one, so a repetition of a step gets a number. */
+function stepCase(step: Step, index: number, all: readonly Step[]): TestCase {
+  const { name, aim, title, result, note, durationMs } = step;
+  const { length } = all.slice(0, index).filter((each) => each.name === name && each.aim === aim);
+  return {
+    name: [name, aim, length > 0 ? `#${length + 1}` : ""].filter(Boolean).join(" "),
+    failure: note,
+    element: result === "failed" ? "failure" : "skipped",
+    details: [title],
+    durationMs,
+  };
+}
+
 /** A point that has neither survived nor failed is skipped. */
 function pointCase(
   { id: name, state, failure, note, description }: FaultPoint,
@@ -102,8 +119,11 @@ function findingsCase(kind: FindingKind, report: Report): TestCase {
   };
 }
 
-function renderCase({ name, failure, element, details }: TestCase): string {
-  const start = `    <testcase classname="holdfast.audit" name="${escapeMarkup(name)}"`;
+function renderCase({ name, failure, element, details, durationMs }: TestCase): string {
+  const start =
+    durationMs === undefined
+      ? `    <testcase classname="holdfast.audit" name="${escapeMarkup(name)}"`
+      : `    <testcase classname="holdfast.steps" name="${escapeMarkup(name)}" time="${(durationMs / 1000).toFixed(3)}"`;
   if (details.length === 0) return `${start}/>`;
   const content =
     failure === ""

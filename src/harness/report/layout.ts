@@ -130,13 +130,18 @@ export function formatLines(lines: readonly Line[], hasColor = false): string {
 }
 
 /** Breaks a text between words. Its lines are aligned after the prefix, and none but the first starts at the margin. */
-export function wrap(prefix: string, text: string, style?: Line["style"]): Line[] {
+export function wrap(
+  prefix: string,
+  text: string,
+  style?: Line["style"],
+  columns: number = SCREEN.columns,
+): Line[] {
   const indent = " ".repeat(Math.max(prefix.length, 2));
   const [first, ...words] = printable(text).split(" ");
   const lines: string[] = [];
   let line = `${prefix}${first}`;
   for (const word of words) {
-    if (line.length + word.length < SCREEN.columns) line += ` ${word}`;
+    if (line.length + word.length < columns) line += ` ${word}`;
     else if (word !== "") {
       lines.push(line);
       line = `${indent}${word}`;

@@ -1,7 +1,7 @@
 // The report of a run, and the interface through which a run tells its progress.
 import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { FindingKind } from "../checks/types.ts";
-import type { AuditReport, SavedTrial } from "./types.ts";
+import type { AuditReport, Finding, SavedTrial, Step } from "./types.ts";
 import type { ScenarioResult } from "../faults/types.ts";
 import type {
   DistinctFailure,
@@ -93,8 +93,12 @@ export interface RunProgress {
   readonly phase: RunPhase;
   /** The condition that the run awaits, such as "the application to fetch from orders". Null if there is none. */
   readonly waitingFor: string | null;
-  /** The scenario that is playing: number `index`, counted from 1, of the `count` that are planned so far. */
-  readonly step: { readonly name: string; readonly index: number; readonly count: number } | null;
+  /** The step that is playing, or from which the application is recovering. Its number is counted from 1. */
+  readonly step: Pick<Step, "number" | "name"> | null;
+  /** The number of steps in all. It can change, because the plan follows the application's traffic. */
+  readonly stepCount: number | null;
+  /** An estimate of the time until the faults are over. */
+  readonly remainingMs: number | null;
   /** The number of ids that the application has accepted. */
   readonly accepted: number | null;
   /** The number of accepted ids that are in a sink. */
@@ -128,8 +132,13 @@ export interface Reporter {
   onNextSteps?(names: readonly string[]): void;
   /** A scenario or fault has ended. */
   onStepEnd?(result: ScenarioResult): void;
-  /** The sinks show harm that will probably fail the run. Null takes that back, because the inputs have arrived. */
-  onLikelyFinding?(finding: LikelyFinding | null): void;
+  /** A step has a result, which the report's `steps` may correct. `stepCount` is that of `RunProgress`. */
+  onStepResult?(step: Step, stepCount: number | null): void;
+  /**
+   * The sinks show harm that will probably fail the run. Null takes that back, because the inputs have arrived. `audited`
+   * has the cause and the fix, if an audit of the run so far shows them.
+   */
+  onLikelyFinding?(finding: LikelyFinding | null, audited?: Finding): void;
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
   /** Something has happened that the report's `warnings` will list. */

@@ -1,12 +1,22 @@
 import { stripVTControlCharacters } from "node:util";
 import { type Clock, SystemClock } from "../../base/clock.ts";
+import type { LikelyFinding } from "../checks/likely-findings.ts";
 import { describeLikelyFinding } from "./findings.ts";
-import { clip, formatLines, formatScreen, type Line, type Pointer, wrap } from "./layout.ts";
+import { formatLines, formatScreen, type Line, type Pointer, SCREEN, wrap } from "./layout.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
+import {
+  formatStepTotals,
+  isCorrected,
+  type RowLayout,
+  rowLines,
+  stepLines,
+  titleOfStep,
+} from "./steps.ts";
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
-import { describeShrinking, formatExplorationProgress } from "./exploration/text.ts";
+import type { Finding, Step } from "./types.ts";
+import { describeShrinking, formatExplorationProgress, formatRoughly } from "./exploration/text.ts";
 import { holdfastCommand } from "./command.ts";
 
 /** The output of the terminal reporter. */
@@ -18,13 +28,16 @@ export interface Terminal {
   printResult(result: { readonly json: unknown; readonly text: string }): void;
   /** Prints a line of progress. */
   printDiagnostic(line: string): void;
-  /** Shows a line that the next output replaces, or removes it for "". Null if the terminal cannot. */
-  readonly showStatus: ((line: string) => void) | null;
+  /** Returns its width, or null if it is a log, which has no status. */
+  liveColumns(): number | null;
+  /** Shows lines that the next output replaces, or removes them for "". */
+  showStatus(text: string): void;
   /** Shows an activity and the time that it has taken, until the returned function is called. */
   showActivity(activity: string): () => void;
 }
 
-/** How long a terminal without a status line stays silent before it gets a line of progress. */
+const SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏";
+/** How long a log stays silent before it gets the status. */
 const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
 /** How much of the application's output is shown if it does not work. */
 const [MAX_TAIL_LINES, MAX_TAIL_LENGTH] = [20, 8_000];
@@ -37,43 +50,41 @@ const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
 
 export interface TerminalOptions {
   readonly htmlPath: string;
-  /** Whether the run prints the application's output to the same terminal. */
+  /** Whether to print what each step does. The run then prints the application's output to the same terminal. */
   readonly isVerbose?: boolean;
 }
 
-/** Prints the progress of a run or an exploration, and its summary on one screen. */
+/** Prints the steps of a run or the progress of an exploration, and the summary on one screen. */
 export function terminalReporter(
   terminal: Terminal,
   { htmlPath, isVerbose = false }: TerminalOptions,
   clock: Pick<Clock, "nowMs"> = new SystemClock(),
 ): Reporter {
-  const log = new ProgressLog(terminal, clock);
+  const log = new ProgressLog(terminal, clock, isVerbose);
+  const whole = stepReporter(log, null);
   let endActivity: (() => void) | undefined;
   return {
-    ...stepReporter(log, log.whole),
-    ...trialsReporter(log, isVerbose),
+    ...whole,
+    ...trialsReporter(log),
     onPhase(phase) {
       endActivity?.();
-      terminal.showStatus?.("");
+      terminal.showStatus("");
       const activity = ACTIVITIES[phase];
       if (activity !== undefined) log.endLine();
       endActivity = activity === undefined ? undefined : terminal.showActivity(activity);
     },
     onStartProgress: (sentence) => log.say(sentence),
-    onBegin({ seed, bootstrapServers }) {
-      log.begin(log.whole);
-      log.say(
-        `${seed === null ? "" : `Seed ${seed}, `}KAFKA_BOOTSTRAP_SERVERS=${bootstrapServers}`,
-      );
+    onBegin(run) {
+      const seed = run.seed === null ? "" : `Seed ${run.seed}, `;
+      log.say(`${seed}KAFKA_BOOTSTRAP_SERVERS=${run.bootstrapServers}`);
+      whole.onBegin?.(run);
     },
-    onProgress(progress) {
-      if (endActivity === undefined) log.showStatus(formatProgress(progress));
-    },
-    onOutput(text) {
-      if (isVerbose) log.makeWayFor(text);
-    },
-    onEnd(report) {
-      terminal.showStatus?.("");
+    onOutput: (text) => log.makeWayFor(text),
+    async onEnd(report) {
+      await whole.onEnd?.(report);
+      const { steps = [] } = report;
+      if (steps.length > 0)
+        log.setApart(log.wrap("Steps: ", formatStepTotals(steps, report.verdict)));
       const screen = formatScreen(
         summaryOf(report),
         pointersOf(report, htmlPath),
@@ -84,132 +95,200 @@ export function terminalReporter(
   };
 }
 
-/** Logs the steps of one trial, and what they provoke. */
-function stepReporter(log: ProgressLog, trial: Subject): Reporter {
-  const warnings = new Set<string>();
+/** Lists the steps of a run, or of its part with this number. In the end, it repeats those whose marks were wrong. */
+function stepReporter(log: ProgressLog, part: number | null): Reporter {
+  const [prefix, margin] = part === null ? ["", "  "] : [`Part ${part}: `, `${part} `];
+  const layoutOf = (count: number | null) => ({ count, margin, columns: log.columns ?? Infinity });
+  const [warnings, shown] = [new Set<string>(), new Map<number, Step>()];
+  // Like the findings, the details count time from the start of the application.
+  let originMs = log.nowMs;
   return {
-    onStepEnd({ name, metTraffic, steps }) {
-      if (steps.length > 0) log.sayBriefly(`${name}: ${steps.join(" ")}`, trial);
-      else if (!metTraffic) log.say(`${name}: No request to aim at arrived.`, trial);
+    onBegin: () => void (originMs = log.nowMs),
+    onProgress: (progress) =>
+      log.showStatus(part, (mark) => statusLines(progress, mark, layoutOf(progress.stepCount))),
+    onStepEnd({ name, steps }) {
+      const label = `[${formatSeconds(log.nowMs - originMs)}] ${prefix}${name}: `;
+      if (log.isVerbose) log.print(steps.flatMap((sentence) => log.wrap("", label + sentence)));
+    },
+    onStepResult(step, count) {
+      log.print(stepLines(withAim(step, [...shown.values()]), layoutOf(count)));
+      shown.set(step.number, step);
     },
     onRecoveryTimeout(timeoutMs) {
       const seconds = Math.round(timeoutMs / 1000);
-      log.say(
-        `The run waits up to ${seconds} s for the application to make progress (--recovery-timeout).`,
-        trial,
-      );
+      log.say(`${prefix}The run waits up to ${seconds} s for progress (--recovery-timeout).`);
     },
-    onLikelyFinding: (finding) => log.alert(describeLikelyFinding(finding), trial),
+    onLikelyFinding(finding, audited) {
+      if (finding === null) log.say(`${prefix}The records of the likely finding have arrived.`);
+      else log.setApart(likelyLines(log, prefix, finding, audited));
+    },
     onWarning(sentence) {
-      if (!warnings.has(sentence)) log.say(sentence, trial);
+      if (!warnings.has(sentence)) log.say(prefix + sentence);
       warnings.add(sentence);
+    },
+    onEnd({ steps = [] }) {
+      log.showStatus(part, null);
+      const corrected = steps.flatMap((step) => {
+        const earlier = shown.get(step.number);
+        if (earlier === undefined || !isCorrected(earlier, step)) return [];
+        const note = step.note || "no finding is blamed on this step";
+        return stepLines({ ...step, note }, layoutOf(steps.length));
+      });
+      if (corrected.length > 0)
+        log.setApart([{ text: `${prefix}The audit has changed these results:` }, ...corrected]);
     },
   };
 }
 
-/** Logs the steps of each part of a run. An exploration has too many, so only its failures are logged. */
-function trialsReporter(log: ProgressLog, isVerbose: boolean): Reporter {
-  const statuses = new Map<number, string>();
+/** A step that repeats a scenario with another aim says which, because its line would look the same otherwise. */
+function withAim(step: Step, earlier: readonly Step[]): Step {
+  if (!earlier.some(({ name, aim }) => name === step.name && aim !== step.aim)) return step;
+  return { ...step, note: [step.aim, step.note].filter(Boolean).join(": ") };
+}
+
+function likelyLines(
+  log: ProgressLog,
+  prefix: string,
+  finding: LikelyFinding,
+  audited?: Finding,
+): Line[] {
+  const { awaited } = finding;
+  const sequel =
+    awaited === undefined
+      ? "Press Ctrl-C to get the report now."
+      : `You can stop here with Ctrl-C. In case the records are only late, the run goes on, and waits ${Math.round(awaited.timeoutMs / 1000)} s for them (--recovery-timeout).`;
+  return [
+    ...log.wrap("", prefix + describeLikelyFinding(finding), "error"),
+    ...(audited === undefined
+      ? []
+      : [...log.wrap("  Cause: ", audited.cause), ...log.wrap("  Fix: ", audited.fix.text, "fix")]),
+    ...log.wrap("  ", sequel),
+  ];
+}
+
+/** The running step, or else the phase. Below it are the wait in progress and the counts. */
+function statusLines(progress: RunProgress, mark: string, layout: RowLayout): Line[] {
+  const { waitingFor, step, remainingMs, accepted, arrived, lag } = progress;
+  const activity = waitingFor === null ? "Watching the application" : `Waiting for ${waitingFor}`;
+  const note = [
+    step === null || waitingFor === null ? [] : `waiting for ${waitingFor}`,
+    accepted === null ? [] : `${formatCount(accepted)} accepted`,
+    arrived === null ? [] : `${formatCount(arrived)} arrived`,
+    lag === null ? [] : `lag ${formatCount(lag)}`,
+  ];
+  const row = {
+    mark,
+    number: step?.number ?? null,
+    title: step === null ? activity : titleOfStep(step.name),
+    right:
+      remainingMs === null || remainingMs === 0 ? "" : `about ${formatRoughly(remainingMs)} left`,
+    note: note.flat().join(", "),
+  };
+  return rowLines(row, layout);
+}
+
+/** Lists the steps of each part of a run. An exploration has too many, so only its failures are logged. */
+function trialsReporter(log: ProgressLog): Reporter {
   return {
     onRun({ job, scenarios }) {
       const quiet: Reporter = {
         onStartProgress: (sentence) => log.say(sentence),
-        onOutput(text) {
-          if (isVerbose) log.makeWayFor(text);
-        },
-        onEnd: () => void statuses.delete(job),
+        onOutput: (text) => log.makeWayFor(text),
       };
       if (scenarios === undefined) return quiet;
-      const prefix = `part ${job}: `;
-      log.say(`${prefix}Starting a cluster for ${countOf(scenarios.length, "scenario")}.`);
-      const part = { ...log.whole, prefix };
-      return {
-        ...quiet,
-        ...stepReporter(log, part),
-        onBegin: () => log.begin(part),
-        onProgress({ phase, step }) {
-          statuses.set(job, prefix + (step === null ? phase : `${step.index} of ${step.count}`));
-          log.showStatus([...statuses.values()].sort().join("; "));
-        },
-      };
+      log.say(`Part ${job}: Starting a cluster for ${countOf(scenarios.length, "scenario")}.`);
+      return { ...quiet, ...stepReporter(log, job) };
     },
-    onExplorationProgress: (progress) => log.showStatus(formatExplorationProgress(progress)),
+    onExplorationProgress: (progress) =>
+      log.showStatus(null, (mark) => log.wrap(`  ${mark} `, formatExplorationProgress(progress))),
     onFailure(failure) {
       const { name, title, replays, points } = failure;
+      const origin = formatList(points, 1) || "without faults";
       if (replays.count > 0)
         log.say(`${name}: ${describeShrinking(failure)}. It is saved in ${failure.directory}.`);
-      else log.alert(`${name}: ${title} (${formatList(points, 1) || "without faults"})`);
+      else log.setApart(log.wrap("", `${name}: ${title} (${origin})`, "error"));
     },
   };
 }
 
-/** The run, or the part of it, that a line is about. Each counts time from the start of its application, as its findings do. */
-interface Subject {
-  readonly prefix: string;
-  originMs: number;
-}
-
-/** The lines of a run's progress, each with its time, and its status line. */
+/** The lines of a run's progress, and below them the status of each of its parts. */
 class ProgressLog {
-  readonly whole: Subject;
-  #printedMs: number;
-  /** Whether the application has left a line unfinished, which a status line would overwrite. */
-  #isMidLine = false;
+  readonly isVerbose: boolean;
   readonly #terminal: Terminal;
   readonly #clock: Pick<Clock, "nowMs">;
+  readonly #statuses = new Map<number | null, (mark: string) => readonly Line[]>();
+  #frame = 0;
+  #printedMs: number;
+  /** Whether the application has left a line unfinished, which the status would overwrite. */
+  #isMidLine = false;
+  #needsBlankLine = false;
 
-  constructor(terminal: Terminal, clock: Pick<Clock, "nowMs">) {
+  constructor(terminal: Terminal, clock: Pick<Clock, "nowMs">, isVerbose: boolean) {
     this.#terminal = terminal;
     this.#clock = clock;
     this.#printedMs = clock.nowMs();
-    this.whole = { prefix: "", originMs: this.#printedMs };
+    this.isVerbose = isVerbose;
   }
 
-  begin(subject: Subject): void {
-    subject.originMs = this.#clock.nowMs();
+  get nowMs(): number {
+    return this.#clock.nowMs();
   }
 
-  say(text: string, subject = this.whole): void {
-    this.#print(wrap(this.#prefix(subject), text));
+  /** Null for a log. */
+  get columns(): number | null {
+    return this.#terminal.liveColumns();
   }
 
-  sayBriefly(text: string, subject = this.whole): void {
-    this.#print([{ text: clip(this.#prefix(subject) + text) }]);
+  wrap(prefix: string, text: string, style?: Line["style"]): Line[] {
+    return wrap(prefix, text, style, Math.min(this.columns ?? Infinity, SCREEN.columns));
+  }
+
+  say(text: string): void {
+    this.print(this.wrap("", text));
   }
 
   /** The blank lines make it stand out also without colors. */
-  alert(text: string, subject = this.whole): void {
-    this.#print([{ text: "" }, ...wrap(this.#prefix(subject), text, "error"), { text: "" }]);
+  setApart(lines: readonly Line[]): void {
+    this.#needsBlankLine = true;
+    this.print(lines);
+    this.#needsBlankLine = true;
   }
 
-  showStatus(text: string): void {
-    const { showStatus } = this.#terminal;
-    if (showStatus !== null) {
-      if (!this.#isMidLine) showStatus(clip(`holdfast: ${text}`));
-    } else if (this.#clock.nowMs() - this.#printedMs >= LOGGED_PROGRESS_INTERVAL_MS) {
-      this.sayBriefly(text);
+  print(lines: readonly Line[]): void {
+    if (lines.length === 0) return;
+    this.endLine();
+    this.#terminal.printDiagnostic(this.#format(lines));
+    [this.#printedMs, this.#needsBlankLine] = [this.nowMs, false];
+  }
+
+  /** Replaces the status of a part, or removes it for null. `linesOf` gets the spinner. */
+  showStatus(part: number | null, linesOf: ((mark: string) => readonly Line[]) | null): void {
+    if (linesOf === null) this.#statuses.delete(part);
+    else this.#statuses.set(part, linesOf);
+    const statusOf = (mark: string) => [...this.#statuses.values()].flatMap((each) => each(mark));
+    if (this.columns === null) {
+      if (this.nowMs >= this.#printedMs + LOGGED_PROGRESS_INTERVAL_MS) this.print(statusOf("…"));
+    } else if (!this.#isMidLine) {
+      const lines = statusOf(SPINNER.charAt(this.#frame++ % SPINNER.length));
+      this.#terminal.showStatus(lines.length === 0 ? "" : this.#format(lines));
     }
   }
 
-  /** Removes the status line before the application's output is printed. */
+  /** Removes the status before the application's output is printed. */
   makeWayFor(output: string): void {
-    this.#terminal.showStatus?.("");
-    if (output !== "") this.#isMidLine = !output.endsWith("\n");
+    if (!this.isVerbose || output === "") return;
+    this.#terminal.showStatus("");
+    this.#isMidLine = !output.endsWith("\n");
   }
 
   endLine(): void {
-    if (this.#isMidLine && this.#terminal.showStatus !== null) this.#terminal.printDiagnostic("");
+    if (this.#isMidLine && this.columns !== null) this.#terminal.printDiagnostic("");
     this.#isMidLine = false;
   }
 
-  #prefix({ prefix, originMs }: Subject): string {
-    return `holdfast: [${formatSeconds(this.#clock.nowMs() - originMs)}] ${prefix}`;
-  }
-
-  #print(lines: readonly Line[]): void {
-    this.endLine();
-    this.#printedMs = this.#clock.nowMs();
-    this.#terminal.printDiagnostic(formatLines(lines, this.#terminal.hasColor));
+  #format(lines: readonly Line[]): string {
+    const hasColor = this.#terminal.hasColor && this.columns !== null;
+    return (this.#needsBlankLine ? "\n" : "") + formatLines(lines, hasColor);
   }
 }
 
@@ -241,16 +320,4 @@ function pointersOf({ run, verdict }: RunReport, htmlPath: string): Pointer[] {
     ...pointers,
     ["Check a fix", `${holdfastCommand()} run --last-failed, with the same options (${steps})`],
   ];
-}
-
-/** For example "faults, scenario 2 of 7 (lost-ack), 120 accepted, 118 arrived, lag 2". */
-function formatProgress({ phase, waitingFor, step, accepted, arrived, lag }: RunProgress): string {
-  return [
-    phase,
-    ...(waitingFor === null ? [] : [`waiting for ${waitingFor}`]),
-    ...(step === null ? [] : [`scenario ${step.index} of ${step.count} (${step.name})`]),
-    ...(accepted === null ? [] : [`${formatCount(accepted)} accepted`]),
-    ...(arrived === null ? [] : [`${formatCount(arrived)} arrived`]),
-    ...(lag === null ? [] : [`lag ${formatCount(lag)}`]),
-  ].join(", ");
 }

@@ -11,6 +11,7 @@ import type { FaultCoverage } from "../checks/coverage.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
 import type { StackFrame } from "../checks/output/stack-frames.ts";
+import type { StepFacts } from "../checks/steps.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
@@ -32,6 +33,8 @@ export interface AuditReport {
   readonly doubts: readonly Doubt[];
   /** The faults that have hit, and those that have not. Only the audit of a run has it. */
   readonly coverage?: FaultCoverage | undefined;
+  /** The steps that the run has played, in order and part by part. An exploration has its points instead. */
+  readonly steps?: readonly Step[] | undefined;
   /** The servers besides Kafka that were and were not broken. Absent if the run knows of none. */
   readonly dependencies?: DependencyScope | undefined;
   /** Errors first. */
@@ -49,6 +52,14 @@ export interface AuditReport {
   readonly totals: AuditTotals;
   /** A report of several trials has only their faults here. The report of each trial has the rest. */
   readonly timeline: Timeline;
+}
+
+/** A step of a run, with its time and its result. */
+export interface Step extends StepFacts {
+  /** Says in a few words what it does, such as "Killed before its commit". */
+  readonly title: string;
+  /** The reason for its result, such as "5 accepted records missing". Empty if it has passed. */
+  readonly note: string;
 }
 
 /** Records of one partition and one client that met the same fate for the same reason. */

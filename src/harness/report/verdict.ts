@@ -243,7 +243,9 @@ export function withoutZeros(counts: Readonly<Record<string, number>>): Record<s
  * For example "12 acknowledged records lost, 3 records duplicated". Records that are `missing` and in
  * another finding too are counted once, as missing.
  */
-export function titlesOf(findings: readonly Finding[]): string {
+export function titlesOf(
+  findings: readonly Pick<Finding, "kind" | "count" | "sameRecordsAs" | "isUnaccepted">[],
+): string {
   const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
     const { fate } = FINDING_WORDS[kind];
     const noun = nounOf(kind, group);
@@ -256,7 +258,7 @@ export function titlesOf(findings: readonly Finding[]): string {
   return titles.join(", ");
 }
 
-export function totalOf(findings: readonly Finding[]): number {
+export function totalOf(findings: readonly Pick<Finding, "count">[]): number {
   return findings.reduce((sum, { count }) => sum + count, 0);
 }
 

@@ -2,7 +2,7 @@
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
 import { auditCluster } from "../report/audit.ts";
 import { withRunWarnings } from "../report/warnings.ts";
-import type { AuditOptions } from "../checks/types.ts";
+import type { AuditRequest } from "../checks/types.ts";
 import type { EvidenceDestination } from "../timeline/files.ts";
 import type { AuditJob } from "../timeline/job.ts";
 import { copyLogs, sourceOf } from "../timeline/open.ts";
@@ -11,7 +11,7 @@ import { endTimeline } from "../timeline/saved.ts";
 
 /** The message from the supervisor, to which this process responds with the AuditReport. */
 export interface AuditMessage extends AuditJob {
-  readonly request: AuditOptions;
+  readonly request: AuditRequest;
   /** Set if the audit is to end the timeline and save it. */
   readonly evidence?: EvidenceDestination | undefined;
 }

@@ -66,7 +66,7 @@ describe.concurrent("holdfast run --plan", () => {
     expect(report.doubts.map(({ reason }) => reason)).toContainEqual(
       textWith("never hit the application: drop-request."),
     );
-    expect(stderr).toContain("drop-request: No request to aim at arrived.");
+    expect(stderr).toMatch(/- +\d\/\d +drop-request .* no request to aim at arrived/);
     expect(JSON.parse(readFileSync(join(directory, "plan.json"), "utf8"))).toEqual(plan);
   });
 });

@@ -41,6 +41,11 @@ export interface SupervisorCalls {
   readonly callMethod: (objectId: number, name: string, ...args: unknown[]) => Promise<unknown>;
   /** Audits the cluster and its run, and completes the timeline in `evidence`. */
   readonly auditAndSave: (options: AuditOptions) => Promise<AuditReport>;
+  /** Audits the cluster and its run so far, and takes these inputs for missing. It saves nothing. */
+  readonly auditSoFar: (
+    options: AuditOptions,
+    presumedMissing: readonly number[],
+  ) => Promise<AuditReport>;
   /** Returns the brokers' addresses with the supervisor's credentials, which only the owner may have. */
   readonly brokers: () => Promise<readonly BrokerAddress[]>;
 }

@@ -54,7 +54,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
  * A cluster with what only the process that has started it can do.
  * @internal
  */
-export interface OwnedCluster extends Pick<SupervisorCalls, "auditAndSave"> {
+export interface OwnedCluster extends Pick<SupervisorCalls, "auditAndSave" | "auditSoFar"> {
   readonly cluster: Cluster;
   /** The cluster as a target for scenarios that run in this process. */
   readonly target: Target;
@@ -98,6 +98,7 @@ export async function startTarget(
       target: await supervisor.target(),
       brokers: await supervisor.request("brokers"),
       auditAndSave: (...args) => supervisor.request("auditAndSave", ...args),
+      auditSoFar: (...args) => supervisor.request("auditSoFar", ...args),
     };
   } finally {
     // The start may have succeeded before the supervisor noticed the abort.

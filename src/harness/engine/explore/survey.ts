@@ -12,6 +12,7 @@ import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import {
   type AnyScenario,
   aimsOf,
+  estimatedMsOf,
   intervalOf,
   isDefaultIn,
   isForSchemaRegistry,
@@ -38,7 +39,6 @@ const STEADY_APIS: ReadonlySet<TriggerApi> = new Set([
 ]);
 /** The max number of topics or groups that get their own points for one API. */
 const MAX_NAMES_PER_API = 4;
-const DEFAULT_SCENARIO_MS = 5_000;
 /** How far an outage goes past a timeout, so that the client notices it. */
 const PAST_TIMEOUT_MS = 2_000;
 
@@ -248,17 +248,16 @@ function stepsOf(
   situation: Situation,
   outagesMs: readonly number[],
 ): SurveyedScenario[] {
-  const { isDefaultForTopic: topicFilter, estimatedMs = DEFAULT_SCENARIO_MS } = scenario;
+  const { isDefaultForTopic: topicFilter } = scenario;
   const aims = aimsOf({ name, ...(topicFilter && { topicFilter }) }, scenario, traffic, situation);
   // The application may generate the name of its only topic in each run.
   const namesTopic = aims.length > 1 || topicFilter !== undefined;
-  const lengths =
-    typeof estimatedMs === "number"
-      ? [{ estimatedMs, outageMs: undefined }]
-      : outagesMs.map((ms, index) => ({
-          estimatedMs: estimatedMs(ms),
-          outageMs: index > 0 ? ms : undefined,
-        }));
+  const lengths = outagesMs
+    .slice(0, typeof scenario.estimatedMs === "function" ? undefined : 1)
+    .map((ms, index) => ({
+      estimatedMs: estimatedMsOf(scenario, ms),
+      outageMs: index > 0 ? ms : undefined,
+    }));
   return aims.flatMap(({ label: _label, topic, ...aim }) => {
     const interval = intervalOf(aim, scenario, traffic);
     const isRare =

@@ -2,7 +2,6 @@
 import { ignore } from "../../../base/ignore.ts";
 import type { LikelyFindings } from "../../checks/likely-findings.ts";
 import { TIMES } from "../../checks/times.ts";
-import type { RunProgress } from "../../report/reporter.ts";
 import type { PlanStep } from "../../faults/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../faults/player.ts";
 import { mayRedeliver, stageOfStep } from "../../faults/selection.ts";
@@ -44,13 +43,12 @@ export class FaultPhase {
   readonly #stopped = new AbortController();
   readonly #log: StepLog;
   readonly #spans: StepSpan[] = [];
-  /** The points that `arm` has taken from the strategy, and that `play` gets first. */
+  /** The points that have been taken from the strategy, and that `play` begins next. */
   #upcoming: readonly Point[] = [];
   /** The session of `holdWrites`. */
   #hold: TargetSession | null = null;
   /** The first point, if it begins before the application. */
   #armed: Promise<void> | null = null;
-  #current: readonly string[] = [];
   #endMs: number | undefined;
   /** Whether `play` has ended for lack of points, and not because of harm. */
   #hasRunOut = false;
@@ -81,7 +79,7 @@ export class FaultPhase {
       scenarios,
       onNext: (names) => {
         timeline.append({ kind: "step-begin", names });
-        dependencies.onNext((this.#current = names));
+        dependencies.onNext(names);
       },
       onResult: (result) => this.#onResult(result),
     });
@@ -106,18 +104,20 @@ export class FaultPhase {
     );
   }
 
-  get step(): RunProgress["step"] {
-    const [name, ...queued] = this.#current;
-    if (name === undefined) return null;
-    const { progress } = this.#dependencies.strategy;
-    return progress === undefined
-      ? { name, index: this.#player.played.length, count: this.names.length }
-      : { name, index: progress.begun - queued.length, count: progress.begun + progress.left };
+  /** The names of the steps that have not begun, as far as they are known. */
+  get upcoming(): readonly string[] {
+    const taken = this.isArmed ? [] : this.#upcoming.flatMap(({ steps }) => steps.map(stepNameOf));
+    return [...taken, ...(this.#dependencies.strategy.upcoming ?? [])];
+  }
+
+  /** When the option `durationMs` lets the faults end. Undefined until they have begun. */
+  get endMs(): number | undefined {
+    return this.#endMs;
   }
 
   /** Whether the strategy has found new points since `play` ran out of them. */
   get hasMore(): boolean {
-    return this.#hasRunOut && (this.#dependencies.strategy.progress?.left ?? 0) > 0;
+    return this.#hasRunOut && this.upcoming.length > 0;
   }
 
   /** Rejects with INVALID_ARGUMENT if the target cannot inject one of the faults. */
@@ -197,7 +197,7 @@ export class FaultPhase {
   /** Plays the points that the strategy has for now, with a wait after each. Resolves with whether the faults go on. */
   async #playKnownPoints(signal: AbortSignal): Promise<boolean> {
     while (!signal.aborted) {
-      const points = this.#takePoints();
+      const points = (this.#upcoming = this.#takePoints());
       if (points.length === 0) break;
       const steps = points.flatMap((point) => point.steps);
       if (this.#mayHideHarm(steps) && !(await this.#endStage(signal))) return false;
@@ -212,6 +212,7 @@ export class FaultPhase {
   }
 
   async #play(points: readonly Point[]): Promise<void> {
+    this.#upcoming = [];
     const playing = this.#armed ?? this.#begin(points, ignore);
     this.#armed = null;
     // The sessions of the points have queued up by now, so they take over the held writes.
@@ -292,10 +293,9 @@ export class FaultPhase {
 
   #takePoints(): readonly Point[] {
     const { strategy, recovery } = this.#dependencies;
-    const points =
-      this.#upcoming.length > 0 ? this.#upcoming : strategy.next(recovery.liveness.stepTimeoutMs);
-    this.#upcoming = [];
-    return points;
+    return this.#upcoming.length > 0
+      ? this.#upcoming
+      : strategy.next(recovery.liveness.stepTimeoutMs);
   }
 
   /**
@@ -322,7 +322,6 @@ export class FaultPhase {
   }
 
   #onResult(result: ScenarioResult): void {
-    this.#current = this.#current.slice(1);
     // A step that was cancelled while it waited says nothing about the application's requests.
     const isCancelled = this.#player.isStopped && !result.metTraffic && result.steps.length === 0;
     this.#log.end(isCancelled ? null : result);

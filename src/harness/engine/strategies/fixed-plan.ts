@@ -1,5 +1,6 @@
 import type { PlanStep } from "../../faults/plan.ts";
 import { splitAtPauses } from "../../faults/player.ts";
+import { stepNameOf } from "../../faults/target-limits.ts";
 import type { Point, Strategy } from "./strategy.ts";
 
 /** The max time limit that a plan can state. */
@@ -18,6 +19,10 @@ export class FixedPlan implements Strategy {
       id: `point ${index + 1}`,
       steps: each,
     }));
+  }
+
+  get upcoming(): readonly string[] {
+    return this.#points.slice(this.#playedCount).flatMap(({ steps }) => steps.map(stepNameOf));
   }
 
   read(): void {

@@ -97,9 +97,11 @@ export class Rounds implements Strategy {
     this.#random = new SeededRandom(seed);
   }
 
-  /** The number of points that this round has begun, and the number that it has left for the traffic so far. */
-  get progress(): { readonly begun: number; readonly left: number } {
-    return { begun: this.#begun.size, left: this.#open().length };
+  /** The steps that this round has left for the traffic so far, and those that follow the last round. */
+  get upcoming(): readonly string[] {
+    return [...this.#open(), ...this.#last.flatMap((each) => this.#pointsOf(each))].map(
+      ({ steps: [step] }) => step.scenario,
+    );
   }
 
   read(event: RunEvent): void {

@@ -35,8 +35,8 @@ export interface Strategy extends EventReader {
   next(stepTimeoutMs: number): readonly Point[];
   /** Called when `next` has no points. Resolves with whether to call it again. The run's duration is over at `endMs`. */
   waitForMore?(until: Until, endMs: number): Promise<boolean>;
-  /** The number of steps that have begun, and of those that are left. Default: as counted in `named`. */
-  readonly progress?: { readonly begun: number; readonly left: number };
+  /** The names of the steps that have not begun, as far as they are known. */
+  readonly upcoming?: readonly string[];
   /** Called for a step of the latest points that had nothing to test, but has disturbed the application as `substitute` would. */
   noteSubstitute?(step: PlanStep, substitute: PlanStep): void;
   /** Returns the plan that repeats the played steps with the same verdict. Default: those steps. */

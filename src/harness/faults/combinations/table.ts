@@ -127,7 +127,7 @@ export function obstacleTo(name: string): string | null {
 }
 
 /** Returns the names of a combination's state and fault. */
-export function partsOf({ state, fault }: Combination): { state: StateName; fault: string } {
+export function partsOf({ state, fault }: Combination): { state: StateName; fault: FaultName } {
   return {
     state: STATE_NAMES.find((name) => STATES[name] === state) ?? "steady",
     fault: FAULT_NAMES.find((name) => FAULTS[name] === fault) ?? "none",

@@ -91,7 +91,7 @@ function estimateOf({ remainingMs, budgetMs, elapsedMs }: ExplorationProgress): 
 }
 
 /** Rounds to minutes, or to ten seconds near the end, so that the status line does not flicker. */
-function formatRoughly(durationMs: number): string {
+export function formatRoughly(durationMs: number): string {
   const unitMs = durationMs > 60_000 ? 60_000 : 10_000;
   return formatDuration(Math.ceil(durationMs / unitMs) * unitMs);
 }

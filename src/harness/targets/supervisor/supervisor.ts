@@ -258,16 +258,19 @@ export class Supervisor implements Operations {
   /** With `endsRun`, it reads the run's events too, and saves the timeline. */
   async audit(
     { timeoutMs, ...options }: InputOf<"audit">,
-    { endsRun = false } = {},
+    {
+      endsRun = false,
+      presumedMissing,
+    }: { endsRun?: boolean; presumedMissing?: readonly number[] } = {},
   ): Promise<OutputOf<"audit">> {
     const deadline = this.#deadline({ timeoutMs });
     await this.#backend.refreshLedger?.();
     const job = {
       target: this.currentInfo.target,
-      timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun },
+      timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun && !presumedMissing },
       brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       timeoutMs: deadline.remainingMs,
-      request: options,
+      request: { ...options, presumedMissing },
       evidence: endsRun ? this.#host.evidence : undefined,
     };
     const report = await runAudit(job, { dataDir: this.#host.dataDir, signal: this.#host.signal });

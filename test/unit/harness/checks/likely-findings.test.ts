@@ -4,21 +4,7 @@ import {
   LikelyFindings,
 } from "../../../../src/harness/checks/likely-findings.ts";
 import type { AuditOptions } from "../../../../src/harness/checks/types.ts";
-import { describeLikelyFinding } from "../../../../src/harness/report/findings.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
-
-const FAILED_CALL = {
-  kind: "dependency-call",
-  endpoint: "payments",
-  protocol: "http",
-  operation: "POST",
-  inputs: [1],
-  clientPort: 40_001,
-  startMs: 0,
-  status: "503",
-  fault: "error",
-  effect: "none",
-} as const;
 
 /** A pipeline on one partition. It delivers all input but that in `held`. */
 class Pipeline extends ScriptedRun {
@@ -53,11 +39,10 @@ class Pipeline extends ScriptedRun {
   }
 
   /** Plays a scenario that leaves one input behind. */
-  lose(name = "application-crash", meanwhile = (): void => undefined): void {
+  lose(name = "application-crash"): void {
     this.append({ kind: "step-begin", names: [name] });
     this.held.add(this.liveness.deliveries.ids.length);
     this.accept(0);
-    meanwhile();
     this.wait("recovery", this.work);
   }
 }
@@ -82,18 +67,9 @@ describe("a likely finding", () => {
     run.held.clear();
     run.work();
     expect(run.likely).toMatchObject([
-      { kind: "missing", count: 1, steps: ["application-crash"] },
+      { kind: "missing", count: 1, steps: ["application-crash"], awaited: { inputs: [1] } },
       null,
     ]);
-  });
-
-  test("has the trace of its first record, and says how long the run will wait", () => {
-    const run = new Pipeline();
-    run.lose("dependency-error", () => run.append(FAILED_CALL));
-    run.workFor(3);
-    expect(describeLikelyFinding(run.likely[0]!)).toMatch(
-      /Input 1 .* payments got 503.* 90 s .*--recovery-timeout/,
-    );
   });
 
   test("comes later once such an input has arrived late", () => {

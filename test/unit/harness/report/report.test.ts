@@ -148,6 +148,25 @@ describe("the JUnit file", () => {
     );
   });
 
+  test("has a test case for each step, with its time and a name of its own", () => {
+    const step = {
+      number: 1,
+      name: "lost-ack",
+      aim: "",
+      title: "Lost",
+      startMs: 0,
+      durationMs: 1250,
+    };
+    const steps = [
+      { ...step, result: "passed", note: "" },
+      { ...step, result: "failed", note: "1 record lost" },
+      { ...step, aim: "to invoices", result: "missed", note: "no request" },
+    ] as const;
+    expect(renderJunit({ ...FAILING, steps }).replaceAll(/\n */g, "")).toMatch(
+      /name="lost-ack" time="1.250"><system-out>.*name="lost-ack #2" time="1.250"><failure message="1 record lost">.*name="lost-ack to invoices" time="1.250"><skipped /,
+    );
+  });
+
   test("contains no markup and no invalid character from a client", () => {
     const xml = renderJunit(hostileAudit());
     expect(xml).toMatch(/^[\n -~]+$/);

@@ -19,7 +19,8 @@ function setUp(hasStatusLine: boolean) {
     hasColor: false,
     printResult: ({ text }: { readonly text: string }) => void (screen.result = text),
     printDiagnostic: (line: string) => void screen.lines.push(line),
-    showStatus: hasStatusLine ? (line: string) => void (screen.status = line) : null,
+    liveColumns: () => (hasStatusLine ? 120 : null),
+    showStatus: (text: string) => void (screen.status = text),
     showActivity: () => () => undefined,
   };
   return {
@@ -35,7 +36,7 @@ function setUp(hasStatusLine: boolean) {
 test("the status line has the counts and an estimate, and ends with the summary", async () => {
   const { screen, reporter } = setUp(true);
   reporter.onExplorationProgress!(PROGRESS);
-  expect(screen).toMatchObject({ status: `holdfast: ${TEXT}`, lines: [] });
+  expect(screen).toMatchObject({ status: `  ⠋ ${TEXT}`, lines: [] });
   await reporter.onEnd!(FAILED_EXPLORATION);
   expect(screen.status).toBe("");
   expect(screen.result).toMatch(
@@ -52,7 +53,7 @@ test("the status line says when the budget will end first", () => {
 test("without a status line, progress is printed every thirty seconds", () => {
   const { screen, reporter } = setUp(false);
   for (; screen.nowMs < 80_000; screen.nowMs += 1_000) reporter.onExplorationProgress!(PROGRESS);
-  expect(screen.lines).toEqual([`holdfast: [30.0 s] ${TEXT}`, `holdfast: [60.0 s] ${TEXT}`]);
+  expect(screen.lines).toEqual([`  … ${TEXT}`, `  … ${TEXT}`]);
 });
 
 test("a failure is printed when it is found, and again when it is shrunk", () => {
@@ -64,9 +65,7 @@ test("a failure is printed when it is found, and again when it is shrunk", () =>
   });
   reporter.onFailure!(FAILURE);
   expect(screen.lines).toEqual([
-    "\n" +
-      String.raw`holdfast: [0.0 s] Failure 1: 12 acknowledged records lost (Produce to \u{1b}[2J)` +
-      "\n",
-    "holdfast: [0.0 s] Failure 1: Shrunk to 1 step; failed in 2 of 3 replays. It is saved in failures/1.",
+    "\nFailure 1: 12 acknowledged records lost (Produce to \\u{1b}[2J)",
+    "\nFailure 1: Shrunk to 1 step; failed in 2 of 3 replays. It is saved in failures/1.",
   ]);
 });

@@ -1,0 +1,204 @@
+// The time and the result of each step. One function decides a result, during the run without findings and after it with them.
+import { groupBy } from "../../base/group-by.ts";
+import type { RunEvent, StepEndEvent } from "../timeline/run-events.ts";
+import type { EventReader } from "../timeline/writer.ts";
+import type { CodedFinding, TalliedFinding, Tally } from "./findings/findings.ts";
+import type { Liveness } from "./liveness/liveness.ts";
+import { TIMES } from "./times.ts";
+import type { Verdict } from "./types.ts";
+
+/**
+ * The result of a step. It has `failed` if an error is blamed on it, and is `known` if only known findings are. It is
+ * `undecided` if records or the application's recovery are outstanding, and no finding accounts for that. It has `missed`
+ * if no request to aim at arrived, and is `skipped` if it had nothing to test.
+ */
+export type StepResult = "passed" | "failed" | "known" | "undecided" | "missed" | "skipped";
+
+/** A step that a run has played. */
+export interface StepFacts {
+  /** Its position in the run, counted from 1. */
+  readonly number: number;
+  /** The name of its scenario, or the kinds of its faults. */
+  readonly name: string;
+  /** Tells it from the other steps of its scenario, such as "at DATABASE_URL". It may be empty. */
+  readonly aim: string;
+  readonly result: StepResult;
+  /** In ms since the epoch. */
+  readonly startMs: number;
+  /** The time until the application worked again. */
+  readonly durationMs: number;
+}
+
+/** A step, with the reasons for its result. */
+export interface CodedStep extends StepFacts {
+  /** The findings that are blamed on it, each with the count of this step's records. */
+  readonly findings: readonly CodedFinding[];
+  /** The number of records that it has left behind, and that have not arrived. */
+  readonly absentCount: number;
+}
+
+/** The results of an audit on which those of the steps depend. */
+export interface StepAudit {
+  readonly verdict: Verdict;
+  readonly findings: readonly TalliedFinding[];
+  /** The required inputs that have not arrived. */
+  readonly absent: readonly number[];
+  readonly byInput: ReadonlyMap<number, Tally>;
+}
+
+interface Step extends Pick<StepFacts, "number" | "name" | "aim" | "startMs"> {
+  readonly outcome: StepEndEvent["outcome"];
+  readonly hasRecovered: boolean;
+  readonly endMs: number;
+  /** The inputs that were still pending when the application had gone on to later ones. */
+  readonly leftBehind: readonly number[];
+}
+
+/** Follows the steps of a run. A step lasts until the end of the wait that follows its faults. */
+export class Steps implements EventReader {
+  readonly #liveness: Liveness;
+  readonly #onSettled: ((step: CodedStep) => void) | undefined;
+  readonly #ended: Step[] = [];
+  /** The names of the steps that have begun, and whose faults have not ended. */
+  #playing: readonly string[] = [];
+  /** The step whose faults have ended, until the application has recovered. */
+  #recovering: (StepEndEvent & RunEvent) | null = null;
+  #startMs = 0;
+  #hasRecovered = true;
+  #firstUnpassed = 0;
+  #settledCount = 0;
+  /** When the last input arrived that a step had left behind. */
+  #lateArrivalMs = 0;
+
+  /**
+   * `liveness` must read each event before this does. `onSettled` gets each step in order, with its result so far: as soon
+   * as its records have arrived, or have stopped arriving. A worker pool or a retry may deliver them a moment late.
+   */
+  constructor(liveness: Liveness, onSettled?: (step: CodedStep) => void) {
+    this.#liveness = liveness;
+    this.#onSettled = onSettled;
+  }
+
+  /** The steps that have ended, oldest first. */
+  get ended(): readonly Pick<Step, "name" | "startMs" | "endMs">[] {
+    return this.#ended;
+  }
+
+  /** The names of the steps that have begun and not ended, and the start of the first. */
+  get running(): { readonly names: readonly string[]; readonly startMs: number } {
+    const recovering = this.#recovering === null ? [] : [this.#recovering.name];
+    return { names: [...recovering, ...this.#playing], startMs: this.#startMs };
+  }
+
+  read(event: RunEvent): void {
+    const isStopping = event.kind === "phase" && event.phase === "stopping";
+    if (event.kind === "step-begin") {
+      this.#end();
+      [this.#playing, this.#startMs, this.#hasRecovered] = [event.names, event.timeMs, true];
+    } else if (event.kind === "step-end") {
+      [this.#playing, this.#recovering] = [this.#playing.slice(1), event];
+      if (this.#playing.length > 0) this.#end();
+    } else if (event.kind === "wait-end") {
+      this.#hasRecovered &&= !["stalled", "unknown"].includes(this.#liveness.lastStatus.state);
+      this.#end(event.timeMs);
+    } else if (isPrematureEnd(event)) {
+      this.#hasRecovered = false;
+    } else if (isStopping) {
+      this.#end();
+      this.#playing = [];
+    }
+    if (this.#liveness.deliveries.justArrived.some((input) => input < this.#firstUnpassed))
+      this.#lateArrivalMs = event.timeMs;
+    this.#settle(isStopping ? Infinity : event.timeMs);
+  }
+
+  /** Returns the final results. Each record of a finding counts for at most one step. */
+  results({ verdict, findings, absent, byInput }: StepAudit): CodedStep[] {
+    const unexplained = new Set(absent.filter((input) => !byInput.has(input)));
+    const harms = findings.filter(({ severity }) => severity !== "warning");
+    const blamed = groupBy(
+      harms.flatMap((finding) => this.#blame(finding, byInput)),
+      ({ step }) => step,
+    );
+    return this.#ended.map((step) =>
+      resultOf(
+        // Any other verdict has a finding for the wait that has run out, or does not need that wait.
+        { ...step, hasRecovered: step.hasRecovered || verdict !== "inconclusive" },
+        (input) => unexplained.has(input),
+        blamed.get(step)?.map(({ finding }) => finding),
+      ),
+    );
+  }
+
+  /** A finding is blamed on the step of the fault that it names. Without one, it is on the steps that have left its records behind. */
+  #blame(finding: TalliedFinding, byInput: StepAudit["byInput"]) {
+    const { fault, tally, startMs } = finding;
+    const shares = (fault === null ? this.#ended : []).flatMap((step) => {
+      const count = step.leftBehind.filter((input) => byInput.get(input) === tally).length;
+      return count === 0 ? [] : { step, finding: { ...finding, count } };
+    });
+    if (shares.length > 0) return shares;
+    const timeMs = fault?.startMs ?? startMs;
+    const step = this.#ended.findLast(
+      (each) => each.startMs <= timeMs && each.outcome !== "missed",
+    );
+    return [{ step, finding }];
+  }
+
+  /** Ends the step that awaits its recovery, if there is one. Without a wait, it has ended with its faults. */
+  #end(waitEndMs?: number): void {
+    if (this.#recovering === null) return;
+    const { name, steps, outcome, timeMs } = this.#recovering;
+    const [{ deliveries, firstUnpassed }, endMs] = [this.#liveness, waitEndMs ?? timeMs];
+    const leftBehind: number[] = [];
+    for (; this.#firstUnpassed < firstUnpassed; this.#firstUnpassed += 1)
+      if (deliveries.sinks.length > 0 && deliveries.isPending(this.#firstUnpassed))
+        leftBehind.push(this.#firstUnpassed);
+    this.#ended.push({
+      number: this.#ended.length + 1,
+      name,
+      aim: aimOf(name, steps[0]?.id ?? ""),
+      outcome,
+      hasRecovered: this.#hasRecovered,
+      startMs: this.#startMs,
+      endMs,
+      leftBehind,
+    });
+    [this.#recovering, this.#startMs, this.#hasRecovered] = [null, endMs, true];
+  }
+
+  #settle(nowMs: number): void {
+    if (this.#onSettled === undefined) return;
+    for (const step of this.#ended.slice(this.#settledCount)) {
+      const result = resultOf(step, (input) => this.#liveness.deliveries.isPending(input));
+      const sinceMs = Math.max(step.endMs, this.#lateArrivalMs);
+      if (result.absentCount > 0 && nowMs < sinceMs + TIMES.likelyLossMs) return;
+      this.#settledCount += 1;
+      this.#onSettled(result);
+    }
+  }
+}
+
+function resultOf(
+  { outcome, hasRecovered, endMs, leftBehind, ...step }: Step,
+  isAbsent: (input: number) => boolean,
+  findings: readonly CodedFinding[] = [],
+): CodedStep {
+  const absentCount = leftBehind.filter(isAbsent).length;
+  const facts = { ...step, durationMs: Math.round(endMs - step.startMs), findings, absentCount };
+  if (findings.some(({ severity }) => severity === "error")) return { ...facts, result: "failed" };
+  if (findings.length > 0) return { ...facts, result: "known" };
+  if (absentCount > 0 || !hasRecovered) return { ...facts, result: "undecided" };
+  return { ...facts, result: RESULTS[outcome] };
+}
+
+const RESULTS = { hit: "passed", missed: "missed", "nothing-to-test": "skipped" } as const;
+
+function isPrematureEnd(event: RunEvent): boolean {
+  return event.kind === "engine-error" || (event.kind === "interruption" && !event.isRegularEnd);
+}
+
+/** The id of a step in a round is its name, its aim and its position in its point. That of a plan's step has no aim. */
+function aimOf(name: string, id: string): string {
+  return id.startsWith(`${name} `) ? id.slice(name.length, id.lastIndexOf("#")).trim() : "";
+}
