@@ -40,6 +40,8 @@ export interface Result extends Grade {
   readonly seconds: number;
   /** The CPU time of Holdfast, its brokers and the application, without the database. */
   readonly cpuSeconds: number;
+  /** The steps in their order, as "NAME RESULT SECONDS". Absent in a result of an older build. */
+  readonly steps?: readonly string[] | undefined;
   /** The commit of the build that was scored. */
   readonly commit: string;
 }

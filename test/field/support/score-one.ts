@@ -22,6 +22,9 @@ await inWorkspace(variant, folder, async (description) => {
     ...gradeOf(variant, run, description),
     seconds: Math.round((performance.now() - startMs) / 1000),
     cpuSeconds: Math.round((cpuTicks() - startTicks) / TICKS_PER_SECOND),
+    steps: run.report.steps?.map(
+      (step) => `${step.name} ${step.result} ${(step.durationMs / 1000).toFixed(1)}`,
+    ),
     commit,
   } satisfies Result);
 });

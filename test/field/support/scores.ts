@@ -1,5 +1,6 @@
 // The recorded results of the corpus, the order in which it is played, and its page.
 import { join } from "node:path";
+import { groupBy } from "../../../src/base/group-by.ts";
 import { partOf } from "../../support/parts.ts";
 import { FIELD_FOLDER, type Variant } from "./cases.ts";
 import { isRight, type Outcome, type Result } from "./grade.ts";
@@ -68,6 +69,7 @@ export function scorePage(variants: readonly Variant[], scores: Scores): string 
     INTRODUCTION,
     ...sectionOf("The core", core, scores),
     ...sectionOf("The other cases", others, scores),
+    ...stepSectionOf(variants, scores.latest),
   ];
   return `${sections.join("\n\n")}\n`;
 }
@@ -136,4 +138,41 @@ function sectionOf(
     "First result",
   ];
   return [`## ${title}`, summaryOf(variants, latest), markdownTable(head, rows)];
+}
+
+/** One row for each kind of step, the most costly first. */
+function stepSectionOf(variants: readonly Variant[], results: Results): string[] {
+  const plays = variants.flatMap(({ name: variant }) =>
+    (results[variant]?.steps ?? []).map((step) => {
+      const [name, result, seconds] = step.split(" ");
+      return { variant, name: name!, result, seconds: Number(seconds) };
+    }),
+  );
+  if (plays.length === 0) return [];
+  const rows = Array.from(
+    groupBy(plays, ({ name }) => name),
+    ([name, own]) => {
+      const seconds = own.map((each) => each.seconds).toSorted((a, b) => a - b);
+      const count = (...wanted: string[]) => own.filter(({ result }) => wanted.includes(result!));
+      const total = seconds.reduce((sum, each) => sum + each);
+      const cells = [
+        own.length,
+        count("failed", "known").length,
+        count("missed", "skipped").length,
+        seconds[Math.floor(seconds.length / 2)]!.toFixed(1),
+        Math.round(total),
+      ];
+      return { total, cells: [name, ...cells.map(String)] };
+    },
+  );
+  const head = ["Step", "Played", "Did harm", "Tested nothing", "Median seconds", "Seconds in all"];
+  const variantCount = new Set(plays.map(({ variant }) => variant)).size;
+  return [
+    "## The steps",
+    `The steps of ${variantCount} of these runs, with the time until the application worked again. \`test/field/results/latest.json\` lists them by run.`,
+    markdownTable(
+      head,
+      rows.toSorted((a, b) => b.total - a.total).map(({ cells }) => cells),
+    ),
+  ];
 }

@@ -204,6 +204,19 @@ test.each([
   );
 });
 
+test("the page sums up each kind of step, the most costly first", () => {
+  const steps = [
+    "lost-ack passed 1.0",
+    "lost-ack missed 12.0",
+    "lost-ack failed 2.0",
+    "backlog passed 20.4",
+  ];
+  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, steps });
+  expect(scorePage([FAULTY], scores)).toContain(
+    "| backlog | 1 | 0 | 0 | 20.4 | 20 |\n| lost-ack | 3 | 1 | 1 | 2.0 | 15 |",
+  );
+});
+
 test("the shards play each variant once, the longest first", () => {
   const shards = ["1/3", "2/3", "3/3"].flatMap((shard) => queueOf([...ALL, FAULTY], shard, {}));
   expect(shards.map(({ name }) => name).toSorted()).toEqual(ALL.map(({ name }) => name).toSorted());
