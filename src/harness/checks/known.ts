@@ -171,7 +171,7 @@ function classOf(fault: LedgerFault): FaultClass {
 }
 
 /** Returns a time in each step that has provoked a finding. A stall belongs to the step whose wait has run out. */
-function timesOf({ kind, fault, endMs, tally }: TalliedFinding): readonly number[] {
+export function timesOf({ kind, fault, endMs, tally }: TalliedFinding): readonly number[] {
   const timeMs = kind === "stalled" ? endMs : (fault?.startMs ?? exitMsOf(tally.incident));
   if (timeMs !== undefined) return [timeMs];
   return tally.timesMs.length > 0 ? tally.timesMs : [endMs];

@@ -3,6 +3,7 @@ import { groupBy } from "../../base/group-by.ts";
 import type { RunEvent, StepEndEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedFinding, TalliedFinding, Tally } from "./findings/findings.ts";
+import { timesOf } from "./known.ts";
 import type { Liveness } from "./liveness/liveness.ts";
 import { TIMES } from "./times.ts";
 import type { Verdict } from "./types.ts";
@@ -67,6 +68,7 @@ export class Steps implements EventReader {
   #hasRecovered = true;
   #firstUnpassed = 0;
   #settledCount = 0;
+  #stopMs = Infinity;
   /** When the last input arrived that a step had left behind. */
   #lateArrivalMs = 0;
 
@@ -105,7 +107,7 @@ export class Steps implements EventReader {
       this.#hasRecovered = false;
     } else if (isStopping) {
       this.#end();
-      this.#playing = [];
+      [this.#playing, this.#stopMs] = [[], event.timeMs];
     }
     if (this.#liveness.deliveries.justArrived.some((input) => input < this.#firstUnpassed))
       this.#lateArrivalMs = event.timeMs;
@@ -117,7 +119,7 @@ export class Steps implements EventReader {
     const unexplained = new Set(absent.filter((input) => !byInput.has(input)));
     const harms = findings.filter(({ severity }) => severity !== "warning");
     const blamed = groupBy(
-      harms.flatMap((finding) => this.#blame(finding, byInput)),
+      harms.flatMap((finding) => this.#blame(finding)),
       ({ step }) => step,
     );
     return this.#ended.map((step) =>
@@ -130,19 +132,15 @@ export class Steps implements EventReader {
     );
   }
 
-  /** A finding is blamed on the step of the fault that it names. Without one, it is on the steps that have left its records behind. */
-  #blame(finding: TalliedFinding, byInput: StepAudit["byInput"]) {
-    const { fault, tally, startMs } = finding;
-    const shares = (fault === null ? this.#ended : []).flatMap((step) => {
-      const count = step.leftBehind.filter((input) => byInput.get(input) === tally).length;
-      return count === 0 ? [] : { step, finding: { ...finding, count } };
-    });
-    if (shares.length > 0) return shares;
-    const timeMs = fault?.startMs ?? startMs;
-    const step = this.#ended.findLast(
-      (each) => each.startMs <= timeMs && each.outcome !== "missed",
+  /** Returns the share of each step in a finding. Harm before the first step, or at the last stop, belongs to none. */
+  #blame(finding: TalliedFinding) {
+    const shares = groupBy(timesOf(finding), (timeMs) =>
+      timeMs > this.#stopMs ? undefined : this.#ended.findLast(({ startMs }) => startMs < timeMs),
     );
-    return [{ step, finding }];
+    return Array.from(shares, ([step, { length }]) => ({
+      step,
+      finding: shares.size === 1 ? finding : { ...finding, count: length },
+    }));
   }
 
   /** Ends the step that awaits its recovery, if there is one. Without a wait, it has ended with its faults. */

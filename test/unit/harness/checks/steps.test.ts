@@ -138,7 +138,8 @@ describe("the steps of a saved run", () => {
   const sourceOf = (name: string) => unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`)).source;
 
   test.for([
-    ["commit-before-write", ["failed: 2 accepted records missing"]],
+    // This service loses a second record at its last stop, which is no step.
+    ["commit-before-write", ["failed: 1 accepted record missing"]],
     [
       "reported-librdkafka-reset-during-validation",
       ["passed: ", "failed: 9 accepted records missing"],
