@@ -87,7 +87,9 @@ test("in a split run, the part that has played a step decides", () => {
   const whole = reportOfParts(reports, { run: { ...RUN, faults: [] }, parts, doubts: [] });
   expect(cellOf(whole, "lost-ack")).toBe("✓ survived");
   expect(cellOf(whole, "throttling")).toBe("? unclear");
-  expect(renderHtml(whole)).toContain('href="#finding-2">✕ failed');
+  // Both parts have found the same mistake, which is one finding.
+  expect(renderHtml(whole)).toContain('href="#finding-1">✕ failed');
+  expect(renderHtml(whole)).not.toContain('id="finding-2"');
 });
 
 test("escapes the name of a scenario, and an audit without a run has no table", () => {
