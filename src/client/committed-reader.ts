@@ -1,6 +1,9 @@
+import { isDeepStrictEqual } from "node:util";
 import { APIS } from "../protocol/apis.ts";
+import { type Clock, SystemClock } from "../base/clock.ts";
 import { groupBy } from "../base/group-by.ts";
 import { errorName, KafkaError } from "../protocol/errors/kafka-error.ts";
+import type { FetchResponse } from "../protocol/messages/01-fetch.ts";
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from "../protocol/messages/02-list-offsets.ts";
 import { batchCompression, isControl } from "../protocol/records/batch.ts";
 import { decompressSync, loadCodec } from "../protocol/records/compression.ts";
@@ -21,6 +24,25 @@ export interface ReadBatch extends Batch {
 type Visit = (batch: ReadBatch) => void | Promise<void>;
 type PartitionTask = (send: SendRequest, partition: number) => Promise<void>;
 
+/** A Fetch that waits at one leader for new records in any of its partitions. */
+interface WaitingFetch {
+  readonly send: SendRequest;
+  readonly partitions: readonly number[];
+  readonly sentMs: number;
+  /** Unset until it has come, and null if the request has failed. */
+  response?: FetchResponse | null;
+}
+
+/** The state of `follow` while the leaders stay the same, and respond in time. */
+interface Following {
+  readonly leaderIds: ReadonlyMap<number, number>;
+  readonly fetches: WaitingFetch[];
+  metadataMs: number;
+}
+
+/** How long `follow` may miss a record because its leader has stopped responding, or has been replaced. */
+const MAX_STALE_MS = 500;
+const FETCH_WAIT_MS = 400;
 const [READ_UNCOMMITTED, READ_COMMITTED] = [0, 1];
 const FETCH_BYTES = 1024 * 1024;
 /** Max size of a batch's records after decompression. */
@@ -40,12 +62,18 @@ export class CommittedReader {
   hasSkippedRecords = false;
   readonly #client: ClusterClient;
   readonly #topic: string;
+  readonly #clock: Pick<Clock, "nowMs">;
+  /** The leader of each partition in the latest metadata. */
+  #leaderIds: ReadonlyMap<number, number> = new Map();
+  #following: Following | null = null;
 
   constructor(
     client: ClusterClient,
     topic: string,
     positions: ReadonlyMap<number, number> = new Map(),
+    clock: Pick<Clock, "nowMs"> = new SystemClock(),
   ) {
+    this.#clock = clock;
     this.#client = client;
     this.#topic = topic;
     this.positions = new Map(positions);
@@ -68,6 +96,26 @@ export class CommittedReader {
     );
   }
 
+  /**
+   * Like `read`, for a caller that polls: a Fetch waits at each leader between the calls, and each call takes the responses
+   * that have come. It may therefore leave the records since the last call to the next one. After an error, a late response
+   * or a change of leaders, it falls back to `read`, so an unavailable partition never looks idle for long.
+   */
+  async follow(deadline: Deadline, visit: Visit): Promise<void> {
+    const following = this.#following;
+    if (following !== null && (await this.#takeResponses(following, visit).catch(() => false)))
+      return;
+    await this.read(deadline, visit);
+    const leaderIds = this.#leaderIds;
+    const fetches = this.#client.brokers.flatMap(({ nodeId, send }) => {
+      const partitions = [...leaderIds.keys()].filter((each) => leaderIds.get(each) === nodeId);
+      return partitions.length === 0 ? [] : this.#startFetch(send, partitions);
+    });
+    // The last metadata may lack the leader of a partition that an earlier attempt has read.
+    if (fetches.flatMap(({ partitions }) => partitions).length === leaderIds.size)
+      this.#following = { leaderIds, fetches, metadataMs: this.#clock.nowMs() };
+  }
+
   /** Continues after `read` to the high watermarks, with the batches that an open transaction hides from consumers. */
   readUnstable(deadline: Deadline, visit: Visit): Promise<void> {
     return this.#forEachPartition(deadline, (send, partition) =>
@@ -75,8 +123,42 @@ export class CommittedReader {
     );
   }
 
+  /** Visits the responses that have come, and fetches again. Resolves with whether that has kept up with all partitions. */
+  async #takeResponses(following: Following, visit: Visit): Promise<boolean> {
+    const { leaderIds, fetches } = following;
+    // A leader that is cut off from the controller does not learn that it has been replaced.
+    if (this.#clock.nowMs() - following.metadataMs >= MAX_STALE_MS) {
+      following.metadataMs = this.#clock.nowMs();
+      await this.#partitions();
+      if (!isDeepStrictEqual(this.#leaderIds, leaderIds)) return false;
+    }
+    for (const [index, { send, partitions, sentMs, response }] of fetches.entries()) {
+      if (response === undefined && this.#clock.nowMs() - sentMs < MAX_STALE_MS) continue;
+      for (const partition of partitions) {
+        const result = checked(
+          response?.responses[0]?.partitions.find((each) => each.partitionIndex === partition),
+        );
+        await this.#visitBatches(partition, batchesOf(result, READ_COMMITTED), visit);
+        if (this.#positionOf(partition) < result.lastStableOffset) return false;
+      }
+      fetches[index] = this.#startFetch(send, partitions);
+    }
+    return true;
+  }
+
+  #startFetch(send: SendRequest, partitions: readonly number[]): WaitingFetch {
+    const fetch: WaitingFetch = { send, partitions, sentMs: this.#clock.nowMs() };
+    this.#sendFetch(send, partitions, READ_COMMITTED, FETCH_WAIT_MS).then(
+      (response) => (fetch.response = response),
+      () => (fetch.response = null),
+    );
+    return fetch;
+  }
+
   /** Runs `task` with each partition's leader until it succeeds. An unavailable leader delays only its own partitions. */
   async #forEachPartition(deadline: Deadline, task: PartitionTask): Promise<void> {
+    // The task moves the positions, from which the waiting fetches have started.
+    this.#following = null;
     const done = new Set<number>();
     await deadline.until(`the partitions of topic ${this.#topic}`, async () => {
       const partitions = await this.#partitions().catch(pendingIfTransient);
@@ -101,7 +183,9 @@ export class CommittedReader {
     const [topic] = (await this.#client.metadata([this.#topic])).topics;
     const isUnknown = errorName(topic?.errorCode ?? 0) === "UNKNOWN_TOPIC_OR_PARTITION";
     // With a position, the topic has existed, and this broker's metadata may be stale.
-    return isUnknown && this.positions.size === 0 ? [] : checked(topic).partitions;
+    const partitions = isUnknown && this.positions.size === 0 ? [] : checked(topic).partitions;
+    this.#leaderIds = new Map(partitions.map((each) => [each.partitionIndex, each.leaderId]));
+    return partitions;
   }
 
   async #readPartition(
@@ -112,9 +196,8 @@ export class CommittedReader {
   ): Promise<void> {
     const endOffset = await this.#listOffset(send, partition, LATEST_TIMESTAMP, isolationLevel);
     if (isolationLevel === READ_COMMITTED) this.stableOffsets.set(partition, endOffset);
-    let offset = this.positions.get(partition) ?? 0;
-    while (offset < endOffset) {
-      const batches = await this.#fetch(send, partition, offset, isolationLevel);
+    while (this.#positionOf(partition) < endOffset) {
+      const batches = await this.#fetch(send, partition, isolationLevel);
       if (batches === null) {
         const startOffset = await this.#listOffset(
           send,
@@ -122,50 +205,66 @@ export class CommittedReader {
           EARLIEST_TIMESTAMP,
           isolationLevel,
         );
-        if (startOffset <= offset) throw new KafkaError("OFFSET_NOT_AVAILABLE");
+        if (startOffset <= this.#positionOf(partition))
+          throw new KafkaError("OFFSET_NOT_AVAILABLE");
         this.hasSkippedRecords = true;
-        offset = startOffset;
-      }
-      for (const batch of batches ?? []) {
-        if (batch.outcome !== "aborted" && !isControl(batch.bytes)) {
-          await visit({ partition, fromOffset: offset, ...batch });
-        }
-        offset = batch.nextOffset;
-        this.positions.set(partition, offset);
-      }
+        this.positions.set(partition, startOffset);
+      } else await this.#visitBatches(partition, batches, visit);
     }
-    this.positions.set(partition, offset);
+    this.positions.set(partition, this.#positionOf(partition));
   }
 
-  /** Returns at least one batch, or null if the offset is out of range. */
+  #positionOf(partition: number): number {
+    return this.positions.get(partition) ?? 0;
+  }
+
+  async #visitBatches(partition: number, batches: readonly Batch[], visit: Visit): Promise<void> {
+    for (const batch of batches) {
+      if (batch.outcome !== "aborted" && !isControl(batch.bytes))
+        await visit({ partition, fromOffset: this.#positionOf(partition), ...batch });
+      this.positions.set(partition, batch.nextOffset);
+    }
+  }
+
+  /** Returns at least one batch, or null if the position is out of range. */
   async #fetch(
     send: SendRequest,
     partition: number,
-    fetchOffset: number,
     isolationLevel: number,
   ): Promise<Batch[] | null> {
-    const { responses, throttleTimeMs } = await send(APIS.fetch, 12, {
-      maxWaitMs: 0,
-      minBytes: 0,
-      isolationLevel,
-      topics: [
-        {
-          topic: this.#topic,
-          partitions: [{ partition, fetchOffset, partitionMaxBytes: FETCH_BYTES }],
-        },
-      ],
-      forgottenTopicsData: [],
-    });
+    const { responses, throttleTimeMs } = await this.#sendFetch(send, [partition], isolationLevel);
     // Above its quota, a client gets an empty response (KIP-219). The error is retriable.
     if (throttleTimeMs > 0 && responses.length === 0)
       throw new KafkaError("THROTTLING_QUOTA_EXCEEDED");
     const result = responses[0]?.partitions[0];
     if (errorName(result?.errorCode ?? 0) === "OFFSET_OUT_OF_RANGE") return null;
-    const { records, abortedTransactions } = checked(result);
-    const aborted = isolationLevel === READ_COMMITTED ? (abortedTransactions ?? []) : null;
-    const batches = records === null ? [] : splitBatches(records, aborted);
+    const batches = batchesOf(checked(result), isolationLevel);
     if (batches.length === 0) throw new KafkaError("OFFSET_NOT_AVAILABLE");
     return batches;
+  }
+
+  #sendFetch(
+    send: SendRequest,
+    partitions: readonly number[],
+    isolationLevel: number,
+    maxWaitMs = 0,
+  ): Promise<FetchResponse> {
+    return send(APIS.fetch, 12, {
+      maxWaitMs,
+      minBytes: 1,
+      isolationLevel,
+      topics: [
+        {
+          topic: this.#topic,
+          partitions: partitions.map((partition) => ({
+            partition,
+            fetchOffset: this.#positionOf(partition),
+            partitionMaxBytes: FETCH_BYTES,
+          })),
+        },
+      ],
+      forgottenTopicsData: [],
+    });
   }
 
   async #listOffset(
@@ -191,6 +290,14 @@ export async function recordsOf({ bytes, fromOffset }: ReadBatch): Promise<LogRe
   return [...iterateBatchRecords(bytes, 0, body, MAX_HEADERS)].filter(
     ({ offset }) => offset >= fromOffset,
   );
+}
+
+function batchesOf(
+  { records, abortedTransactions }: FetchResponse["responses"][number]["partitions"][number],
+  isolationLevel: number,
+): Batch[] {
+  const aborted = isolationLevel === READ_COMMITTED ? (abortedTransactions ?? []) : null;
+  return records === null ? [] : splitBatches(records, aborted);
 }
 
 function pendingIfTransient(cause: unknown): Pending {

@@ -265,14 +265,14 @@ export class DeliveryTracker {
 
   /**
    * Reads what is new in the accepted file and the sinks. The feed adapts to the result. Rejects only with ClusterError
-   * INVALID_ARGUMENT, if the ids turn out to need the option `idAt`.
+   * INVALID_ARGUMENT, if the ids turn out to need the option `idAt`. `Sink.read` defines `mayLag`.
    */
-  async poll(): Promise<void> {
+  async poll({ mayLag = false } = {}): Promise<void> {
     // Before `prepare`, the accepted file and the sinks may hold the ids of an earlier run.
     if (!this.#isPrepared) return;
     checkAssignedIds(this.#spec, this.deliveries.ids);
     const reading = this.#readAccepted().then(() =>
-      Promise.all(this.#readableSinks.map(({ watcher }) => watcher.poll())),
+      Promise.all(this.#readableSinks.map(({ watcher }) => watcher.poll(mayLag))),
     );
     await within(POLL_TIMEOUT_MS, reading, this.#dependencies.clock);
     this.#adaptFeed();

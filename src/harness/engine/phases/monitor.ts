@@ -44,10 +44,10 @@ export interface MonitorDependencies {
 /** The live state of the application, on which the phases of a run base their decisions. */
 export interface LiveState extends EventSink {
   readonly traffic: Traffic;
-  /** When the last complete poll of the accepted ids and the sinks began. */
-  readonly deliveryPollMs: number;
   /** The time on the clock of the timeline, in ms since the epoch. */
   readonly nowMs: number;
+  /** Resolves when the inputs and arrivals from before the call are on the timeline, or when `signal` aborts. */
+  syncDelivery(signal: AbortSignal): Promise<void>;
   /** Resolves with true once `condition` holds, or with false when `signal` aborts. */
   until(condition: (nowMs: number) => boolean, signal: AbortSignal): Promise<boolean>;
 }
@@ -57,7 +57,6 @@ export class Monitor implements LiveState {
   readonly traffic: Traffic;
   /** The names of the clients that have consumed, but get no faults. Their requests are not on the timeline. */
   readonly sparedConsumers = new Set<string>();
-  deliveryPollMs = 0;
   readonly #dependencies: MonitorDependencies;
   readonly #tails: readonly RequestLogTail[];
   readonly #ownPorts = new Set<number>();
@@ -68,6 +67,8 @@ export class Monitor implements LiveState {
   readonly #loops: Promise<unknown>;
   /** Older log entries belong to an earlier cluster in the same directory. */
   readonly #startMs = clock.wallMs();
+  /** The number of calls of `syncDelivery`, and of those after which a poll without a lag has begun and ended. */
+  readonly #syncs = { requested: 0, done: 0 };
   #failure: { readonly error: unknown } | null = null;
 
   /** Starts to poll. Call `stop` in the end. */
@@ -100,6 +101,11 @@ export class Monitor implements LiveState {
       await sleep(TRAFFIC_POLL_MS, signal);
     }
     return false;
+  }
+
+  async syncDelivery(signal: AbortSignal): Promise<void> {
+    const number = (this.#syncs.requested += 1);
+    await this.until(() => this.#syncs.done >= number, signal);
   }
 
   /**
@@ -166,9 +172,9 @@ export class Monitor implements LiveState {
   }
 
   async #readDelivery(): Promise<void> {
-    const timeMs = this.nowMs;
-    await this.#dependencies.tracker.poll();
-    this.deliveryPollMs = timeMs;
+    const { requested, done } = this.#syncs;
+    await this.#dependencies.tracker.poll({ mayLag: requested === done });
+    this.#syncs.done = requested;
   }
 
   async #readTopicConfigs(): Promise<void> {

@@ -109,11 +109,11 @@ export class Recovery {
     signal: AbortSignal,
     { onBegin, isCalledOff }: WaitHooks,
   ): Promise<WaitStatus> {
-    const [state, { liveness }, callMs] = [this.#state, this, this.#state.nowMs];
+    const [state, { liveness }] = [this.#state, this];
     const isOver = (): boolean => liveness.wait?.isOverAt(state.nowMs) === true;
     const mayEnd = (): boolean => isOver() || signal.aborted || isCalledOff?.() === true;
     // The inputs and arrivals from before the wait must precede it on the timeline.
-    await state.until(() => state.deliveryPollMs >= callMs, signal);
+    await state.syncDelivery(signal);
     state.append({ kind: "wait-begin", ...goal });
     onBegin?.();
     // Another event may come between the end of `until` and the next line.

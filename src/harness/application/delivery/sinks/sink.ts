@@ -30,8 +30,11 @@ export interface Sink {
   /** Set for a sink that skips its old contents only as long as they stay in place: whether they have moved. */
   readonly showsOldContents?: boolean;
   onOutput?(line: OutputLine): void;
-  /** Visits what is new since the last read. `signal` aborts once, before `readFinal`. */
-  read(visit: Visit, signal: AbortSignal): Promise<void>;
+  /**
+   * Visits what is new since the last read. `signal` aborts once, before `readFinal`. With `mayLag`, the sink may leave its
+   * newest outputs to the next read, if that is cheaper.
+   */
+  read(visit: Visit, signal: AbortSignal, mayLag?: boolean): Promise<void>;
   /** Makes the next read start from the beginning. */
   rewind?(): void;
   /** Visits the final contents from the beginning, and resolves with the reasons why it may have missed some. */

@@ -55,14 +55,15 @@ class TopicSink implements Sink {
     await ensureTopic(this.#client, new Deadline(this.#closed.signal), topic);
   }
 
-  async read(visit: Visit, signal: AbortSignal): Promise<void> {
+  async read(visit: Visit, signal: AbortSignal, mayLag = false): Promise<void> {
     // A request to a paused broker ends only with its connection.
     const abort = () => this.#client.close();
     signal.addEventListener("abort", abort);
     try {
-      await this.#reader.read(new Deadline(signal, POLL_TIMEOUT_MS), (batch) =>
-        this.#visitBatch(batch, visit),
-      );
+      const deadline = new Deadline(signal, POLL_TIMEOUT_MS);
+      const visitBatch = (batch: ReadBatch) => this.#visitBatch(batch, visit);
+      if (mayLag) await this.#reader.follow(deadline, visitBatch);
+      else await this.#reader.read(deadline, visitBatch);
     } finally {
       signal.removeEventListener("abort", abort);
     }

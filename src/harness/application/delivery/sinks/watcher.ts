@@ -28,6 +28,8 @@ export interface WatcherOptions {
 
 /** The pause between two reads of a whole sink. It grows with the sink, to limit their share of the CPU. */
 const [MIN_RESCAN_MS, MAX_RESCAN_MS, RESCAN_MS_PER_TEXT] = [1_000, 10_000, 0.02];
+/** How long an accepted input usually takes to arrive. */
+const IN_FLIGHT_MS = 500;
 /** Each wait for the application ends with a query, so a quick one is repeated sooner: it may run for this share of the time. */
 const QUICK_QUERY = { minMs: 250, share: 0.15 };
 
@@ -60,9 +62,9 @@ export class SinkWatcher {
   }
 
   /** Starts a read unless one is in progress, and resolves when it ends. Never rejects. */
-  poll(): Promise<void> {
+  poll(mayLag: boolean): Promise<void> {
     if (this.#stopped.signal.aborted) return Promise.resolve();
-    return (this.#reading ??= this.#read().finally(() => {
+    return (this.#reading ??= this.#read(mayLag).finally(() => {
       this.#reading = null;
     }));
   }
@@ -111,13 +113,12 @@ export class SinkWatcher {
     });
   }
 
-  async #read(): Promise<void> {
-    const { timeline, name, sink, deliveries, clock } = this.#options;
+  async #read(mayLag: boolean): Promise<void> {
+    const { timeline, name, sink, clock } = this.#options;
     const isQuery = sink.isQuery === true;
     // The record of a pending id may have been read before the id was accepted, or lie where the log was
     // truncated. Reading the sink again takes no memory, unlike keeping all records for a later search.
-    const hasPendingId = !deliveries.isFlowing || deliveries.firstPending < deliveries.ids.length;
-    const hasRestarted = (isQuery || hasPendingId) && this.#maybeRestartScan();
+    const hasRestarted = (isQuery || this.#hasPendingId(mayLag)) && this.#maybeRestartScan();
     if (isQuery && !hasRestarted) return;
     const arrived: number[] = [];
     const note = (input: number, outputCount: number): void => {
@@ -129,13 +130,17 @@ export class SinkWatcher {
     const scan = this.#scan;
     let error: string | null = null;
     try {
-      await sink.read((content) => {
-        scan.textCount += 1;
-        this.#visitOutputs(content, ambiguous, (input, digest) => {
-          note(input, scan.counter.add(input, digest));
-          scan.arrivalCount += 1;
-        });
-      }, this.#stopped.signal);
+      await sink.read(
+        (content) => {
+          scan.textCount += 1;
+          this.#visitOutputs(content, ambiguous, (input, digest) => {
+            note(input, scan.counter.add(input, digest));
+            scan.arrivalCount += 1;
+          });
+        },
+        this.#stopped.signal,
+        mayLag,
+      );
       this.#oldRows?.endRead();
     } catch (cause) {
       error = this.#errorOf(cause);
@@ -174,6 +179,14 @@ export class SinkWatcher {
         this.#outputCounts.has(input) && !this.#scan.counter.has(input) && !ambiguous.has(input),
     );
     return inputs.length > 0 ? inputs : undefined;
+  }
+
+  /** While input flows, some id is pending at nearly every poll, so a poll that may lag passes over the newest. */
+  #hasPendingId(mayLag: boolean): boolean {
+    const { deliveries, clock } = this.#options;
+    const acceptedMs = deliveries.acceptedMs[deliveries.firstPending];
+    if (!deliveries.isFlowing) return true;
+    return acceptedMs !== undefined && (!mayLag || clock.wallMs() - acceptedMs >= IN_FLIGHT_MS);
   }
 
   #maybeRestartScan(): boolean {

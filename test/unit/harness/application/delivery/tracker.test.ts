@@ -114,6 +114,24 @@ test.for([
 );
 
 describe("accepted ids", () => {
+  test("a poll that may lag reads a sink again only for an id that stays pending", async () => {
+    const { tracker, clock, print, accept, poll } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+    });
+    accept("a");
+    print("done a");
+    print("done b");
+    await poll();
+    await clock.advance(1_000);
+    accept("b");
+    await tracker.poll({ mayLag: true });
+    expect(tracker.deliveries.arrivedCount).toBe(1);
+    await clock.advance(500);
+    await tracker.poll({ mayLag: true });
+    expect(tracker.deliveries.arrivedCount).toBe(2);
+  });
+
   test("an arrival counts although it was read before its acceptance", async () => {
     const { print, accept, poll, pollLater, finalSink } = await prepare({
       accepted,

@@ -6,9 +6,9 @@ import { requestFacts, type RequestOptions } from "../../checks/support/scripted
 /** A live state on a scripted clock. Each tick of a wait takes a second, and runs `onTick`. */
 export class ScriptedState implements LiveState {
   readonly traffic: Traffic;
-  deliveryPollMs = 0;
   nowMs = 1_000_000;
   onTick = (): void => undefined;
+  #lastTickMs = 0;
 
   constructor(traffic = new Traffic()) {
     this.traffic = traffic;
@@ -16,6 +16,10 @@ export class ScriptedState implements LiveState {
 
   append(fact: RunFact): void {
     this.traffic.read({ ...fact, timeMs: this.nowMs });
+  }
+
+  async syncDelivery(): Promise<void> {
+    await this.until(() => this.#lastTickMs === this.nowMs);
   }
 
   until(condition: (nowMs: number) => boolean): Promise<boolean> {
@@ -27,7 +31,7 @@ export class ScriptedState implements LiveState {
     for (let index = 0; index < count; index += 1) {
       this.nowMs += 1_000;
       this.onTick();
-      this.deliveryPollMs = this.nowMs;
+      this.#lastTickMs = this.nowMs;
     }
   }
 
