@@ -1,15 +1,20 @@
 // Builders of schemas whose errors list the valid choices.
 import * as z from "zod";
+import { nearestName } from "./nearest-name.ts";
 import { unknownName } from "./unknown-name.ts";
 
-/** An input object. A misspelled property is an error that lists the valid ones. */
+/** An input object. A misspelled property is an error that suggests a similar one, or else lists the valid ones. */
 export function input<Shape extends z.ZodRawShape>(shape: Shape) {
   const names = Object.keys(shape);
-  const hint = names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
+  const hintFor = (key = ""): string => {
+    const nearest = nearestName(key, names);
+    if (nearest !== null) return `did you mean ${JSON.stringify(nearest)}?`;
+    return names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
+  };
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `unknown option ${JSON.stringify(issue.keys[0])}; ${hint}`
+        ? `unknown option ${JSON.stringify(issue.keys[0])}; ${hintFor(issue.keys[0])}`
         : undefined,
   });
 }

@@ -6,7 +6,10 @@ export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown):
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const problems = result.error.issues.flatMap((issue) => describeIssue(issue, []));
-  throw new ClusterError("INVALID_ARGUMENT", `${subject}: ${problems.join(". ")}`);
+  throw new ClusterError(
+    "INVALID_ARGUMENT",
+    `${subject}: ${problems.join(". ").replaceAll("?. ", "? ")}`,
+  );
 }
 
 /** Describes an issue. For a union, it prefers the alternative that has the value's type. */

@@ -1,4 +1,4 @@
-import leven from "leven";
+import { nearestName } from "../../base/nearest-name.ts";
 import { allKeys, type BrokerConfig, type BrokerValues, specOf } from "./keys.ts";
 import { listenerPrefixOf } from "./tls.ts";
 import { ignoredKeysMessage, NO_EFFECT } from "./kafka-keys.ts";
@@ -69,12 +69,10 @@ function unknownKeyMessage({ key, where }: Setting): string {
 
 /** Returns the known key with the most similar spelling, or null if none is close. */
 export function nearestKey(key: string): string | null {
-  const [nearest] = [...allKeys()]
+  const names = [...allKeys()]
     .filter(([name, { isInternal }]) => !isInternal && !Object.hasOwn(UNSUPPORTED_KEYS, name))
-    .map(([name]) => ({ name, distance: leven(key, name) }))
-    .sort((a, b) => a.distance - b.distance);
-  const isNear = nearest !== undefined && nearest.distance <= Math.max(2, key.length / 4);
-  return isNear ? nearest.name : null;
+    .map(([name]) => name);
+  return nearestName(key, names);
 }
 
 /**

@@ -39,7 +39,8 @@ describe("holdfast.yaml", () => {
   });
 
   test.for<[string, RegExp]>([
-    ["expects: topic:a", /holdfast.yaml: unknown option "expects"; the options are .*expect,/],
+    ["expects: topic:a", /holdfast.yaml: unknown option "expects"; did you mean "expect"\?$/],
+    ["destination: topic:a", /unknown option "destination"; the options are .*expect,/],
     ["processes: { a: { command: x, redy: y } }", /processes.a: unknown option "redy"/],
     ["services: { db: database }", /services.db: unknown role "database".*dependency, driver, off/],
     ["value: {id}", /value: .*in quotes/],

@@ -45,7 +45,7 @@ describe("the options of run()", () => {
     [{ feed: "queue:a", expect: ["topic:b"] }, "queue:a"],
     [{ command: "node app.js" }, "run: command: must be a list"],
     [{ command: [] }, "run: command: must be a list"],
-    [{ duration: 5 }, /unknown option "duration"; the options are .*durationMs/],
+    [{ duration: 5 }, /unknown option "duration"; did you mean "durationMs"/],
     [{ durationMs: NaN }, "durationMs: must be a number of milliseconds"],
     [{ nodes: "three" }, "nodes: must be a number of nodes"],
     [{ faults: ["meteor"] }, 'Unknown scenario "meteor"'],

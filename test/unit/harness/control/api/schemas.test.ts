@@ -13,13 +13,10 @@ const invalid = (text: string): unknown =>
 
 describe("the options of a cluster", () => {
   test.each([
-    [{ node: 3 }, 'startCluster: unknown option "node"; the options are target, kafkaHome'],
+    [{ node: 3 }, 'startCluster: unknown option "node"; did you mean "nodes"?'],
     [{ nodes: "3" }, "nodes: must be a number of nodes or a list of node options"],
     [{ nodes: 0 }, "nodes: Too small"],
-    [
-      { nodes: [{}, { role: "broker" }] },
-      'nodes[1]: unknown option "role"; the options are id, roles',
-    ],
+    [{ nodes: [{}, { role: "broker" }] }, 'nodes[1]: unknown option "role"; did you mean "roles"?'],
     [
       { nodes: [{ roles: ["voter"] }] },
       'nodes[0].roles[0]: unknown role "voter"; the choices are broker, controller',
