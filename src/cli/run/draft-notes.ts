@@ -29,6 +29,12 @@ export function summaryOf(seen: Observation): string[] {
 
 /** Returns the first obstacle to a run and the lines of YAML that remove it, or nothing if the draft is complete. */
 export function gapOf(attempt: Attempt, schemaFiles: readonly string[]): string[] {
+  const gap = firstGapOf(attempt, schemaFiles);
+  // A client whose request is rejected looks like one that does nothing.
+  return gap.length === 0 ? [] : [...attempt.seen.rejections, ...gap];
+}
+
+function firstGapOf(attempt: Attempt, schemaFiles: readonly string[]): string[] {
   const { options, seen } = attempt;
   // A server may connect at its first input.
   const awaitsInput = seen.ports.length > 0 && (!hasInput(options) || seen.inputError !== null);

@@ -7,6 +7,7 @@ const FLAGS = [
   "feed",
   "value",
   "key",
+  "headers",
   "schema",
   "expect",
   "dependencies",

@@ -65,10 +65,11 @@ export async function initInTerminal(flags: RunOptions): Promise<void> {
 
 /** Throws INVALID_ARGUMENT if a flag has a password. The flags are saved in a file that users commit. */
 export function checkHasNoSecret(flags: RunOptions): void {
-  const { command = [], dependencies = [], feed, expect = [] } = flags;
+  const { command = [], dependencies = [], feed, expect = [], headers = {} } = flags;
+  const headerLines = Object.entries(headers).map(([name, value]) => `${name}=${value}`);
   const redact = redactorOf(secretsOf({ command }), {});
   // Only the argument before it shows that an argument is a password.
-  for (const text of [command.join(" "), ...dependencies, feed, ...expect]) {
+  for (const text of [command.join(" "), ...dependencies, feed, ...expect, ...headerLines]) {
     if (typeof text !== "string") continue;
     const literal = text.replaceAll(VARIABLE, HIDDEN).replaceAll(DATABASE_USER, "");
     if (redact(literal) === literal) continue;

@@ -87,6 +87,8 @@ export interface Observation extends Activity {
   readonly rejectsInput: boolean;
   /** Why a run without faults would not pass, in sentences. Without a described output, only why it would not start. */
   readonly problems: readonly string[];
+  /** A sentence for each API version that the brokers have rejected. */
+  readonly rejections: readonly string[];
 }
 
 /**
@@ -114,6 +116,9 @@ export async function observe(options: RunOptions): Promise<Observation> {
   return {
     ...observer.result(config.delivery),
     problems: isDescribed || observer.hasStartFailed ? problems : [],
+    rejections: report.warnings.flatMap(({ code, message }) =>
+      code === "unsupported-request" ? message : [],
+    ),
   };
 }
 
@@ -185,7 +190,7 @@ class Observer implements EventReader {
   }
 
   /** Call it when the application has ended, and so has flushed its output. */
-  result({ feed, sinks }: DeliverySpec): Omit<Observation, "problems"> {
+  result({ feed, sinks }: DeliverySpec): Omit<Observation, "problems" | "rejections"> {
     const { ids, sinks: outputs, inputError } = this.#views.deliveries;
     // The timeline has only the short names of the sinks.
     const reached = sinks.filter((_, index) => outputs[index]?.arrivalCount);

@@ -35,6 +35,7 @@ const NOTHING: Observation = {
   inputError: null,
   rejectsInput: false,
   problems: [],
+  rejections: [],
 };
 const ID = "50000000000001";
 const APP = { command: ["./app"] };
@@ -158,6 +159,7 @@ test.for<[Partial<Observation>, RunOptions, RegExp]>([
   [{ hasConnected: false }, APP, /"\{brokers\}".*base-port: 9092/s],
   [{ hasConnected: false, ports: [8080] }, APP, /feed: http:\/\/localhost:8080/],
   [{ written: ["out"] }, APP, /accepted: /],
+  [{ rejections: ["The broker rejected Fetch v3."] }, APP, /^The broker rejected Fetch v3/],
   [{ lines: ["stdout:got (.*)"], rejectsInput: true }, FED, /reject.*--value.*schema: a.avsc/s],
   [{ files: ["file:log"], called: ["db"] }, FED, /expect: 'file:log'.*only a log/],
   [{ stores: [{ name: "redis", protocol: "tcp" }] }, FED, /ids to redis.*expect: exec:/s],
@@ -312,6 +314,7 @@ test.for<RunOptions>([
   { dependencies: ["bus=nats://sesame@bus:4222"] },
   { feed: "http://app:sesame@localhost/orders" },
   { expect: ["exec:PGPASSWORD=sesame$X psql"] },
+  { headers: { Authorization: "Bearer sesame" } },
 ])("the secret in %j is not saved", (flags) => {
   expect(() => checkHasNoSecret(flags)).toThrow(/^(?!.*sesame).*\[hidden\].*variable/);
 });
@@ -319,6 +322,7 @@ test.for<RunOptions>([
 test.for<RunOptions>([
   { command: ["sh", "-c", 'exec ./app --password "$PASSWORD"'] },
   { dependencies: ["db=postgres://app@localhost/shop"] },
+  { headers: { "Content-Type": "application/vnd.kafka.json.v2+json" } },
   { expect: ['exec:psql "postgres://app:${PW}@db/shop"'] },
   { expect: ['exec:curl -H "Authorization: Bearer $TOKEN" localhost'] },
 ])("%j has no secret", (flags) => {
