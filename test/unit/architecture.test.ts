@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
   "src/harness/application":
-    "execution, dependency-option.ts, location.ts, address-placeholders.ts < delivery < . < processes < dependencies < compose",
+    "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts < delivery < . < processes < dependencies < compose",
   "src/harness/application/delivery": "common < feeds, sinks < .",
   "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",

@@ -12,6 +12,7 @@ import {
   dependencySpecsOf,
   withWebhooks,
 } from "../application/dependencies/spec.ts";
+import { checkBrokerNumbers } from "../application/broker-placeholders.ts";
 import { checkPlaceholders } from "../application/placeholder-check.ts";
 import {
   type ApplicationSpec,
@@ -57,6 +58,7 @@ export function descriptionOf(given: RunOptions, job: Job): Description {
   const servers = dependencySpecsOf(options.dependencies ?? [], application, process.env);
   const delivery = deliverySpecOf(options);
   checkPlaceholders(options);
+  checkBrokerNumbers(JSON.stringify([application, delivery.check]), brokerCountOf(options));
   const registry = { url: options.schemaRegistry, port: options.schemaRegistryPort };
   const schemaRegistry = schemaRegistrySpecOf(registry, servers, delivery);
   // The programs of a Compose project are checked when it has been read.

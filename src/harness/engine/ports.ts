@@ -1,5 +1,5 @@
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import type { Program } from "../application/processes/spec.ts";
+import { brokerNumbersIn } from "../application/broker-placeholders.ts";
 import type { ClusterSpec, NodeInfo } from "../control/api/types.ts";
 import { checkPortIsFree, LOOPBACK, PortReservations } from "../targets/nodes/ports.ts";
 import type { Description } from "./description.ts";
@@ -21,17 +21,18 @@ export async function checkPorts(spec: ClusterSpec): Promise<void> {
 
 /**
  * Returns the id of the broker at the only address that a process has got, if there is such a process. The option
- * `basePort` is for a fixed address, which is the first broker's. `{brokers}` has all addresses, and the relay for
- * containers passes over a node that is down.
+ * `basePort` is for a fixed address, which is the first broker's, unless the process has placeholders for the brokers.
+ * The relay for containers passes over a node that is down.
  */
 export function soleBootstrapNodeOf(
   { spec, application }: Pick<Description, "spec" | "application">,
   nodes: readonly Pick<NodeInfo, "id" | "roles">[],
 ): number | undefined {
-  const hasAll = ({ command, env }: Program): boolean =>
-    [...command, ...Object.values({ ...application.env, ...env })].some((text) =>
-      text?.includes("{brokers}"),
-    );
-  if (spec.basePort === undefined || application.processes.every(hasAll)) return undefined;
-  return nodes.find(({ roles }) => roles.includes("broker"))?.id;
+  const brokers = nodes.filter(({ roles }) => roles.includes("broker"));
+  for (const { command, env } of application.processes) {
+    const named = brokerNumbersIn(JSON.stringify([command, env]), brokers.length);
+    const [number, ...others] = named.length === 0 && spec.basePort !== undefined ? [1] : named;
+    if (number !== undefined && others.length === 0) return brokers[number - 1]?.id;
+  }
+  return undefined;
 }

@@ -202,8 +202,8 @@ async function waitForClientFailover(context: StepContext, request: HeldRequest)
 
 function describeSoleAddress(nodeId: number): string {
   return (
-    `Node ${nodeId} was not kept down, because --base-port gives the application a single bootstrap address. ` +
+    `Node ${nodeId} was not kept down, because the application has a single bootstrap address. ` +
     "A client that connects while that broker is down cannot find the others. " +
-    "To test the failover, use {brokers} or KAFKA_BOOTSTRAP_SERVERS instead of --base-port."
+    "To test the failover, give it all brokers, with {brokers} or KAFKA_BOOTSTRAP_SERVERS."
   );
 }

@@ -13,6 +13,7 @@ import { Decoder } from "../../codecs/decoder.ts";
 import type { FeedControl } from "../../faults/application.ts";
 import type { InputFailure, OutputLine, RunEvent } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
+import { withBrokers } from "../broker-placeholders.ts";
 import { withPlaceholder } from "../dependency-option.ts";
 import type { AcceptedIds } from "./accepted.ts";
 import { CheckCommand, type SentInput } from "./check-command.ts";
@@ -331,7 +332,6 @@ export class DeliveryTracker {
   #checkOf(command: string): CheckCommand {
     const { timeline, schemaRegistryUrl, checkContext, saved } = this.#dependencies;
     const { brokers = "", env = {} } = checkContext ?? {};
-    const withBrokers = withPlaceholder(command, "brokers", brokers);
     const hasKeys = this.#spec.feed?.carries === "record";
     const sentOf = (id: string): SentInput => {
       const { key, value } = this.#inputs.textOf(id);
@@ -343,7 +343,7 @@ export class DeliveryTracker {
       };
     };
     return new CheckCommand({
-      command: withPlaceholder(withBrokers, "schema-registry", schemaRegistryUrl),
+      command: withPlaceholder(withBrokers(command, brokers), "schema-registry", schemaRegistryUrl),
       env,
       saved,
       timeline,

@@ -6,6 +6,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../faults/application.ts";
 import type { Target } from "../../faults/target.ts";
+import { withBrokers } from "../broker-placeholders.ts";
 import type { Stream } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import { Instance } from "./instance.ts";
@@ -18,7 +19,6 @@ import {
   type InstanceSpec,
   type Routes,
   sharedEnvironmentOf,
-  withBrokers,
 } from "./spec.ts";
 
 export type { ApplicationExit };

@@ -15,7 +15,8 @@ import type { Saved } from "../delivery/common/saved.ts";
 import { reasonOf } from "../delivery/common/text.ts";
 import { runShell } from "../execution/shell.ts";
 import type { SetupStep } from "../options.ts";
-import { type Environment, type Routes, withBrokers } from "./spec.ts";
+import { withBrokers } from "../broker-placeholders.ts";
+import type { Environment, Routes } from "./spec.ts";
 
 const RETRY_MS = 250;
 /** The failures that a server causes while it is starting. */

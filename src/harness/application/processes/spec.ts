@@ -1,5 +1,6 @@
 // The application's programs: as the options describe them, and as instances that can be started.
 import { must } from "../../../base/assert.ts";
+import { withBrokers } from "../broker-placeholders.ts";
 import type { ApplicationOptions, ProcessOptions, SetupStep } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -210,10 +211,6 @@ export function instancesOf(
 
 export function instanceNameOf(processName: string, index: number, count: number): string {
   return count === 1 ? processName : `${processName}#${index + 1}`;
-}
-
-export function withBrokers(text: string, brokers: string): string {
-  return text.replaceAll("{brokers}", () => brokers);
 }
 
 function programOf(name: string, options: ApplicationOptions): ProcessSpec["instances"][number] {

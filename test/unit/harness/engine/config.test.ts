@@ -54,6 +54,8 @@ describe("the options of run()", () => {
     [{ plan: { version: 1, steps: [{}] } }, "run: plan: step 1"],
     [{ plan: "missing.json" }, "Cannot read missing.json"],
     [{ plan: "LICENSE" }, "LICENSE is not valid JSON"],
+    [{ env: { SEED: "{brokers.4}" } }, "{brokers.4}. Use {brokers.1} to {brokers.3}, or"],
+    [{ nodes: 1, reset: "clear {brokers.0}" }, "{brokers.0}. Use {brokers.1}, or"],
     [{ ledger: false }, "the audit needs the ledger"],
     [{ reporters: ["html"] }, "must be an object with methods"],
     [{ signal: {} }, "must be an AbortSignal"],

@@ -22,6 +22,9 @@ test.for<[RunOptions, number | undefined]>([
   [{ command: ["app"], basePort: 9092 }, 2],
   [{ command: ["app", "--to={brokers}"], basePort: 9092 }, undefined],
   [{ command: ["app"], env: { SEEDS: "{brokers}" }, basePort: 9092 }, undefined],
+  [{ command: ["app", "{brokers.json}"], basePort: 9092 }, undefined],
+  [{ command: ["app", "{brokers.1}", "{brokers.2}"] }, undefined],
+  [{ command: ["app"], env: { SEED: "{brokers.2}" } }, 3],
   [{ processes: { a: { command: ["a", "{brokers}"] }, b: { command: ["b"] } }, basePort: 9092 }, 2],
 ])("with %j, the node at the only bootstrap address is %s", ([options, expected]) => {
   const nodes = [

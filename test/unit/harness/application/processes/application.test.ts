@@ -75,6 +75,14 @@ describe("a command", () => {
     expect(lines).toEqual(["application: b:1 b:1", "application: last"]);
   });
 
+  test("gets the brokers as an array and one by one, and keeps a variable of the shell", async () => {
+    const command = sh("echo '{brokers.json}' {brokers.1} '${brokers}' $SEEDS");
+    const { application, lines, start } = setUp({ command, env: { SEEDS: "{brokers.json}" } });
+    await start();
+    await application.exited;
+    expect(lines).toEqual(['application: ["b:1"] b:1 ${brokers} ["b:1"]']);
+  });
+
   test("with repeat runs again until it fails", async () => {
     const command = sh("echo run; mkdir $DIR/first 2>/dev/null");
     const { application, lines, start } = setUp({ command, repeat: true });
