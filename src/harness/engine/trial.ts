@@ -18,6 +18,7 @@ import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { PROGRESS_INTERVAL_MS, Reporters } from "./reporters.ts";
 import { envRedactorOf, redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.ts";
+import { StartHints } from "./start-hints.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
 import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
@@ -74,7 +75,11 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       outputPath === undefined ? undefined : new OutputLog(outputPath, redactOutput);
     try {
       const timeline = redacting(writer, redact, redactOutput);
-      for (const reader of [views, strategy, ...readers]) timeline.follow(reader);
+      // A hint is no warning of the report, because a slow start may have been its only cause.
+      const hints = new StartHints(views, (hint) =>
+        reporters.emit((each) => each.onWarning?.(hint)),
+      );
+      for (const reader of [views, strategy, hints, ...readers]) timeline.follow(reader);
       if (outputLog !== undefined) timeline.follow(outputLog);
       const announcer = new Announcer(timeline, reporters);
       const outputs = { timeline, views, announcer, redact, redactOutput, outputLog, saved };
