@@ -141,7 +141,7 @@ export interface Reporter {
   onLikelyFinding?(finding: LikelyFinding | null, audited?: Finding): void;
   /** Called about twice a second. */
   onProgress?(progress: RunProgress): void;
-  /** Something has happened that the report's `warnings` will list. */
+  /** Something has happened that the report's `warnings` will list, or the baseline shows a sign of a wrong topic or password. */
   onWarning?(sentence: string): void;
   /** The command has written text. If `stdio` has it printed, that happens right after this call. */
   onOutput?(text: string, stream: "stdout" | "stderr"): void;
