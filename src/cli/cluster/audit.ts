@@ -9,7 +9,7 @@ import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
 import { names } from "../../harness/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags } from "../common/flags.ts";
-import { hasColor, print, printResult, withProgress } from "../common/output.ts";
+import { hasColor, liveColumns, print, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
@@ -59,7 +59,7 @@ async function audit(options: Options): Promise<void> {
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))
       : await auditSaved(options.from, given);
   const screen = (...pointers: [string, string][]): string =>
-    formatScreen(summaryOf(report), pointers, hasColor());
+    formatScreen(summaryOf(report), pointers, hasColor(), liveColumns() ?? undefined);
   try {
     const text =
       options.report === undefined

@@ -1,11 +1,11 @@
-// Lays out a summary as text: whole for a file or a test's failure message, or on one screen for a terminal.
+// Lays out a summary as text: for a file or a test's failure message, or for a terminal or its log.
 import type { Conclusion } from "./verdict.ts";
 import { countOf, printable } from "./text.ts";
 
-/** The size of the screen. Only a word or a command that is longer than a line exceeds it. */
-export const SCREEN = { lines: 40, columns: 120 } as const;
-/** An entry gets shorter to leave a line each to at most this many of the errors after it. */
-const MAX_RESERVED_LINES = 6;
+/** The max width of the text. Only a word or a command that is longer than a line exceeds it. */
+export const SCREEN = { columns: 120 } as const;
+/** The HTML report has the other warnings. */
+const MAX_SHOWN_WARNINGS = 10;
 
 /** The parameters of the ANSI escape sequence for each style of line. */
 const STYLES = {
@@ -22,17 +22,25 @@ const STYLES = {
 export interface Line {
   readonly text: string;
   readonly style?: keyof typeof STYLES | undefined;
+  /** Set for a paragraph, which is wrapped to the width of the output and aligned after this prefix. */
+  readonly prefix?: string;
 }
 
-/** A cause, a failure, a doubt or a warning, in several lengths. The longest form comes first. */
-export type Entry = readonly (readonly Line[])[];
+/** A finding, a doubt or a warning. */
+export type Entry = readonly Line[];
+
+/** A warning in full, and in the short form for a terminal. */
+export interface WarningEntry {
+  readonly whole: Entry;
+  readonly brief: Line;
+}
 
 /** The result of an audit, a run or an exploration. */
 export interface Summary {
   readonly conclusion: Conclusion;
   /** The reasons for the verdict, the most important first. */
   readonly reasons: readonly Entry[];
-  readonly warnings: readonly Entry[];
+  readonly warnings: readonly WarningEntry[];
   /** The counts, as lines of text. */
   readonly totals: readonly string[];
 }
@@ -46,65 +54,41 @@ const BLANK: Line = { text: "" };
 export function formatWhole(summary: Summary, hasColor = false): string {
   const { conclusion } = summary;
   const verdict = { text: verdictOf(conclusion), style: conclusion.verdict };
-  const lines = [...spaced([verdict, ...contextOf(summary, "  ")]), ...inFull(summary)];
+  const lines = [
+    ...spaced([verdict, ...contextOf(summary, "  ")]),
+    ...summary.reasons.flatMap(spaced),
+    ...spaced(summary.warnings.flatMap(({ whole }) => whole)),
+  ];
   return formatLines(lines.slice(0, -1), hasColor);
 }
 
 /**
- * Formats the entries that fit on one screen, then the pointers, and the verdict last. Without a pointer there is no
- * report that has the rest, so every entry is shown in full.
+ * Formats every reason in full, then the warnings, the pointers, and the verdict last. The warnings are short only
+ * if there is a pointer to a report that has the rest.
  */
 export function formatScreen(
   summary: Summary,
   pointers: readonly Pointer[],
   hasColor = false,
+  columns?: number,
 ): string {
-  const { conclusion } = summary;
-  const footer = [
+  const { conclusion, reasons, warnings } = summary;
+  const lines = [
+    ...reasons.flatMap(spaced),
+    ...spaced(pointers.length === 0 ? warnings.flatMap(({ whole }) => whole) : inBrief(warnings)),
     ...spaced(pointers.map((pointer) => ({ text: pointer.join(": ") }))),
     ...contextOf(summary, ""),
-    ...wrap("", verdictOf(conclusion), conclusion.verdict),
+    paragraph("", verdictOf(conclusion), conclusion.verdict),
   ];
-  // A blank line separates the screen from the progress, and another one the entries from the footer.
-  const entries =
-    pointers.length === 0 ? inFull(summary) : fit(summary, SCREEN.lines - footer.length - 2);
-  return formatLines(
-    [...(entries.at(-1) === BLANK ? entries : spaced(entries)), ...footer],
-    hasColor,
-  );
+  return formatLines(lines, hasColor, columns);
 }
 
-function inFull({ reasons, warnings }: Summary): Line[] {
-  return [
-    ...reasons.flatMap(([whole = []]) => spaced(whole)),
-    ...spaced(warnings.flatMap(([whole = []]) => whole)),
-  ];
-}
-
-/** Takes the longest form of each reason that fits, and the shortest of each warning. Counts the entries that remain. */
-function fit({ reasons, warnings }: Summary, lineCount: number): Line[] {
-  const lines: Line[] = [];
-  const entries = [...reasons, ...warnings.map((forms) => forms.slice(-1))];
-  for (const [index, forms] of entries.entries()) {
-    const isReason = index < reasons.length;
-    const laterCount = Math.max(reasons.length - index - 1, 0);
-    const free = lineCount - lines.length - (index < entries.length - 1 ? 1 : 0);
-    const blocks = forms.map((form) => (isReason && form.length > 1 ? spaced(form) : form));
-    const block =
-      blocks.find(({ length }) => length <= free - Math.min(laterCount, MAX_RESERVED_LINES)) ??
-      blocks.findLast(({ length }) => length <= free || index === 0);
-    if (block === undefined) {
-      const rest = [
-        ...(isReason ? [countOf(laterCount + 1, "more problem")] : []),
-        ...(warnings.length > 0
-          ? [countOf(Math.min(warnings.length, entries.length - index), "more warning")]
-          : []),
-      ];
-      return [...lines, { text: `The HTML report has ${rest.join(" and ")}.` }];
-    }
-    lines.push(...block);
-  }
-  return lines;
+function inBrief(warnings: readonly WarningEntry[]): Line[] {
+  const shown = warnings.slice(0, MAX_SHOWN_WARNINGS).map(({ brief }) => brief);
+  const rest = warnings.length - shown.length;
+  return rest === 0
+    ? shown
+    : [...shown, { text: `The HTML report has ${countOf(rest, "more warning")}.` }];
 }
 
 function verdictOf({ label, headline }: Conclusion): string {
@@ -112,7 +96,7 @@ function verdictOf({ label, headline }: Conclusion): string {
 }
 
 function contextOf({ conclusion, totals }: Summary, indent: string): Line[] {
-  return [...conclusion.notes, ...totals].flatMap((text) => wrap(indent, text));
+  return [...conclusion.notes, ...totals].map((text) => paragraph(indent, text));
 }
 
 function spaced(lines: readonly Line[]): readonly Line[] {
@@ -120,13 +104,26 @@ function spaced(lines: readonly Line[]): readonly Line[] {
 }
 
 /** All text passes through here, so a client's key or id can neither add a line nor send an escape. */
-export function formatLines(lines: readonly Line[], hasColor = false): string {
-  const texts = lines.map(({ text, style }) =>
+export function formatLines(
+  lines: readonly Line[],
+  hasColor = false,
+  columns: number = SCREEN.columns,
+): string {
+  const width = Math.min(columns, SCREEN.columns);
+  const wrapped = lines.flatMap((line) =>
+    line.prefix === undefined ? line : wrap(line.prefix, line.text, line.style, width),
+  );
+  const texts = wrapped.map(({ text, style }) =>
     hasColor && style !== undefined
       ? `\u001B[${STYLES[style]}m${printable(text)}\u001B[0m`
       : printable(text),
   );
   return texts.join("\n");
+}
+
+/** Returns a text that {@link formatLines} wraps. */
+export function paragraph(prefix: string, text: string, style?: Line["style"]): Line {
+  return { prefix, text, style };
 }
 
 /** Breaks a text between words. Its lines are aligned after the prefix, and none but the first starts at the margin. */
@@ -150,17 +147,10 @@ export function wrap(
   return [...lines, line].map((each) => ({ text: each, style }));
 }
 
-/** Like {@link wrap}, but keeps only the first sentence, and those after it that fit on the same line. */
-export function abridge(prefix: string, text: string, style?: Line["style"]): Line[] {
+/** Like {@link paragraph}, but keeps only the first sentence, and those after it that fit on a line of the max width. */
+export function abridge(prefix: string, text: string, style?: Line["style"]): Line {
   const sentences = text.split(/(?<=\.) (?=[A-Z])/);
-  const starts = sentences.map((_, index) =>
-    wrap(prefix, sentences.slice(0, index + 1).join(" "), style),
-  );
-  return starts.findLast(({ length }) => length === 1) ?? starts[0] ?? [];
-}
-
-/** Truncates a text to one line. It must have nothing that the user is to copy. */
-export function clip(text: string, columns: number = SCREEN.columns): string {
-  const shown = printable(text);
-  return shown.length <= columns ? shown : `${shown.slice(0, columns - 3).replace(/ \S*$/, "")}...`;
+  const starts = sentences.map((_, index) => sentences.slice(0, index + 1).join(" "));
+  const kept = starts.findLast(({ length }) => prefix.length + length <= SCREEN.columns);
+  return paragraph(prefix, kept ?? starts[0] ?? "", style);
 }

@@ -3,13 +3,13 @@ import { groupBy } from "../../base/group-by.ts";
 import type { TargetInfo } from "../faults/target.ts";
 import {
   abridge,
-  clip,
   type Entry,
   formatLines,
   formatWhole,
   type Line,
+  paragraph,
   type Summary,
-  wrap,
+  type WarningEntry,
 } from "./layout.ts";
 import type { Report } from "./reporter.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
@@ -42,8 +42,8 @@ export interface SummaryOptions {
   readonly color?: boolean | undefined;
 }
 
-/** The number of steps that a trace keeps at each end, in each of its forms. */
-const TRACE_END_STEPS = [5, 3, 1];
+/** The number of steps that a trace keeps at each end. */
+const TRACE_END_STEPS = 5;
 const MAX_LISTED_ITEMS = 3;
 const MAX_LISTED_STEPS = 8;
 
@@ -75,12 +75,12 @@ export function summaryOf(report: Report): Summary {
 
 /** Formats the findings of one cause in full, without colors. */
 export function formatGroup(group: ShownGroup): string {
-  return formatLines(causeEntry(group, true)[0] ?? []);
+  return formatLines(causeEntry(group, true));
 }
 
 /** Formats a doubt in full, without colors. */
 export function formatDoubt(doubt: Doubt): string {
-  return formatLines(doubtEntry(doubt)[0] ?? []);
+  return formatLines(doubtEntry(doubt));
 }
 
 function totalsOf(report: Report): string[] {
@@ -114,39 +114,29 @@ function totalsOf(report: Report): string[] {
   ];
 }
 
-/** The main cause has a trace and is never reduced to a line. */
+/** Each error says where it happened, and under which fault. Only the main one has a trace. */
 function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   const { kind, severity, title, steps, findings, fix, trial } = group;
   const [finding] = findings;
   const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
-  const head = wrap(
-    "",
-    isMain || trial || severity !== "error" ? heading : `${heading}, by another mistake`,
-    severity,
-  );
-  // The line with the main example's fault names its step.
-  const isNamed = isMain && steps.every((step) => step === finding.fault?.scenario);
-  const after = field("After", isNamed ? "" : formatList(steps, MAX_LISTED_STEPS));
-  const cause = field("Cause", finding.cause);
-  const brief = { text: clip(`${heading}. ${finding.cause}`), style: severity };
-  const ending = [...fixLines(fix), ...knownLines(findings), ...trialLines(trial, isMain)];
-  const [quotes, bestQuote] = quoteForms(finding.quotes);
-  if (!isMain)
-    return [
-      ...[quotes, bestQuote].map((each) => [head, after, cause, each, ending].flat()),
-      [brief],
-    ];
   const example = [
     ...field(findings.length > 1 ? "Example" : "Found", finding.message),
     ...field("Where", placesOf(findings)),
     ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, finding.originMs)),
   ];
-  const traces = tracesOf(finding);
+  const hasExample = isMain || severity === "error";
+  // The line with the example's fault names its step.
+  const isNamed = hasExample && steps.every((step) => step === finding.fault?.scenario);
   return [
-    ...traces.map((trace) => [head, after, example, cause, trace, quotes, ending].flat()),
-    ...[...traces.slice(-1), []].map((trace) =>
-      [head, after, cause, trace, bestQuote, ending].flat(),
-    ),
+    paragraph("", heading, severity),
+    ...field("After", isNamed ? "" : formatList(steps, MAX_LISTED_STEPS)),
+    ...(hasExample ? example : []),
+    ...field("Cause", finding.cause),
+    ...(isMain ? traceLines(finding) : []),
+    ...quoteLines(finding.quotes),
+    ...fixLines(fix),
+    ...knownLines(findings),
+    ...trialLines(trial, isMain),
   ];
 }
 
@@ -155,7 +145,7 @@ function knownLines(findings: readonly Finding[]): Line[] {
   const entries = knownEntriesOf(findings);
   if (entries.length === 0) return field("Reason", knownReasonsOf(findings));
   const heading = 'To mark it as known, add this to "known:" in holdfast.yaml, with your reason:';
-  return [heading, ...entries].map((text) => ({ text: `  ${text}` }));
+  return [paragraph("  ", heading), ...entries.map((text) => ({ text: `  ${text}` }))];
 }
 
 /** Says how to repeat one of several trials. A command is never wrapped, because the user copies it. */
@@ -169,7 +159,7 @@ function trialLines(trial: ShownGroup["trial"], isMain: boolean): Line[] {
     ...field("Plan", describeShrinking(trial)),
     ...events
       .slice(0, MAX_LISTED_ITEMS)
-      .flatMap((event, index) => wrap(`    ${index + 1}. `, event)),
+      .map((event, index) => paragraph(`    ${index + 1}. `, event)),
     ...(hiddenCount > 0 ? [{ text: `    (${hiddenCount} more)` }] : []),
     ...replays,
   ];
@@ -189,7 +179,7 @@ function placesOf(findings: readonly Finding[]): string {
 }
 
 /** All causes of one kind of warning share a line. */
-function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): Entry {
+function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): WarningEntry {
   const findings = groups.flatMap((group) => group.findings);
   const [
     {
@@ -198,92 +188,86 @@ function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): Entry 
     },
   ] = groups;
   const text = findings.length === 1 ? first.message : `${titlesOf(findings)}.`;
-  return [
-    groups.flatMap((group) => causeEntry(group, false)[0] ?? []),
-    abridge(
+  return {
+    whole: groups.flatMap((group) => causeEntry(group, false)),
+    brief: abridge(
       `warning [${kind}]: `,
       `${text} ${groups.length === 1 ? first.cause : ""}`.trim(),
       "warning",
     ),
-  ];
+  };
 }
 
 function doubtEntry({ reason, remedy, quotes }: Doubt): Entry {
-  return quoteForms(quotes).map((lines) =>
-    [wrap("", `doubt: ${reason}`, "inconclusive"), lines, field("Remedy", remedy, "fix")].flat(),
-  );
-}
-
-/** Returns the lines of all quotes, and those of the first. */
-function quoteForms(quotes: readonly Quote[] | undefined): [Line[], Line[]] {
-  if (quotes === undefined) return [[], []];
-  const blocks = quotes.map((quote) => [
-    ...wrap(`${formatStepTime(quote, quote.originMs).padStart(14)}  `, formatQuote(quote)),
-    ...(quote.frame
-      ? [{ text: `${"".padEnd(16)}at ${quote.frame.file}:${quote.frame.line}` }]
-      : []),
-  ]);
-  const heading = { text: "  The application printed:" };
   return [
-    [heading, ...blocks.flat()],
-    [heading, ...(blocks[0] ?? [])],
+    paragraph("", `doubt: ${reason}`, "inconclusive"),
+    ...quoteLines(quotes),
+    ...field("Remedy", remedy, "fix"),
   ];
 }
 
-function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): Entry {
+function quoteLines(quotes: readonly Quote[] | undefined): Line[] {
+  if (quotes === undefined) return [];
   return [
-    [...wrap("warning: ", message, "warning"), ...(fix === undefined ? [] : fixLines(fix))],
-    abridge("warning: ", message, "warning"),
+    { text: "  The application printed:" },
+    ...quotes.flatMap((quote) => [
+      paragraph(`${formatStepTime(quote, quote.originMs).padStart(14)}  `, formatQuote(quote)),
+      ...(quote.frame
+        ? [{ text: `${"".padEnd(16)}at ${quote.frame.file}:${quote.frame.line}` }]
+        : []),
+    ]),
   ];
+}
+
+function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): WarningEntry {
+  return {
+    whole: [
+      paragraph("warning: ", message, "warning"),
+      ...(fix === undefined ? [] : fixLines(fix)),
+    ],
+    brief: abridge("warning: ", message, "warning"),
+  };
 }
 
 /** Lists the scenarios that a target cannot do, or counts them. */
-function unsupportedEntries(target: TargetInfo, names: readonly string[]): Entry[] {
-  const forms = [Infinity, 1].map((max) =>
-    wrap("", `${unsupportedHeadingOf(target)}: ${formatList(names, max)}`),
-  );
-  return names.length === 0 ? [] : [forms];
+function unsupportedEntries(target: TargetInfo, names: readonly string[]): WarningEntry[] {
+  const listed = (max: number): Line =>
+    paragraph("", `${unsupportedHeadingOf(target)}: ${formatList(names, max)}`);
+  return names.length === 0 ? [] : [{ whole: [listed(Infinity)], brief: listed(1) }];
 }
 
 /** A labeled text below a heading, or no line if the text is empty. */
 function field(label: string, text: string, style?: Line["style"]): Line[] {
-  return text === "" ? [] : wrap(`  ${label}: `, text, style);
+  return text === "" ? [] : [paragraph(`  ${label}: `, text, style)];
 }
 
 function fixLines(fix: Advice): Line[] {
   return field("Fix", fix.text, "fix");
 }
 
-/** Returns the forms of a finding's trace, the longest first. */
-function tracesOf({ trace, fault, originMs }: Finding): Line[][] {
+function traceLines({ trace, fault, originMs }: Finding): Line[] {
   const { steps } = trace;
-  const stepLines = (step: TraceStep): Line[] =>
-    wrap(`${formatStepTime(step, originMs).padStart(14)}  `, step.text);
-  return TRACE_END_STEPS.map((endCount) => {
-    const kept = keptIndexesOf(steps, fault, endCount);
-    const lines = kept.flatMap((index, position) => {
-      const from = (kept[position - 1] ?? -1) + 1;
-      if (index - from <= 1) return steps.slice(from, index + 1).flatMap(stepLines);
-      const gap = { text: `${"".padEnd(16)}(${index - from} more steps)` };
-      return [gap, ...steps.slice(index, index + 1).flatMap(stepLines)];
-    });
-    return [
-      ...wrap("  ", `Trace of ${trace.record}:`),
-      ...lines,
-      ...wrap("    In the end  ", trace.outcome),
-    ];
+  const stepLine = (step: TraceStep): Line =>
+    paragraph(`${formatStepTime(step, originMs).padStart(14)}  `, step.text);
+  const kept = keptIndexesOf(steps, fault);
+  const lines = kept.flatMap((index, position) => {
+    const from = (kept[position - 1] ?? -1) + 1;
+    if (index - from <= 1) return steps.slice(from, index + 1).map(stepLine);
+    const gap = { text: `${"".padEnd(16)}(${index - from} more steps)` };
+    return [gap, ...steps.slice(index, index + 1).map(stepLine)];
   });
+  return [
+    paragraph("  ", `Trace of ${trace.record}:`),
+    ...lines,
+    paragraph("    In the end  ", trace.outcome),
+  ];
 }
 
 /**
  * Chooses the steps of a short trace: both ends, the decisive steps, the finding's fault, and the record's own steps on either side of
  * that. The fault has hit one of those two, because a call is recorded at its end, and a request at its arrival.
  */
-function keptIndexesOf(
-  steps: readonly TraceStep[],
-  fault: Finding["fault"],
-  endCount: number,
-): number[] {
+function keptIndexesOf(steps: readonly TraceStep[], fault: Finding["fault"]): number[] {
   const at = steps.findIndex(({ kind, timeMs }) => kind === "fault" && timeMs === fault?.startMs);
   const isOwn = ({ kind }: TraceStep): boolean => !["fault", "election"].includes(kind);
   const decisive = [
@@ -293,6 +277,7 @@ function keptIndexesOf(
     steps.findIndex((step, index) => index > at && isOwn(step)),
   ];
   return [...steps.keys()].filter(
-    (index) => Math.min(index, steps.length - 1 - index) < endCount || decisive.includes(index),
+    (index) =>
+      Math.min(index, steps.length - 1 - index) < TRACE_END_STEPS || decisive.includes(index),
   );
 }

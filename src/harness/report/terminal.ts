@@ -54,7 +54,7 @@ export interface TerminalOptions {
   readonly isVerbose?: boolean;
 }
 
-/** Prints the steps of a run or the progress of an exploration, and the summary on one screen. */
+/** Prints the steps of a run or the progress of an exploration, and the summary. */
 export function terminalReporter(
   terminal: Terminal,
   { htmlPath, isVerbose = false }: TerminalOptions,
@@ -89,6 +89,7 @@ export function terminalReporter(
         summaryOf(report),
         pointersOf(report, htmlPath),
         terminal.hasColor,
+        terminal.liveColumns() ?? undefined,
       );
       terminal.printResult({ json: report, text: `\n${screen}` });
     },

@@ -47,8 +47,7 @@ test.for([
     const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
     const report = await auditCluster(source, request);
     expect(groupFindings(errorsIn(report)).map(({ fix }) => fix.changes)).toEqual([[change]]);
-    const forms = summaryOf(report).reasons[0]!.map((lines) => formatLines(lines));
-    expect(forms.findLast((form) => form.includes("Trace of"))).toContain(step);
+    expect(formatLines(summaryOf(report).reasons[0]!)).toContain(step);
   },
 );
 

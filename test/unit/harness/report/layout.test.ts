@@ -66,11 +66,10 @@ test.for<[string, Summary, Finding]>([
     WORDY,
   ],
 ])(
-  "%s fits on a screen that has the whole cause and fix, and the verdict last",
+  "%s has the whole cause and fix on the screen, one trace, and the verdict last",
   ([, summary, main]) => {
     const screen = formatScreen(summary, POINTERS);
     const lines = screen.split("\n");
-    expect(lines.length).toBeLessThan(40);
     expect(lines.filter(({ length }) => length > 120)).toEqual([]);
     expect(unwrapped(screen)).toContain(`Cause: ${main.cause} Trace of`);
     expect(unwrapped(screen)).toContain(`Fix: ${main.fix.text}`);
@@ -80,7 +79,7 @@ test.for<[string, Summary, Finding]>([
   },
 );
 
-test("every cause is named once, and the warnings that do not fit are counted", () => {
+test("every cause is named once, and the warnings beyond ten are counted", () => {
   const screen = screenOf(
     [WORDY, ...OTHER_CAUSES, ...OTHER_CAUSES],
     many(100, () => "Careful."),
@@ -88,6 +87,15 @@ test("every cause is named once, and the warnings that do not fit are counted", 
   expect(screen.match(/Because of \S+/g)).toEqual(OTHER_CAUSES.map(({ cause }) => cause));
   const [, omitted] = /has (\d+) more warnings/.exec(screen)!;
   expect(Number(omitted) + screen.split("Careful.").length - 1).toBe(100);
+});
+
+test.for([80, 120])("each error has its whole cause and fix in %d columns", (columns) => {
+  const findings = [WORDY, ...OTHER_CAUSES];
+  const screen = formatScreen(summaryOf(auditReport({ findings })), POINTERS, false, columns);
+  expect(screen.split("\n").filter(({ length }) => length > columns)).toEqual([]);
+  for (const { cause } of findings) expect(unwrapped(screen)).toContain(`Cause: ${cause}`);
+  expect(unwrapped(screen).split(`Fix: ${WORDY.fix.text}`)).toHaveLength(findings.length + 1);
+  expect(screen.match(/Fault: /g)).toHaveLength(findings.length);
 });
 
 test("a cause that the requests prove precedes a more frequent one that they only suggest", () => {
