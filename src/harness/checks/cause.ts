@@ -110,7 +110,6 @@ export type ClientChange =
   | "idempotence"
   | "retries"
   | "delivery-timeout"
-  | "one-in-flight"
   | "check-results"
   | "flush-on-exit"
   | "transactions"
@@ -121,76 +120,37 @@ export type ClientChange =
   | "retry-or-stop"
   | "retry-schema-lookup"
   | "set-aside-invalid"
-  | "exit-at-coordinator-error"
-  | "exit-at-authorization-error"
-  | "refresh-metadata"
-  | "downgrade-aiokafka"
-  | "limit-batch-size"
-  | "await-faust-send"
-  | "no-rebootstrap"
-  | "upgrade"
   | "one-partition-per-send";
 
 /** A change to a topic's configs. */
-export type TopicChange = "three-replicas" | "min-isr-2" | "fsync" | "no-unclean-election";
+export type TopicChange = "min-isr-2" | "fsync" | "no-unclean-election";
 
-/** A change that is the same with every library: to the application's logic, to a topic, or to the operation of a cluster. */
+/** A change that is the same with every library: to the application's logic, or to a topic. */
 export type GeneralChange =
   | TopicChange
-  | "fsync-transactions"
-  | "separate-power"
-  | "accept-downtime"
-  | "possibly-unrelated"
-  | "wait-for-replica"
-  | "one-disk-at-a-time"
-  | "report-bug"
-  | "read-broker-logs"
   | "drop-nothing"
-  | "all-outputs"
   | "copy-records"
-  | "replace-producer"
   | "wait-for-ack"
-  | "keep-rejected"
-  | "keep-until-ack"
   | "use-outbox"
   | "repeat-transaction"
   | "position-with-output"
   | "repeatable-work"
-  | "set-aside-rejected"
   | "durable-state"
   | "keep-stored"
   | "allow-late-rows"
   | "allow-offset-gaps"
   | "keep-across-rebalance"
-  | "check-assignment"
-  | "check-seeks"
-  | "fixed-partition"
-  | "library-retries"
-  | "unique-ids"
   | "offsets-in-transaction"
   | "idempotent-sink"
-  | "idempotent-processing"
-  | "remember-ids"
-  | "resolve-commit"
-  | "poll-in-time"
-  | "bound-memory"
   | "keep-order"
   | "state-with-offsets"
-  | "compare-with-check"
   | "handle-tombstones"
-  | "spare-neighbours"
-  | "report-rejected"
   | "resume-or-exit"
-  | "end-diversion"
-  | "write-without-stop"
-  | "end-futile-retries"
-  | "follow-failover"
-  | "replace-client"
-  | "verify-transactions";
+  | "upgrade";
 
 /** The changes that prevent a finding. report/advice-table.ts has the words for each. */
 export interface Fix {
-  /** Empty if none is known. */
+  /** Empty if no tested change applies. The report then states the principle that the finding has broken. */
   readonly changes: readonly (ClientChange | GeneralChange)[];
   /** The library of the client that must change, or null if no change depends on one. */
   readonly library: Library | null;

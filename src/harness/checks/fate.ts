@@ -29,6 +29,8 @@ export const EVENTS = {
   /** A record that had begun later was stored first. */
   overtaken: "after-late-write",
   rebalance: "after-rebalance",
+  /** The sink has a copy of a neighbour in its place. */
+  replaced: "replaced-by-copy",
   "offset-gap": "after-offset-gap",
   "irregular-input": "beside-irregular-input",
 } as const;
@@ -56,10 +58,12 @@ export interface Fate {
   readonly variant?: IrregularVariant | undefined;
   /** Set if the application had given up its means to get the record again before the failure or the exit. */
   readonly releasedBy?: "commit" | "acceptance" | "own-position" | undefined;
+  /** The call that has changed or deleted the stored record before its output was acknowledged, as a relay marks a row as sent. */
+  readonly markedBy?: CallName | undefined;
   /** Whether the id came in several records, and the exit or the rebalance fell between their commits. */
   readonly isJoin?: boolean | undefined;
-  /** The output that the sink has instead: only some of the outputs, or the next record's more than once. */
-  readonly instead?: "fewer-outputs" | "next-record" | undefined;
+  /** Whether the sink has some of its outputs, but not all. */
+  readonly hasFewerOutputs?: boolean | undefined;
   readonly stalls?: readonly Stall[] | undefined;
 }
 

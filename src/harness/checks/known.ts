@@ -192,7 +192,8 @@ function lossBehind(finding: TalliedFinding, all: readonly TalliedFinding[]) {
 /** If records vanish without a fault, they do so in every step, so an entry would hide any other loss. */
 function canBeKnown(finding: TalliedFinding): boolean {
   const { kind, cause } = finding;
-  const isUnprovokedLoss = kind === "missing" && "ending" in cause && cause.event === "no-fault";
+  const isUnprovokedLoss =
+    kind === "missing" && "ending" in cause && ["no-fault", "replaced"].includes(cause.event);
   return (
     KNOWN_PRINCIPLES.some((each) => each === principleOf(finding, cause.code)) && !isUnprovokedLoss
   );

@@ -23,6 +23,7 @@ export const CODES = {
   exit: "repeated-after-interruption",
   rebalance: "repeated-after-interruption",
   redelivery: "repeated-after-interruption",
+  "offset-gap": "repeated-after-offset-gap",
   "repeated-input": "repeated-in-input",
 } as const;
 

@@ -1,6 +1,8 @@
 import type { Library, ClientChange, Framework, GeneralChange } from "../checks/cause.ts";
+import type { FindingKind } from "../checks/types.ts";
 
-// How each client library spells each change. A name appears here only if that library's source has it.
+// The words for each change. A change is listed only if it has repaired a faulty application of the corpus, which
+// test/unit/harness/report/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
 // docs/reference/clients.md shows which faults these settings have survived.
 
 /** How one library makes a change. */
@@ -181,19 +183,6 @@ export const CLIENT_CHANGES = {
     aiokafka: set("request_timeout_ms", FIVE_MINUTES_MS, "It limits the time for retries."),
   } satisfies ConfigRow,
 
-  "one-in-flight": {
-    ...java("producer", { "max.in.flight.requests.per.connection": "1" }),
-    librdkafka: set("max.in.flight.requests.per.connection", "1"),
-    kafkajs: { text: WAIT_FOR_EACH },
-    platformatic: { text: WAIT_FOR_EACH },
-    // With idempotence, these have one batch in flight for a partition, or keep the order themselves.
-    sarama: { text: WAIT_FOR_EACH },
-    "kafka-go": { text: WAIT_FOR_EACH },
-    "franz-go": { text: WAIT_FOR_EACH },
-    "kafka-python": { text: WAIT_FOR_EACH },
-    aiokafka: { text: WAIT_FOR_EACH },
-  } satisfies ConfigRow,
-
   "check-results": {
     scope: "producer",
     unknown: {
@@ -220,9 +209,6 @@ export const CLIENT_CHANGES = {
       text: "Write the output and commit the input's offsets in one transaction, or let consumers skip duplicates by a unique id.",
     },
     streams: set("processing.guarantee", "exactly_once_v2"),
-    connect: {
-      text: "Enable exactly.once.source.support on the workers, if the connector supports it.",
-    },
     "kafka-go": { text: "Give each record a unique id by which consumers can skip duplicates." },
   },
 
@@ -307,14 +293,6 @@ export const CLIENT_CHANGES = {
     unknown: {
       text: "Skip a record only if its bytes are invalid. If the serializer or deserializer cannot reach the schema registry, or gets a 5xx status, retry the record until it succeeds, or stop the process without committing it.",
     },
-    spring: {
-      text:
-        "DefaultErrorHandler skips each DeserializationException without a retry, also one that the schema registry has caused. " +
-        "Give it an unlimited back-off, call removeClassification(DeserializationException.class), and skip a record only if the cause is not an error of the registry or the network.",
-    },
-    streams: {
-      text: "Let the deserialization.exception.handler return FAIL if the cause is an error of the schema registry or the network. LogAndContinueExceptionHandler skips those records too.",
-    },
   },
 
   /** For a consumer that stops at a record that it cannot parse. */
@@ -338,39 +316,6 @@ export const CLIENT_CHANGES = {
     ),
   },
 
-  // The workarounds of client-bug-table.ts, each for one library.
-  "exit-at-coordinator-error": {
-    scope: "consumer",
-    unknown: {
-      text: "Exit or replace the consumer when polling reports NOT_COORDINATOR or COORDINATOR_NOT_AVAILABLE, although the error is not marked as fatal.",
-    },
-  },
-  "exit-at-authorization-error": {
-    scope: "consumer",
-    unknown: {
-      text: "Exit or replace the consumer when polling raises GroupAuthorizationFailedError.",
-    },
-  },
-  "refresh-metadata": { scope: "consumer", unknown: set("metadata_max_age_ms", "5000") },
-  "downgrade-aiokafka": {
-    scope: "consumer",
-    unknown: { text: "Downgrade the client library to 0.12." },
-  },
-  "limit-batch-size": {
-    scope: "producer",
-    unknown: { text: "Keep the exporter's max_message_bytes below the topic's max.message.bytes." },
-  },
-  "await-faust-send": {
-    scope: "producer",
-    unknown: {
-      text: "Await the future that await topic.send() returns too, and exit the worker if it fails.",
-    },
-  },
-  "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
-  upgrade: {
-    scope: "consumer",
-    unknown: { text: "Upgrade the client library to a version with the fix." },
-  },
   "one-partition-per-send": {
     scope: "producer",
     unknown: { text: "Give each send() the records of one partition only." },
@@ -378,43 +323,18 @@ export const CLIENT_CHANGES = {
 } satisfies Record<ClientChange, Row>;
 
 /** The changes that are the same with every library: the configs of a topic, or sentences. */
-const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | string>> = {
-  "three-replicas": { "replication.factor": "3" },
-  "min-isr-2": { "min.insync.replicas": "2" },
-  fsync: { "flush.messages": "1" },
-  "no-unclean-election": { "unclean.leader.election.enable": "false" },
-  "fsync-transactions":
-    "Set it on __transaction_state too, or set log.flush.interval.messages=1 on the brokers.",
-  "separate-power": "Or place the replicas where they cannot lose power together.",
-  "accept-downtime": "The partition then stays offline until a replica with all records returns.",
-  "possibly-unrelated":
-    "The topic's current configs allow such a loss, whether or not they caused this one.",
-  "wait-for-replica":
-    "Wait for an in-sync replica to return instead of forcing an unclean election.",
-  "one-disk-at-a-time": "Replace one disk at a time, and wait until its node is back in the ISR.",
-  "report-bug":
-    "Check whether the test corrupted or removed the data of several replicas. If it did not, " +
-    "this is a bug in Holdfast: please report it with this report attached.",
-  "read-broker-logs":
-    "Search the brokers' logs for the truncation of this partition, and for an unclean leader election.",
+export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> = {
+  "min-isr-2": set("min.insync.replicas", "2", "That needs a replication factor of 3."),
+  fsync: set("flush.messages", "1"),
+  "no-unclean-election": set("unclean.leader.election.enable", "false"),
   "drop-nothing":
     "Find the path on which the application discards a record, such as a filter, a full queue or a swallowed error, and wait or retry there. " +
     "If it does so on purpose, supply input that it keeps (--value), or name the place where such records go (--or-expect).",
-  "all-outputs":
-    "Write all outputs of an input before you commit it. If an input may have fewer, say so with --outputs-per-input.",
   "copy-records":
     "Give each record its own buffer, array or object. One that is reused while it waits in a queue or a batch is overwritten by the next record.",
-  "replace-producer":
-    "Wait for each send before you start the next, and let the producer retry until it succeeds. " +
-    "After a send has failed, replace the producer with a new one. A later version of the library may fix it.",
   "wait-for-ack":
     "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
     "result of every send, and retry a failed one or report it to the caller.",
-  "keep-rejected":
-    "If no record may be dropped, check the result of every send. When one fails, stop before the input is " +
-    "committed, or keep the record in a dead letter topic (--or-expect).",
-  "keep-until-ack":
-    "To survive a crash too, accept an input only after the broker has acknowledged its record, or keep it on disk until then.",
   "use-outbox":
     "Write each input to one place, and derive the other outputs from there: store the event in the same database transaction as the row, and let a relay publish it (a transactional outbox).",
   "repeat-transaction":
@@ -425,70 +345,61 @@ const GENERAL_CHANGES: Readonly<Record<GeneralChange, Record<string, string> | s
   "repeatable-work":
     "Make the processing of a record repeatable. If its first step is already done (a duplicate key, or a mark that it was seen), still do " +
     "the remaining steps, for example after ON CONFLICT DO NOTHING. Mark a record as done only with its last output or after it.",
-  "set-aside-rejected":
-    "The database rejects the data itself, so a retry may never succeed. Keep the record that is to blame in a dead letter topic (--or-expect), and write the others of its batch again.",
   "durable-state":
     "Store a record that waits for another one durably, for example in a table, before you commit it, and keep it until the output is acknowledged.",
   "keep-stored":
-    "Keep a stored record pending until its last output is acknowledged, and resume the pending records after a restart.",
+    "Mark a stored record as sent, or delete it, only after its last output is acknowledged: wait for the result of each send. Resume the pending records after a restart.",
   "allow-late-rows":
     "Rows do not become visible in the order of their ids or timestamps, so a reader that resumes behind the highest one misses a late row. Mark or delete each row once it is published, and select all others.",
   "allow-offset-gaps":
     "Do not expect consecutive offsets: transaction markers, aborted records and compaction leave gaps. Accept any offset at or above the " +
-    "expected one, and compare the log's end with the consumer's position, not with its last record.",
+    "expected one, and go on from the offset of that record. Compare the log's end with the consumer's position, not with its last record.",
   "keep-across-rebalance":
     "Discard no record in a rebalance. Hold those that arrive before a partition is ready, and finish those of a revoked one, or else seek back to the first unprocessed offset.",
-  "check-assignment":
-    "Check that a consumer is assigned this partition after every rebalance, and that it starts at the committed offset, or else at the earliest.",
-  "check-seeks":
-    "Check the application's calls of seek and commit. Commit the offset of the last processed record plus one.",
-  "fixed-partition": "Give each record a key or an explicit partition.",
-  "library-retries": "Leave retries to the client library.",
-  "unique-ids": "Give each record a unique id by which consumers can skip duplicates.",
   "offsets-in-transaction":
     "Commit the offset of each input in the same transaction as its output, and abort that transaction when its partitions are lost.",
   "idempotent-sink":
     "Make the write idempotent, for example with the input's id as a unique key or as the Idempotency-Key of every attempt.",
-  "idempotent-processing":
-    "Make sure that processing a record twice has the same effect as processing it once.",
-  "resolve-commit":
-    "A commit that times out may have taken effect. Retry it until it succeeds or is rejected, or exit, and resume at the group's committed offsets.",
-  "remember-ids":
-    "Store each id together with its effect, for example as a unique key or as the call's Idempotency-Key, and skip an " +
-    "id that is already stored. A Kafka transaction does not recognize an input that was sent twice.",
-  "poll-in-time":
-    "Finish the records of one poll within the poll interval: take fewer at a time (max.poll.records), or allow more " +
-    "time (max.poll.interval.ms). If the client has no thread for heartbeats, send them during long work.",
-  "bound-memory": "If the process ran out of memory, limit the input that it holds at once.",
   "keep-order":
     "Finish each record, including its retries, before you start the next one of its partition or source.",
   "state-with-offsets":
     "Make the state and the input's position durable together, in one transaction or snapshot, and restore both at each " +
     "start and rebalance. Then each input counts exactly once, also if it is delivered again.",
-  "compare-with-check":
-    "Compare the output with the inputs to see whether the application or the command of --check is wrong.",
   "handle-tombstones":
     "Check for a null value before you parse a record, and treat it as the deletion of its key.",
-  "spare-neighbours":
-    "Handle an error for each record, not for its whole batch. Commit a batch only after its other records have been processed.",
-  "report-rejected":
-    "Process such a record or, if the application does not support it, keep it in a dead letter topic (--or-expect).",
   "resume-or-exit":
     "When a consumer, a producer or its thread ends at an error or stays paused, replace it, or exit so that the process is restarted. " +
     "Otherwise it must be restarted from outside: if a liveness probe does that, mark this finding as known. " +
     "If the process is only slow, raise --recovery-timeout.",
-  "end-diversion":
-    "Try the usual path again when a failure is over, for example by letting a circuit breaker close. If that takes longer, raise --recovery-timeout.",
-  "write-without-stop":
-    "Repeat failed writes and flush buffers on a timer, and not only at a shutdown. If the process is only slow, raise --recovery-timeout.",
-  "end-futile-retries":
-    "Repeating the same attempt does not help here. Reconnect or replace the client after an error that persists, and set aside a record that can never succeed (--or-expect).",
-  "follow-failover":
-    "After a lost connection, refresh the metadata and look up the coordinator again, from any broker. If the client " +
-    "library fails to, upgrade it. If the process is only slow, raise --recovery-timeout.",
-  "replace-client":
-    "Use a client library that drops aborted records, with the isolation level read_committed. If no transaction writes your input, pass --skip aborted-input.",
-  "verify-transactions": "Keep transaction.partition.verification.enable=true on the brokers.",
+  upgrade: "Upgrade the client library to a version with the fix.",
+};
+
+const DURABLE_BEFORE_COMMIT =
+  "Commit or accept an input only after each of its outputs is durable, or after it is in a dead letter topic (--or-expect).";
+const KEEP_A_REPLICA =
+  "A record survives only on a replica that has fsynced it. Keep one such replica through every failure, and elect no other.";
+
+/** The principle that each kind of finding has broken. It is the advice for a cause to which no tested change applies. */
+export const GENERAL_RULES: Readonly<Record<FindingKind, string>> = {
+  missing: DURABLE_BEFORE_COMMIT,
+  abandoned: DURABLE_BEFORE_COMMIT,
+  skipped: "Commit and seek no further than the offset of the last processed record plus one.",
+  "wrong-output": "Each input must count exactly once in the output that --check reads.",
+  stalled:
+    "When a fault is over, the application must return to its usual work by itself, or exit so that it is restarted. " +
+    "If it is only slow, raise --recovery-timeout.",
+  blocked:
+    "One record must not stop its partition. Process it, or keep it in a dead letter topic (--or-expect).",
+  lost: KEEP_A_REPLICA,
+  "read-then-lost": KEEP_A_REPLICA,
+  duplicated:
+    "An output that is written again must have no second effect, for example because its readers skip an id that they have seen.",
+  reordered: "A record must be stored before the next one of its partition is sent.",
+  "aborted-read":
+    "The client library must drop aborted records. If no transaction writes your input, pass --skip aborted-input.",
+  "hanging-transaction": "Each transaction must end with a marker in each of its partitions.",
+  overloaded:
+    "The records of one poll must fit in memory, and be finished within the poll interval.",
 };
 
 /** Returns how a library makes a change, and where its configs belong. */
@@ -499,9 +410,7 @@ export function recipeOf(
 ): Recipe & Pick<Row, "scope"> {
   if (isGeneral(change)) {
     const words = GENERAL_CHANGES[change];
-    return typeof words === "string"
-      ? { scope: "topic", text: words }
-      : { scope: "topic", configs: words };
+    return { scope: "topic", ...(typeof words === "string" ? { text: words } : words) };
   }
   const row: Row = CLIENT_CHANGES[change];
   return { scope: row.scope, ...(row[framework ?? library] ?? row[library] ?? row.unknown) };

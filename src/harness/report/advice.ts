@@ -1,5 +1,6 @@
 import type { Library, Fix, Framework } from "../checks/cause.ts";
-import { recipeOf } from "./advice-table.ts";
+import type { FindingKind } from "../checks/types.ts";
+import { GENERAL_RULES, recipeOf } from "./advice-table.ts";
 import { list } from "./text.ts";
 import type { Advice } from "./types.ts";
 
@@ -13,10 +14,12 @@ const CONFIG_PLACES: Partial<Record<Library | Framework, string>> = {
 };
 
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
-const UNKNOWN_CAUSE = "The cause is not known: the requests show no config that prevents this.";
+const NO_TESTED_CHANGE = "There is no tested fix for this cause, only a general rule.";
 
-/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." */
-export function describeFix(fix: Fix): Advice {
+/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." `kind` is that of its finding. */
+export function describeFix(fix: Fix, kind?: FindingKind): Advice {
+  if (fix.changes.length === 0 && kind !== undefined)
+    return { ...fix, text: `${NO_TESTED_CHANGE} ${GENERAL_RULES[kind]}`, configs: [] };
   const library = fix.library ?? "unknown";
   const recipes = fix.changes.map((change) => recipeOf(change, library, fix.framework));
   const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
@@ -32,7 +35,7 @@ export function describeFix(fix: Fix): Advice {
   const texts = recipes.map(({ text = "" }) => text);
   const sentences = condition === undefined ? [...settings, ...texts] : [...texts, ...settings];
   const text = sentences.filter((sentence) => sentence !== "").join(" ");
-  return { ...fix, text: text || UNKNOWN_CAUSE, configs };
+  return { ...fix, text, configs };
 }
 
 /** `clientPlace` replaces "on the producer" and "on the consumer". */

@@ -57,7 +57,8 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
   "only-copy-failed": ({ nodeId }) =>
     `Node ${nodeId} had the only copy of these records, and failed before they were safe on its disk.`,
   "unexplained-loss": () =>
-    "The audit found no combination of a fault and a config that explains this loss.",
+    "The cause is not known: no combination of a fault and a config explains this loss. Unless the test has corrupted " +
+    "or removed the data of several replicas, this is a bug in Holdfast: please report it with this report attached.",
   "sampled-loss": () => NOT_SAMPLED,
   "sampled-unreplicated-tail": ({ acks, nodeId, successor }) =>
     (acks === 0
@@ -68,7 +69,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
       : `The leadership then moved, and node ${successor} was seen as the leader. The final log does not have them.`),
   "commit-decision-lost": () =>
     "The coordinator acknowledged the commit of the transaction, but lost its decision before " +
-    "it was fsynced. The transaction was then aborted, so read_committed consumers skip its records.",
+    "it was fsynced to __transaction_state. The transaction was then aborted, so read_committed consumers skip its records.",
   "reused-sequence": () =>
     "The idempotent producer gave these records the sequence numbers of an earlier batch, so the " +
     "broker took them for a retry and acknowledged them without storing them. That is a defect " +

@@ -23,7 +23,7 @@ export interface ClientBug {
   readonly url: string;
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;
-  /** Replaces the fix of the finding. Absent if that fix works despite the bug. */
+  /** Replaces the fix of the finding. Empty if no workaround has been tested, and absent if that fix works despite the bug. */
   readonly workaround?: Fix["changes"];
   /** Set if a step stalls every client with this role, so that only `explore` plays it. A pass of `run` mentions that. */
   readonly exposedBy?: { readonly step: string; readonly role: ClientUse["role"] };
@@ -49,7 +49,6 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: "https://github.com/confluentinc/librdkafka/issues/5586",
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer does not retry it, and never fetches those partitions.",
-    workaround: ["exit-at-coordinator-error"],
     exposedBy: { step: "starting/coordinator-move", role: "group-member" },
     matches(finding, requests) {
       const last = requests.find(({ api }) => api === "OffsetFetch");
@@ -66,7 +65,6 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: "https://github.com/confluentinc/librdkafka/issues/5511",
     symptom:
       "After brokers were down, send_offsets_to_transaction() can wait forever for a group coordinator that the client has discarded.",
-    workaround: ["no-rebootstrap"],
     matches(finding, requests) {
       const last = requests.find(({ api }) => TRANSACTION_APIS.has(api));
       const hangs = last?.api === "AddOffsetsToTxn" && last.errors?.length === 0;
@@ -95,7 +93,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#faststream-list-offsets-at-old-leader`,
     symptom:
       "If a leader moves before the consumer has looked up its first offset, it asks the former leader until its next periodic refresh of the metadata.",
-    workaround: ["refresh-metadata"],
+    workaround: [],
     matches(finding, requests) {
       const [lookup, metadata] = ["ListOffsets", "Metadata"].map((name) =>
         requests.find(({ api }) => api === name),
@@ -111,7 +109,6 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#faststream-heartbeat-error-repeats`,
     symptom:
       "After one Heartbeat has failed with GROUP_AUTHORIZATION_FAILED, the consumer sends no other, and raises that error at every poll.",
-    workaround: ["exit-at-authorization-error"],
     matches(finding, requests) {
       const last = requests.find(({ api }) => api === "Heartbeat");
       return (
@@ -126,7 +123,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#faust-offset-fetch-error`,
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer takes that to mean that the group has no committed offsets.",
-    workaround: ["downgrade-aiokafka"],
+    workaround: [],
     matches: ({ cause }, _, evidence) =>
       (cause.code === "reset-to-end"
         ? cause.hadCommitted
@@ -138,7 +135,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     versions: "seen in 0.4.51",
     url: "https://github.com/segmentio/kafka-go/issues/1332",
     symptom: "The Reader delivers aborted records at any IsolationLevel.",
-    workaround: ["replace-client"],
+    workaround: [],
     matches: ({ kind }) => kind === "aborted-read",
   },
   {
@@ -147,7 +144,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#nestjs-overlapping-aborted-transactions`,
     symptom:
       "If two transactions overlap in a partition, and the later one is aborted first, the consumer delivers the records of the earlier one.",
-    workaround: ["replace-client"],
+    workaround: [],
     matches: (finding, _, evidence) =>
       finding.cause.code === "aborted-not-dropped" && hasOverlappingTransaction(evidence, finding),
   },
@@ -168,7 +165,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: "https://github.com/faust-streaming/faust/issues/177",
     symptom:
       "With exactly_once, only the offsets are in the transaction, so a crash loses or duplicates output.",
-    workaround: ["await-faust-send", "unique-ids"],
+    workaround: [],
     matches: ({ cause, clientId }, _, evidence) =>
       (cause.code === "exited-after-commit" ||
         ("between" in cause && cause.between === "exit" && cause.api === "Produce")) &&
@@ -181,7 +178,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     versions: "seen in 0.15.3",
     url: "https://github.com/faust-streaming/faust/issues/502",
     symptom: "A rebalance discards the acknowledgements since the last commit.",
-    workaround: ["idempotent-processing"],
+    workaround: [],
     matches: ({ cause }) =>
       "between" in cause && cause.between === "rebalance" && cause.isCommitted === false,
   },
@@ -192,7 +189,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#faust-commit-past-failed-send`,
     symptom:
       "After the broker has rejected one batch, each later one for that partition is out of sequence. The worker only logs that, and commits the input.",
-    workaround: ["await-faust-send"],
+    workaround: [],
     matches: ({ cause, clientId }, _, evidence) =>
       "ending" in cause &&
       (cause.retries === "not-retriable" || cause.error === "OUT_OF_ORDER_SEQUENCE_NUMBER") &&
@@ -219,7 +216,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#quix-lost-partitions-committed`,
     symptom:
       "An instance that has lost its partitions still commits their output after it has rejoined.",
-    workaround: ["unique-ids"],
+    workaround: [],
     matches: ({ kind, fault, clientId }, _, { producers }) =>
       kind === "duplicated" &&
       fault?.kind === "expire-member" &&
@@ -255,7 +252,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: `${STUDY}#otel-collector-next-batch-dropped`,
     symptom:
       "When the broker rejects a batch as too large, the exporter also drops the valid batches behind it.",
-    workaround: ["limit-batch-size"],
+    workaround: [],
     matches: ({ cause }) =>
       cause.code === "dropped-after-error" && cause.error === "MESSAGE_TOO_LARGE",
   },

@@ -1,4 +1,5 @@
 // Composes the cause for a record that did not arrive: a sentence for what happened where, and one for what made it final.
+import type { CallName } from "../checks/calls.ts";
 import type { Fate } from "../checks/fate.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
@@ -20,7 +21,10 @@ const PLACES: Words<"lastSeen"> = {
 };
 
 const EVENTS: Words<"event"> = {
-  nothing: () => "",
+  nothing: ({ ending, markedBy }) =>
+    ending === "exited" || markedBy
+      ? ""
+      : "The reason is not known: no failure of theirs was seen.",
   "no-fault": () => "This happens even when no fault is near.",
   error: describeFailure,
   "no-response": describeFailure,
@@ -33,6 +37,8 @@ const EVENTS: Words<"event"> = {
   overtaken: () =>
     "Their transaction committed late: one that wrote its rows after them committed first.",
   rebalance: () => "Their partition was revoked or assigned in a rebalance at that time.",
+  replaced: () =>
+    "In their place, the sink has a neighbouring record more than once, although nothing has made the application repeat it.",
   "offset-gap": () =>
     "The first of them follows a gap in the offsets, such as a transaction marker or an aborted record leaves.",
   "irregular-input": ({ variant }) =>
@@ -54,9 +60,9 @@ const RELEASES: Readonly<Record<NonNullable<Fate["releasedBy"]>, string>> = {
 };
 
 const ENDINGS: Words<"ending"> = {
-  committed: ({ releasedBy, instead }) =>
+  committed: ({ releasedBy, hasFewerOutputs }) =>
     releasedBy === undefined
-      ? `The group then committed past them${instead === "fewer-outputs" ? "" : " without their output"}.`
+      ? `The group then committed past them${hasFewerOutputs === true ? "" : " without their output"}.`
       : `${RELEASES[releasedBy]}.`,
   dropped: ({ releasedBy, lastSeen }) =>
     releasedBy === "own-position" && lastSeen !== "topic"
@@ -69,28 +75,36 @@ const ENDINGS: Words<"ending"> = {
   silent: () => "The process stays alive, and does nothing more with them.",
 };
 
-const INSTEAD: Readonly<Record<NonNullable<Fate["instead"]>, string>> = {
-  "fewer-outputs": "Some of their outputs arrived, but fewer than each input must have.",
-  "next-record": "In their place, the sink has a later record more than once.",
-};
+const FEWER_OUTPUTS =
+  "Some of their outputs arrived, but fewer than each input must have (see --outputs-per-input).";
 
 export function describeFate(fate: Fate): string {
-  const { lastSeen, event, ending, instead, stalls = [] } = fate;
+  const { lastSeen, event, ending, hasFewerOutputs, markedBy, stalls = [] } = fate;
   if (fate.isJoin === true) {
     return (
       "Each of these ids comes in two records. The group had committed past the first, which was only in memory when " +
       `${ending === "exited" ? "the process ended" : "the group rebalanced"}. The second then found nothing to join.`
     );
   }
-  const [happening, end] = [EVENTS[event](fate), ENDINGS[ending](fate)];
+  const happening = EVENTS[event](fate);
+  const end = markedBy === undefined ? ENDINGS[ending](fate) : describeMark(markedBy, ending);
   return [
     PLACES[lastSeen](fate),
     ...(event === "no-fault" ? [end, happening] : [happening, end]),
-    instead === undefined ? "" : INSTEAD[instead],
+    hasFewerOutputs === true ? FEWER_OUTPUTS : "",
     ...stalls.map(describeLastRequest),
   ]
     .filter((sentence) => sentence !== "")
     .join(" ");
+}
+
+function describeMark(call: CallName, ending: Fate["ending"]): string {
+  return (
+    `The application's ${nameOf({ call })} had changed them before their output was acknowledged, as when a row is marked as sent. ` +
+    (ending === "exited"
+      ? "The process then ended, and its successor did not send them again."
+      : "It did not send them again.")
+  );
 }
 
 export function describeLastRequest({ process, lastRequest, failureCount }: Stall): string {

@@ -156,6 +156,7 @@ export function describeFinding(
     cause: [describeCause(finding.cause), ...(bug ? [describeClientBug(bug)] : [])].join(" "),
     fix: describeFix(
       bug?.workaround ? { changes: bug.workaround, library: bug.library } : finding.fix,
+      finding.kind,
     ),
     trace,
   };

@@ -12,14 +12,17 @@ const EVENTS: Readonly<Record<Repetition["event"], (facts: Repetition) => string
 };
 
 const BETWEEN: Readonly<Record<Repetition["between"], string>> = {
-  nothing: "No failure, restart or redelivery was seen between the two outputs.",
+  nothing:
+    "The cause is not known: no failure, restart or redelivery was seen between the two outputs.",
   "producer-retry": "The producer sent them again.",
   retry: "The application wrote them again.",
   exit: "The process ended, and its successor processed the same input again.",
   rebalance: "After a rebalance, the group fetched the same input again.",
   redelivery: "The consumer went back, and fetched the same input again.",
+  "offset-gap":
+    "Each of these inputs follows a gap in the offsets, such as a transaction marker or an aborted record leaves. No failure, restart or redelivery was seen between its outputs.",
   "repeated-input":
-    "The feed sent these inputs twice, as a client does that retries, and the application processed both copies.",
+    "The feed sent these inputs twice, as a client does that retries, and the application processed both copies. A Kafka transaction does not recognize such an input.",
 };
 
 const RETRIES: Readonly<Record<NonNullable<Repetition["retry"]>, string>> = {

@@ -44,10 +44,11 @@ export interface ShownGroup extends FindingGroup {
 }
 
 /**
- * A loss without a fault comes first, because it also happens in production every day. One that nothing explains comes
+ * A loss that needs no fault comes first, because it also happens in production every day. One that nothing explains comes
  * last, with that of an oversized record, whose fix prevents no other loss.
  */
 function rankOfCause({ causeCode }: Finding): number {
+  if (causeCode.endsWith("-replaced-by-copy")) return -2;
   if (causeCode.endsWith("-without-fault")) return -1;
   return Number(causeCode.endsWith("-without-output") || causeCode === "dropped-too-large");
 }

@@ -1,4 +1,5 @@
 // Grades one run of a variant, and compares two grades. README.md defines the outcomes.
+import { groupFindings } from "../../../src/harness/report/verdict.ts";
 import type { RunOptions, Verdict } from "../../../src/index.ts";
 import type { Variant } from "./cases.ts";
 import type { CheckedRun } from "./truth-reporter.ts";
@@ -71,7 +72,9 @@ export function gradeOf(
     errors: [...new Set(errors.map(({ kind, causeCode }) => `${kind} ${causeCode}`))].toSorted(),
     hasRightCause:
       variant.verdict === "failed" && outcome === "found"
-        ? errors.every(({ causeCode }) => variant.causeCodes.includes(causeCode))
+        ? groupFindings(errors).every(({ findings: [shown] }) =>
+            variant.causeCodes.includes(shown.causeCode),
+          )
         : null,
     hasTrueCounts: isComparable ? hasTrueCounts(run, truth, variant.truth.outputs) : null,
     truth,

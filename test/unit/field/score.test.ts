@@ -46,7 +46,7 @@ function runOf(
 ) {
   const findings = errors.map((each) => {
     const [kind, causeCode, topic = null] = each.split(" ");
-    return { severity: "error", kind, causeCode, topic, count: 1 };
+    return { severity: "error", kind, causeCode, topic, count: 1, fix: { changes: [] } };
   });
   const report = { verdict, findings, totals: TOTALS, run: { isInterrupted } };
   return checkReport(report as unknown as RunReport, { ...CLEAN, ...truth });
@@ -160,9 +160,9 @@ describe("a grade", () => {
     expect(gradeOf(CORRECT, run, { guarantee: ["exactly-once"] }).outcome).toBe("false pass");
   });
 
-  test("has the right cause only if every error has it, and true counts only if they are exact", () => {
+  test("has the right cause only if each mistake shows it, and true counts only if they are exact", () => {
     expect(FOUND).toMatchObject({ hasRightCause: true, hasTrueCounts: true });
-    const run = runOf("failed", [LOSS, "missing sought-past"], { missing: 1 });
+    const run = runOf("failed", [LOSS, "missing dual-write"], { missing: 1 });
     expect(gradeOf(FAULTY, run, {})).toMatchObject({ hasRightCause: false, hasTrueCounts: false });
   });
 

@@ -133,6 +133,13 @@ export class LogIndex {
     return SLOTS[this.#slots[offset - this.startOffset] ?? 0] ?? "absent";
   }
 
+  /** Whether the log has a record at an offset, and a consumer skips the offset before it. */
+  hasGapBefore(offset: number): boolean {
+    return (
+      offset > 0 && this.slotAt(offset) === "committed" && this.slotAt(offset - 1) !== "committed"
+    );
+  }
+
   identityAt(offset: number): number {
     return this.identities[offset - this.startOffset] ?? 0;
   }

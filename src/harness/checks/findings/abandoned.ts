@@ -10,7 +10,7 @@ import {
 import type { SuspectPass } from "./check.ts";
 import type { Explanation, Findings, Incident } from "./findings.ts";
 import type { Send } from "../evidence/sends.ts";
-import { clientFix } from "./fix.ts";
+import { generalFix } from "./fix.ts";
 import { mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
 import { sightingOfSend } from "./writes.ts";
@@ -141,7 +141,7 @@ function explainFirstBatch(evidence: Evidence, last: Send): Explanation {
       error: last.error,
       isSampled: evidence.cluster.isSampled,
     },
-    fix: clientFix(evidence, last.clientId, ["one-in-flight"]),
+    fix: generalFix("keep-order"),
   };
 }
 
@@ -162,7 +162,7 @@ function explain(
       ? { ending: "dropped", retries: retriesOf(evidence, last, sends, maxAttempts) }
       : { ending: "exited" }),
   };
-  const fix = fixOf(evidence, fate, { producer: last.clientId });
+  const fix = fixOf(evidence, fate, { producer: last.clientId, fault: exit });
   return { fault: exit ?? fault, cause: causeOf(fate), fix };
 }
 

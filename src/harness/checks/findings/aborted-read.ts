@@ -74,7 +74,7 @@ export function findAbortedOutputs(
 function unfilteredIn({ consumers }: Evidence, log: LogIndex): Incident {
   const [reader, other] = consumers.readersOf(log);
   const cause = { code: "aborted-not-dropped" } as const;
-  const explanation = { fault: null, cause, fix: generalFix("replace-client") };
+  const explanation = { fault: null, cause, fix: generalFix() };
   return {
     kind: "aborted-read",
     severity: "warning",

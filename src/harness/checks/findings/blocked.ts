@@ -77,7 +77,7 @@ export function findPassedOver(
       explanation: {
         fault: null,
         cause: { code: "unusual-passed-over", variant },
-        fix: generalFix("report-rejected"),
+        fix: generalFix(),
       },
     });
     const [offset = null, timeMs = 0] = [deliveries.offsets[input], deliveries.acceptedMs[input]];

@@ -67,10 +67,6 @@ function explain(evidence: Evidence, original: Send, copy: Send, isResent: boole
   });
   if (copy.producerId < 0)
     return because("no-idempotence", clientFix(evidence, copy.clientId, ["idempotence"]));
-  if (copy.partition !== original.partition && copy.producerId === original.producerId)
-    return because("other-partition", generalFix("fixed-partition"));
-  return because(
-    "new-sequence",
-    clientFix(evidence, copy.clientId, ["one-in-flight"], "library-retries"),
-  );
+  const isMoved = copy.partition !== original.partition && copy.producerId === original.producerId;
+  return because(isMoved ? "other-partition" : "new-sequence", generalFix());
 }

@@ -18,15 +18,13 @@ const RULES = {
     (acks.has(0) || acks.has(1)) && clientFix(evidence, clientId, ["acks-all"]),
   "no-idempotence": ({ lacksIdempotence, clientId }, evidence) =>
     lacksIdempotence && clientFix(evidence, clientId, ["idempotence"]),
-  "single-replica": ({ replicationFactor }) =>
-    replicationFactor === 1 && generalFix("three-replicas", "min-isr-2"),
+  "single-replica": ({ replicationFactor }) => replicationFactor === 1 && generalFix("min-isr-2"),
   "min-isr-1": ({ replicationFactor, configs }) =>
     replicationFactor > 1 &&
     configs.some(({ minInsyncReplicas }) => minInsyncReplicas < 2) &&
     generalFix("min-isr-2"),
   "no-fsync": ({ configs }) =>
-    configs.some(({ flushMessages }) => flushMessages !== 1) &&
-    generalFix("fsync", "separate-power"),
+    configs.some(({ flushMessages }) => flushMessages !== 1) && generalFix("fsync"),
   "unclean-election": ({ configs }) =>
     configs.some((config) => config.isUncleanElectionEnabled) && generalFix("no-unclean-election"),
 } satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
@@ -84,7 +82,7 @@ function findRedelivery({ logs, consumers }: Evidence, areSinksUnique: boolean):
   );
   const count = repeats.reduce((sum, repeat) => sum + repeat.count, 0);
   if (count === 0) return [];
-  const fix = areSinksUnique ? null : generalFix("idempotent-processing");
+  const fix = areSinksUnique ? null : generalFix("idempotent-sink");
   return [{ code: "redelivery", count, fix, ...namesOf(repeats) }];
 }
 

@@ -6,7 +6,7 @@ import { hasRejected, lowLimitsOf } from "../evidence/low-limits.ts";
 import { wasRejected } from "../evidence/rejections.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { Explanation } from "./findings.ts";
-import { generalFix } from "./fix.ts";
+import { clientFix } from "./fix.ts";
 
 /** Returns the fault that made a send fail, or that may have kept its response from the client. */
 export function faultBehindFailure(
@@ -31,11 +31,16 @@ export function faultBehindFailure(
 }
 
 /** Explains the loss of a record whose last send a fault has made too large. Returns null for any other send. */
-export function explainTooLarge({ cluster }: Evidence, send: Send): Explanation | null {
+export function explainTooLarge(evidence: Evidence, send: Send): Explanation | null {
   if (send.error !== "MESSAGE_TOO_LARGE") return null;
-  const { fault } = lowLimitsOf(cluster.faults).find((limit) => hasRejected(limit, send)) ?? {};
+  const { fault } =
+    lowLimitsOf(evidence.cluster.faults).find((limit) => hasRejected(limit, send)) ?? {};
   if (fault === undefined) return null;
-  return { fault, cause: { code: "dropped-too-large" }, fix: generalFix("keep-rejected") };
+  return {
+    fault,
+    cause: { code: "dropped-too-large" },
+    fix: clientFix(evidence, send.clientId, ["check-results"]),
+  };
 }
 
 /** Whether a producer is expected to retry after the way in which a send ended. */

@@ -11,6 +11,7 @@ import { faultBehindExit, faultsTouching, isInterruption } from "./nearby-fault.
 import {
   failedWriteOf,
   lateWriteOf,
+  markingCallOf,
   secondAttemptOf,
   type Sighting,
   sightingOfCall,
@@ -20,8 +21,6 @@ import {
 /** A fate with its evidence. */
 export interface Reading extends Pick<Sighting, "fault" | "clues"> {
   readonly fate: Fate;
-  /** Whether only time ties the event to the record, so that it may be a coincidence. */
-  readonly isCircumstantial: boolean;
 }
 
 /** A record is in flight from the last record of its partition that came through, until the application has gone past it. */
@@ -36,19 +35,21 @@ export function readFate(trails: Trails, trail: Trail): Reading {
   const failure = failedWriteOf(evidence, trail);
   const own = secondAttemptOf(evidence, trail, failure) ?? failure ?? lateWriteOf(evidence, trail);
   const sighting = own ?? circumstanceOf(trails, trail);
-  const clues = [...sighting.clues, ...consumptionClues(trail)];
-  const isCircumstantial = own === undefined;
+  const mark = sighting.facts.event === "second-attempt" ? undefined : markingCallOf(trail);
+  const markedBy = mark && nameOf(mark);
+  const clues = [...sighting.clues, ...(mark ? [{ call: mark }] : []), ...consumptionClues(trail)];
 
   const exit = exitOf(trails, trail);
-  if (exit === undefined || !wasPendingAt(exit, trails, trail, sighting))
-    return { fate: fateOfPassed(trail, sighting), fault: sighting.fault, clues, isCircumstantial };
+  if (exit === undefined || !wasPendingAt(exit, trails, trail, sighting)) {
+    const fate = { ...fateOfPassed(trail, sighting), markedBy };
+    return { fate, fault: sighting.fault, clues };
+  }
   const facts = own?.facts ?? { lastSeen: lastSeenOf(trail), event: "nothing" };
   const isJoin = isBetweenHalves(trail, exit.timeMs);
   return {
-    fate: { ...facts, ending: "exited", releasedBy: releaseOf(trail), isJoin },
+    fate: { ...facts, ending: "exited", releasedBy: releaseOf(trail), isJoin, markedBy },
     fault: faultBehindExit(evidence, exit),
     clues: [...clues.filter((clue) => !("exit" in clue)), { exit }],
-    isCircumstantial,
   };
 }
 

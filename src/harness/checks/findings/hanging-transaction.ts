@@ -58,7 +58,6 @@ function explain(
       firstOffset,
       wasDataLost: loss !== null,
     },
-    fix:
-      loss === null ? generalFix("verify-transactions") : generalFix("fsync", "fsync-transactions"),
+    fix: generalFix(),
   };
 }

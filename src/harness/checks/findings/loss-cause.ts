@@ -109,9 +109,7 @@ function uncleanElection(scene: Scene): Explanation | null {
   return {
     fault,
     cause: { code: "unclean-election", acks, successor: election.leader, isEnabled },
-    fix: isEnabled
-      ? fixFor(scene, ["no-unclean-election", "accept-downtime"])
-      : generalFix("wait-for-replica"),
+    fix: isEnabled ? fixFor(scene, ["no-unclean-election"]) : generalFix(),
   };
 }
 
@@ -130,13 +128,12 @@ function lostOnAllReplicas(scene: Scene): Explanation | null {
   if (state.isr.length === 1) return lostOnOnlyReplica(scene, fault);
   const nodeIds = state.isr.toSorted((a, b) => a - b);
   if (fault.kind === "wipe-disk") {
-    const fix = generalFix("one-disk-at-a-time");
-    return { fault, cause: { code: "all-disks-lost", acks, nodeIds }, fix };
+    return { fault, cause: { code: "all-disks-lost", acks, nodeIds }, fix: generalFix() };
   }
   return {
     fault,
     cause: { code: "all-replicas-lost-power", acks, nodeIds, flush: flushPolicy(scene) },
-    fix: fixFor(scene, ["fsync", "separate-power"]),
+    fix: fixFor(scene, ["fsync"]),
   };
 }
 
@@ -206,7 +203,7 @@ function lostOnLeader(scene: Scene): Explanation | null {
 }
 
 function unexplained(fault: LedgerFault | null): Explanation {
-  return { fault, cause: { code: "unexplained-loss" }, fix: generalFix("report-bug") };
+  return { fault, cause: { code: "unexplained-loss" }, fix: generalFix() };
 }
 
 /** Returns the fault that removed the leader before `election`. */
@@ -231,7 +228,7 @@ function fixFor(scene: Scene, specific: readonly GeneralChange[]): Fix {
   const general = [...specific, ...replicationFixes(scene)];
   if (scene.acks !== -1)
     return clientFix(scene.evidence, scene.clientId ?? null, ["acks-all"], ...general);
-  return general.length === 0 ? generalFix("report-bug") : generalFix(...general);
+  return generalFix(...general);
 }
 
 function isReplicated(scene: Scene): boolean {
@@ -240,9 +237,5 @@ function isReplicated(scene: Scene): boolean {
 
 /** Returns the topic configs with which every record that is acknowledged under acks=all is on at least two replicas. */
 function replicationFixes({ state, config }: Scene): GeneralChange[] {
-  const isSingleReplica = state.replicas.length === 1;
-  return [
-    ...(isSingleReplica ? (["three-replicas"] as const) : []),
-    ...(config.minInsyncReplicas < 2 ? (["min-isr-2"] as const) : []),
-  ];
+  return state.replicas.length === 1 || config.minInsyncReplicas < 2 ? ["min-isr-2"] : [];
 }

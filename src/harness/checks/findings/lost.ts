@@ -88,7 +88,7 @@ function explain(evidence: Evidence, log: LogIndex, send: Send, offset: number):
     return {
       fault: evidence.cluster.lastFault(["power-off", "wipe-disk"], resultMs, Infinity),
       cause: { code: "commit-decision-lost" },
-      fix: generalFix("fsync", "fsync-transactions"),
+      fix: generalFix(),
     };
   }
   return explainLoss(evidence, { log, offset, nodeId, acks, timeMs: resultMs, clientId });
@@ -122,7 +122,7 @@ function explainReusedSequence({ cluster, producers }: Evidence, send: Send): Ex
       cluster.requestFault(failure?.faultId ?? null) ??
       cluster.faultBehind(send.nodeId, send.arrivalMs),
     cause: { code: "reused-sequence" },
-    fix: generalFix("replace-producer"),
+    fix: generalFix("upgrade"),
   };
 }
 

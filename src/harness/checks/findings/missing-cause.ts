@@ -1,6 +1,6 @@
-// Explains the missing records together, so that one mistake gives one error.
-import { groupBy } from "../../../base/group-by.ts";
+// Explains each missing record by its own trail.
 import { partitionPoint } from "../evidence/collections.ts";
+import { journeysOf } from "../evidence/journeys.ts";
 import type { Trail, Trails } from "../evidence/trails.ts";
 import { causeOf, type Fate } from "../fate.ts";
 import { explainTooLarge } from "./failure-cause.ts";
@@ -8,6 +8,7 @@ import type { Reading } from "./fate.ts";
 import type { Explanation, Tally } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { fixOf } from "./principles.ts";
+import { explainRepetition } from "./repetition.ts";
 
 /** An input that has not arrived. */
 export interface Absentee extends Reading {
@@ -16,83 +17,53 @@ export interface Absentee extends Reading {
   readonly known: Tally | undefined;
 }
 
-/**
- * Returns a function that explains each of these records. A record whose own trail proves nothing shares the fate of one
- * in the same unbroken series of losses whose trail does, or else of one that has vanished without any fault.
- * A record that a copy of another has replaced prefers the latter, if both were last seen at the same place.
- */
+/** Returns a function that explains a missing record. */
 export function explainerOf(
   trails: Trails,
-  all: readonly Absentee[],
   areIdsVisible: boolean,
 ): (absentee: Absentee) => Explanation {
-  const { deliveries } = trails.arrivals;
-  const seriesOf = ({ trail }: Absentee) => `${deliveries.partitionOf(trail.input)} ${trail.next}`;
-  const series = [...groupBy(all, seriesOf)];
-  const quiet = series
-    .filter(([, members]) => !members.some((each) => isProven(each) || hasExited(each)))
-    .flatMap(([, members]) => members.filter(({ fate }) => fate.event === "no-fault"));
-  const unprovoked = groupBy(quiet, ({ fate }) => fate.lastSeen);
-  // An application that replaces records without a fault also does so during one.
   const isReplaced = replacementTestOf(trails);
-  const replacesRecords = quiet.filter(isReplaced).length > quiet.length / 2;
-  const models = new Map(
-    series.map(([key, members]) => [
-      key,
-      // The loss of a record by the cluster says nothing about what the application did with its neighbours.
-      members.find((each) => isProven(each) && each.known?.incident.kind !== "lost") ??
-        members.find(hasExited),
-    ]),
-  );
-
-  // The relay cannot order commits that are a millisecond apart, nor find the calls of an input that was not accepted.
-  const late = all.find(({ fate }) => fate.event === "overtaken");
-  const mayBeLate = ({ fate, trail }: Absentee): boolean =>
-    fate.lastSeen === "stored" || deliveries.unaccepted.has(trail.input);
-
-  return (absentee) => {
-    if (late !== undefined && !isProven(absentee) && mayBeLate(absentee))
-      return explain(trails, late);
-    return explainWithoutTrail(trails, absentee, areIdsVisible) ?? explainByTrail(absentee);
-  };
-
-  function explainByTrail(absentee: Absentee): Explanation {
-    if (!isProven(absentee)) return explainLike(absentee, models.get(seriesOf(absentee)));
-    return explainByItself(trails, absentee) ?? explainLike(absentee, absentee);
-  }
-
-  function explainLike(absentee: Absentee, model: Absentee | undefined): Explanation {
-    const { fate, known } = absentee;
-    const other = unprovoked.get(fate.lastSeen)?.[0];
-    const isAlike = replacesRecords && isReplaced(absentee) && known?.incident.kind !== "lost";
-    if (other === undefined || (model !== undefined && !isAlike))
-      return explain(trails, model ?? absentee);
-    const instead = replacesRecords ? "next-record" : undefined;
-    return explain(trails, fate.event === "no-fault" ? absentee : other, instead);
-  }
-}
-
-function isProven({ isCircumstantial, known }: Absentee): boolean {
-  return !isCircumstantial || known !== undefined;
+  return (absentee) =>
+    explainWithoutTrail(trails, absentee, areIdsVisible) ??
+    explainByItself(trails, absentee) ??
+    explain(trails, isReplaced(absentee) ? asReplaced(absentee) : absentee);
 }
 
 function isUneventful({ event, ending }: Fate): boolean {
   return ending !== "exited" && (event === "nothing" || event === "no-fault");
 }
 
-function hasExited({ fate }: Absentee): boolean {
-  return fate.ending === "exited";
-}
-
-/** Returns a function that tells whether a neighbour of a record, or one of the same offset commit, has arrived more than once. */
+/**
+ * Returns a function that tells whether a sink has another record in the place of a missing one: a neighbour, or one of
+ * the same offset commit, has arrived more than once, although no failure, restart or redelivery has repeated it.
+ */
 function replacementTestOf(trails: Trails): (absentee: Absentee) => boolean {
-  const repeated = trails.arrivals.sinks
-    .flatMap(({ repeats }) => [...repeats.keys()])
+  const { evidence, arrivals } = trails;
+  const repeated = arrivals.sinks
+    .flatMap(({ repeats, topic }) =>
+      Array.from(journeysOf(evidence, arrivals, [...repeats.keys()])).flatMap(
+        ([input, journey]) => {
+          const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
+          const reason = explainRepetition(evidence, { input, acceptedMs }, journey, topic);
+          return reason === undefined && !arrivals.deliveries.repeated.has(input) ? input : [];
+        },
+      ),
+    )
     .sort((a, b) => a - b);
   const commitsMs = new Set(repeated.flatMap((input) => trails.fedRecordOf(input)?.commitMs ?? []));
-  return ({ trail: { input, source, previous = input, next = input } }) =>
-    (source?.commitMs !== undefined && commitsMs.has(source.commitMs)) ||
-    (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next;
+  return ({ known, trail: { input, source, previous = input, next = input } }) =>
+    known?.incident.kind !== "lost" &&
+    source?.commitMs !== undefined &&
+    source.fetchesMs.length > 0 &&
+    (commitsMs.has(source.commitMs) ||
+      (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next);
+}
+
+/** The copy shows what has become of the record, so a fault at that time is a coincidence. */
+function asReplaced(absentee: Absentee): Absentee {
+  const fate = { lastSeen: "fetched", event: "replaced", ending: "committed" } as const;
+  const clues = absentee.clues.filter((clue) => "timeMs" in clue);
+  return { ...absentee, fate, clues, fault: null, known: undefined };
 }
 
 /** An oversized record may be dropped on purpose, so it has its own finding, which the option `known` can name. */
@@ -100,23 +71,24 @@ function explainByItself({ evidence }: Trails, { trail: { write } }: Absentee): 
   return write === undefined ? null : explainTooLarge(evidence, write.send);
 }
 
-function explain(trails: Trails, absentee: Absentee, instead?: Fate["instead"]): Explanation {
+function explain(trails: Trails, absentee: Absentee): Explanation {
   const [{ evidence, arrivals }, { trail, known, fault, clues }] = [trails, absentee];
   const { input, source, write } = trail;
   const atBrokers = known?.incident.explanation ?? explainLateStart(trails, absentee);
   if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;
-  const isPartial =
+  const hasFewerOutputs =
     isUneventful(absentee.fate) &&
     arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
   const fate: Fate = {
     ...absentee.fate,
     retries: atBrokers && "retries" in atBrokers.cause ? atBrokers.cause.retries : undefined,
-    instead: isPartial ? "fewer-outputs" : instead,
+    hasFewerOutputs,
   };
   const fix = fixOf(evidence, fate, {
     consumer: source?.clientId,
     progress: source?.progress,
     producer: write?.send.clientId,
+    fault,
   });
   return { fault, cause: causeOf(fate), fix, proof: { input, clues } };
 }

@@ -99,7 +99,8 @@ function addAbsentIds(
       findings.byInput.set(input, tally);
     }
   }
-  const explain = explainerOf(trails, missing, areIdsVisible(trails, certain));
+  if (missing.length === 0) return;
+  const explain = explainerOf(trails, areIdsVisible(trails, certain));
   for (const each of missing)
     addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
 }

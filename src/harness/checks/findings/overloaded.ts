@@ -39,14 +39,7 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
       log: null,
       clientId: null,
       group: null,
-      explanation: {
-        fault: null,
-        cause: { code, process },
-        fix:
-          code === "exit-under-backlog"
-            ? generalFix("poll-in-time", "bound-memory")
-            : generalFix("poll-in-time"),
-      },
+      explanation: { fault: null, cause: { code, process }, fix: generalFix() },
     });
     tally.addMissing(null, null, timeMs);
   }

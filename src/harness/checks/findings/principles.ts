@@ -1,24 +1,26 @@
-// The principle that a record's fate shows to be broken. Where the facts show none, there is no advice.
+// Chooses the fix for the principle that a fate shows to be broken. Without evidence, it has no changes.
 import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
+import type { LedgerFault } from "../../timeline/source.ts";
 import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { type Fate, isConflict, isFailure } from "../fate.ts";
 import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
 
-/** The clients that have had the record. */
+/** The clients that have had the record, and the fault that has hit them. */
 export interface Holders {
   readonly consumer?: string | null | undefined;
   readonly progress?: GroupProgress | undefined;
   readonly producer?: string | undefined;
+  readonly fault?: LedgerFault | null;
 }
 
 /** The events that show the same mistake however they end. */
 const BY_EVENT: Partial<Record<Fate["event"], GeneralChange>> = {
   "second-attempt": "repeatable-work",
   overtaken: "allow-late-rows",
+  replaced: "copy-records",
   "offset-gap": "allow-offset-gaps",
-  "irregular-input": "spare-neighbours",
 };
 
 /** The config that has ended a producer's attempts. */
@@ -33,25 +35,24 @@ const DATA_ERROR = /^2[23]...$/;
 
 export function fixOf(evidence: Evidence, fate: Fate, holders: Holders = {}): Fix {
   if (fate.isJoin === true) return generalFix("durable-state");
+  if (fate.markedBy !== undefined) return generalFix("keep-stored");
   if (fate.ending === "exited") return fixOfExit(evidence, fate, holders);
-  const change = BY_EVENT[fate.event] ?? changeOfRejection(fate);
+  const change = BY_EVENT[fate.event] ?? (isConflict(fate.error) ? "repeatable-work" : undefined);
   if (change !== undefined) return generalFix(change);
-  if (fate.stalls !== undefined) return generalFix(changeOfStall(fate));
+  // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
+  if (DATA_ERROR.test(fate.error ?? "")) return generalFix();
+  if (fate.stalls !== undefined) return fixOfStall(fate);
   return isFailure(fate) ? fixOfFailure(evidence, fate, holders) : fixOfDrop(evidence, fate);
 }
 
-/** A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall. */
-function changeOfRejection({ error }: Fate): GeneralChange | undefined {
-  if (isConflict(error)) return "repeatable-work";
-  return DATA_ERROR.test(error ?? "") ? "set-aside-rejected" : undefined;
-}
-
-function fixOfExit(evidence: Evidence, fate: Fate, { progress, producer }: Holders): Fix {
+function fixOfExit(evidence: Evidence, fate: Fate, { progress, producer, fault }: Holders): Fix {
   if (fate.releasedBy === "commit" && progress !== undefined) return commitFix(evidence, progress);
   if (fate.lastSeen === "stored") return generalFix("keep-stored");
   if (fate.releasedBy === "own-position") return generalFix("position-with-output");
+  // A process that is killed cannot flush.
+  if (fault?.kind === "application-crash") return generalFix("wait-for-ack");
   const clientId = producer ?? typicalProducer(evidence);
-  return clientFix(evidence, clientId, ["flush-on-exit"], "keep-until-ack");
+  return clientFix(evidence, clientId, ["flush-on-exit"], "wait-for-ack");
 }
 
 function fixOfFailure(evidence: Evidence, fate: Fate, holders: Holders): Fix {
@@ -68,20 +69,18 @@ function fixOfFailure(evidence: Evidence, fate: Fate, holders: Holders): Fix {
   return clientFix(evidence, producer, [...(limit ? [limit] : []), "check-results", ...early]);
 }
 
-function fixOfDrop(evidence: Evidence, { lastSeen, event, instead }: Fate): Fix {
-  if (lastSeen === "topic") return generalFix("check-assignment");
-  if (instead === "next-record") return generalFix("copy-records");
+function fixOfDrop(evidence: Evidence, { lastSeen, event, hasFewerOutputs }: Fate): Fix {
+  if (lastSeen === "topic" || hasFewerOutputs === true) return generalFix();
   if (event === "rebalance") return generalFix("keep-across-rebalance");
-  if (lastSeen === "stored") return generalFix("keep-stored");
-  if (instead === "fewer-outputs") return generalFix("all-outputs");
-  if (lastSeen !== "accepted" || event === "no-fault") return generalFix("drop-nothing");
+  if (event === "no-fault") return generalFix("drop-nothing");
+  if (lastSeen !== "accepted") return generalFix();
   // Under acks=0, there is no acknowledgement to wait for.
   const clientId = typicalProducer(evidence);
   const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));
   return clientFix(evidence, clientId, lacksAcks ? ["acks-all"] : [], "wait-for-ack");
 }
 
-function changeOfStall({ ending, stalls = [] }: Fate): GeneralChange {
-  if (stalls.some(({ downNode }) => downNode !== undefined)) return "follow-failover";
-  return ending === "silent" ? "resume-or-exit" : "end-futile-retries";
+function fixOfStall({ ending, stalls = [] }: Fate): Fix {
+  const hasEnded = ending === "silent" && stalls.every(({ downNode }) => downNode === undefined);
+  return hasEnded ? generalFix("resume-or-exit") : generalFix();
 }

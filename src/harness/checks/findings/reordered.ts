@@ -7,7 +7,7 @@ import type { Explanation, Findings } from "./findings.ts";
 import { attemptBehind, type RecordHistory } from "../evidence/histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
-import { clientFix } from "./fix.ts";
+import { clientFix, generalFix } from "./fix.ts";
 
 /** The first position of a record in the partition to which it was first sent. */
 interface Landing {
@@ -151,6 +151,8 @@ function explain(evidence: Evidence, first: Send): Explanation {
   return {
     fault: faultBehindFailure(evidence, first),
     cause: { code: "overtaken-retry", error: first.error, isIdempotent },
-    fix: clientFix(evidence, first.clientId, [canChange ? "idempotence" : "one-in-flight"]),
+    fix: canChange
+      ? clientFix(evidence, first.clientId, ["idempotence"])
+      : generalFix("keep-order"),
   };
 }

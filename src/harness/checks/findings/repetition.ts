@@ -44,13 +44,13 @@ export interface ConsumerExplanation extends Explanation {
   readonly consumer?: string | undefined;
 }
 
-/** Explains a duplicate in a sink by the first stage on its way at which anything came between two outputs. */
+/** Explains a duplicate in a sink by the first stage on its way at which anything came between two outputs, if there is one. */
 export function explainRepetition(
   evidence: Evidence,
   { input, acceptedMs }: Pick<Trail, "input" | "acceptedMs">,
   journey: Journey,
   sinkTopic: string | null,
-): ConsumerExplanation {
+): ConsumerExplanation | undefined {
   const redeliveries = redeliveriesOf(evidence, journey, sinkTopic);
   const written = pairsInTopics(evidence, journey, sinkTopic);
   const inSink = written.find(({ send }) => send?.topic === sinkTopic)?.send;
@@ -73,8 +73,7 @@ export function explainRepetition(
     const fix = fixOfRepetition(evidence, cause, inSink && (pair.send ?? inSink), redelivery);
     return { cause, fault, fix, proof: { input, clues }, consumer: redelivery?.clientId };
   }
-  const cause = causeOfRepetition({ event: "nothing", between: "nothing" });
-  return { cause, fault: null, fix: generalFix() };
+  return undefined;
 }
 
 /** Reads what came between two outputs. Returns the cause, with its fault and its evidence. */
@@ -117,10 +116,9 @@ export function fixOfRepetition(
   send: Send | undefined,
   redelivery: Redelivery | undefined,
 ): Fix {
-  if (between === "nothing") return generalFix();
-  if (api === "EndTxn" && between !== "exit") return generalFix("resolve-commit");
+  if (between === "nothing" || (api === "EndTxn" && between !== "exit")) return generalFix();
   if (send === undefined) return generalFix("idempotent-sink");
-  if (redelivery === undefined || isCommitted === true) return generalFix("unique-ids");
+  if (redelivery === undefined || isCommitted === true) return generalFix();
   return send.transactionalId === null
     ? clientFix(evidence, send.clientId, ["transactions"])
     : generalFix("offsets-in-transaction");

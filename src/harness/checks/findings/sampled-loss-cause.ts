@@ -21,13 +21,7 @@ export function explainSampledLoss(evidence: Evidence, loss: Loss): Explanation 
     );
   const fault = faultBehind(evidence, loss, successor?.timeMs);
   const configs = unsafeConfigs(evidence, loss);
-  if (acks === -1) {
-    const fix =
-      configs.length === 0
-        ? generalFix("read-broker-logs")
-        : generalFix(...configs, "possibly-unrelated");
-    return { fault, cause: { code: "sampled-loss" }, fix };
-  }
+  if (acks === -1) return { fault, cause: { code: "sampled-loss" }, fix: generalFix(...configs) };
   return {
     fault,
     cause: {
@@ -59,9 +53,9 @@ function faultBehind(
 /** Returns the changes to those configs that are known, and unsafe. */
 function unsafeConfigs({ cluster }: Evidence, { log, timeMs }: Loss): TopicChange[] {
   const config = cluster.configAt(log.topicId, timeMs);
+  const isSingleReplica = cluster.stateAt(log, timeMs)?.replicas.length === 1;
   return [
-    ...(cluster.stateAt(log, timeMs)?.replicas.length === 1 ? (["three-replicas"] as const) : []),
-    ...(config !== undefined && config.minInsyncReplicas < 2 ? (["min-isr-2"] as const) : []),
+    ...(isSingleReplica || (config?.minInsyncReplicas ?? 2) < 2 ? (["min-isr-2"] as const) : []),
     ...(config?.isUncleanElectionEnabled === true ? (["no-unclean-election"] as const) : []),
   ];
 }

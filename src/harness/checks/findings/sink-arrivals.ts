@@ -17,7 +17,13 @@ import { type ConsumerExplanation, explainRepetition } from "./repetition.ts";
 const REPEATED: Explanation = {
   fault: null,
   cause: causeOfRepetition({ event: "nothing", between: "repeated-input" }),
-  fix: generalFix("remember-ids"),
+  fix: generalFix("idempotent-sink"),
+};
+
+const UNEXPLAINED: Explanation = {
+  fault: null,
+  cause: causeOfRepetition({ event: "nothing", between: "nothing" }),
+  fix: generalFix(),
 };
 
 /** An id that is in a sink at a position where it should not be. */
@@ -172,7 +178,27 @@ function explain(
   if (kind === "reordered") return known ?? explainLate(evidence, journey, acceptedMs);
   if (deliveries.repeated.has(input)) return REPEATED;
   if (known?.cause.code === "repeated-by-producer") return known;
-  return explainRepetition(evidence, { input, acceptedMs }, journey, sink.topic);
+  return (
+    explainRepetition(evidence, { input, acceptedMs }, journey, sink.topic) ??
+    explainByGap(evidence, deliveries, input)
+  );
+}
+
+/** For a duplicate with nothing between its outputs. A consumer that counts offsets by itself goes wrong at a gap. */
+function explainByGap(
+  { logs }: Evidence,
+  deliveries: Arrivals["deliveries"],
+  input: number,
+): Explanation {
+  const [log, offset = 0] = [logs.ofInput(deliveries, input), deliveries.offsets[input]];
+  if (log?.hasGapBefore(offset) !== true) return UNEXPLAINED;
+  const clue = { afterGap: { log, offset }, timeMs: deliveries.acceptedMs[input] ?? 0 };
+  return {
+    fault: null,
+    cause: causeOfRepetition({ event: "nothing", between: "offset-gap" }),
+    fix: generalFix("allow-offset-gaps"),
+    proof: { input, clues: [clue] },
+  };
 }
 
 function explainLate(evidence: Evidence, { attempts }: Journey, acceptedMs: number): Explanation {

@@ -94,7 +94,7 @@ function explain(
     .map(({ latestLookups }) => latestLookups.get(gap.last + 1))
     .find((timeMs) => timeMs !== undefined && timeMs <= commit.timeMs);
   if (lookupMs === undefined)
-    return { fault: null, cause: { code: "sought-past" }, fix: generalFix("check-seeks") };
+    return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
   return {

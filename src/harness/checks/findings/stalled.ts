@@ -16,11 +16,11 @@ import { faultsTouching, mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
 import { failedWriteOf, secondAttemptOf, type Sighting } from "./writes.ts";
 
-/** The cause and the fix of each stall in which no record is known to wait. */
+/** The cause of each stall in which no record is known to wait. */
 const WITHOUT_RECORD = {
-  "expected-output": ["input-diverted", "end-diversion"],
-  membership: ["out-of-group", "resume-or-exit"],
-  check: ["right-after-stop", "write-without-stop"],
+  "expected-output": "input-diverted",
+  membership: "out-of-group",
+  check: "right-after-stop",
 } as const;
 
 /** Reports the stalls that the liveness check has found. `findMissing` has already counted the inputs that never arrived. */
@@ -80,9 +80,9 @@ function explain(
 ): Explanation {
   const { pending } = stall;
   if (pending === "expected-output" || pending === "membership" || pending === "check") {
-    const [code, change] = WITHOUT_RECORD[pending];
     const fault = mainFaultOf(evidence, sightingOfProcess(evidence, stall).fault);
-    return { fault, cause: { code, stalls }, fix: generalFix(change) };
+    const fix = pending === "membership" ? generalFix("resume-or-exit") : generalFix();
+    return { fault, cause: { code: WITHOUT_RECORD[pending], stalls }, fix };
   }
   const trails = arrivals && new Trails(evidence, arrivals);
   const trail = trails && firstWaitingOf(trails, stall);
@@ -136,8 +136,8 @@ function sightingOfWait(evidence: Evidence, trail: Trail, stall: Stall): Sightin
     source?.fetchesMs[0] ?? acceptedMs,
   ];
   // A transactional application leaves gaps all the time, so only one in the feed's topic stands out.
-  const isFed = source !== undefined && source.log.topic === stall.topic && source.offset > 0;
-  if (facts.event !== "nothing" || !isFed || source.log.slotAt(source.offset - 1) === "committed")
+  const isFed = source !== undefined && source.log.topic === stall.topic;
+  if (facts.event !== "nothing" || !isFed || !source.log.hasGapBefore(source.offset))
     return { facts: { ...facts, lastSeen }, timeMs, fault: null, clues: [{ timeMs }] };
   const clues = [{ afterGap: source, timeMs: acceptedMs }, { timeMs }];
   return { facts: { lastSeen, event: "offset-gap" }, timeMs, fault: null, clues };

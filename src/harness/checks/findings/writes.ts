@@ -18,6 +18,7 @@ export interface Sighting {
 }
 
 export const READS: ReadonlySet<string> = new Set(["SELECT", "GET", "HEAD"]);
+const CHANGES: ReadonlySet<string> = new Set(["UPDATE", "DELETE"]);
 
 /** Returns the last write that has failed or was rolled back, and that the application has not repeated with success. */
 export function failedWriteOf(evidence: Evidence, { calls, write }: Trail): Sighting | undefined {
@@ -81,6 +82,17 @@ export function storingCallOf({ calls }: Pick<Trail, "calls">): Call | undefined
   return call?.effect === "applied" && call.protocol !== "tcp" && !hasFailed(call)
     ? call
     : undefined;
+}
+
+/** Returns the last statement that has changed or deleted a record after it was stored, if that has taken effect. */
+export function markingCallOf({ calls }: Trail): Call | undefined {
+  const call = calls.findLast(({ operation }) => CHANGES.has(operation));
+  if (call === undefined) return undefined;
+  const isApplied = (each: Call): boolean =>
+    each.endpoint === call.endpoint && each.effect === "applied" && !READS.has(each.operation);
+  const index = calls.lastIndexOf(call);
+  const wasStored = calls.slice(0, index).some(isApplied);
+  return wasStored && calls.slice(index).some(isApplied) ? call : undefined;
 }
 
 /** Recognizes a transaction that wrote its rows before that of a neighbouring input did, and committed after it. */

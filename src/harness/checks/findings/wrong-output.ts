@@ -75,7 +75,7 @@ function explainByFaults(evidence: Evidence, since: readonly LedgerFault[]): Exp
     : {
         fault,
         cause: { code: "wrong-unexplained", suspects },
-        fix: generalFix("compare-with-check"),
+        fix: generalFix(),
       };
 }
 

@@ -12,4 +12,4 @@ variants:
     verdict: failed
     harm: [missing]
     cause: The records of a batch share one buffer, so each gets the value of the last. No fault is needed.
-    causeCodes: [committed-without-fault]
+    causeCodes: [committed-replaced-by-copy]

@@ -9,7 +9,7 @@ variants:
     verdict: failed
     harm: [missing]
     cause: One array served for every row that was queued for the next step, so later rows overwrote earlier ones.
-    causeCodes: [committed-without-fault]
+    causeCodes: [committed-replaced-by-copy]
     note: "Reproduced by hand: many records come in one fetch."
   fixed:
     verdict: passed

@@ -166,6 +166,20 @@ describe("what the requests show", () => {
     expect((await adviceOf(script)).configs).toEqual([]);
   });
 
+  test("a producer that was killed is not told to flush", async () => {
+    const script = new Script();
+    script.send(["a"], REJECTED);
+    script.fault("application-crash");
+    script.send(["b"], { connection: "second" });
+    expect((await adviceOf(script)).changes).toEqual(["wait-for-ack"]);
+  });
+
+  test("a cause without a tested fix says so, and gets the principle of its kind", () => {
+    expect(describeFix({ changes: [], library: null }, "stalled").text).toMatch(
+      /no tested fix .* must return to its usual work/,
+    );
+  });
+
   test.each([
     ["every five seconds", [5000, 5000, 5000], 3, ["enable.auto.commit=false"]],
     [

@@ -142,10 +142,10 @@ describe("a missing id", () => {
   });
 
   test.for([
-    ["23505", "repeatable-work"],
-    ["22001", "set-aside-rejected"],
-  ] as const)("that fails with %s at once gets no advice to retry", async ([status, change]) => {
-    expect((await findingOf([{ status, effect: "none" }])).fix.changes).toEqual([change]);
+    ["23505", ["repeatable-work"]],
+    ["22001", []],
+  ] as const)("that fails with %s at once gets no advice to retry", async ([status, changes]) => {
+    expect((await findingOf([{ status, effect: "none" }])).fix.changes).toEqual(changes);
   });
 
   test("has the call that got the fault in the trace, however many came before it", async () => {

@@ -160,10 +160,9 @@ describe("lost", () => {
     script.send(["a"]);
     script.fault("wipe-disk", [1]);
     script.elect(1, { keep: 0 });
-    expect((await diagnosis(script)).fix).toEqual([
-      "replication.factor=3",
-      "min.insync.replicas=2",
-    ]);
+    const { findings } = await script.audit();
+    expect(findings[0]!.cause).toContain("only replica");
+    expect(findings[0]!.fix.text).toMatch(/min.insync.replicas=2.* replication factor of 3/);
   });
 
   test("blames an unclean election", async () => {

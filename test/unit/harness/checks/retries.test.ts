@@ -50,7 +50,7 @@ describe("duplicated", () => {
       {
         partition: 0,
         sampleKeys: [],
-        fix: { text: "Give each record a key or an explicit partition." },
+        cause: expect.stringContaining("The retry went to another partition") as string,
       },
     ]);
   });

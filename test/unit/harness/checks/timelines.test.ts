@@ -34,15 +34,17 @@ test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async
 
 test.for([
   ["core-breaker-dedup", "repeatable-work", 'Client "sarama" fetched it again'],
+  ["core-filter-buffer", "copy-records", "past this record"],
   ["core-inbox-commit", "repeat-transaction", "COMMIT at DATABASE_URL hung"],
   ["core-join-memory", "durable-state", "committed offset 35 of orders-1"],
   ["core-offset-gap-looks-stale-buggy", "allow-offset-gaps", "Offset 248 of in-2, just before it"],
   ["core-offsets-apart", "position-with-output", "COMMIT at DATABASE_URL hung"],
   ["core-outbox-relay-cursor", "allow-late-rows", "succeeded for another record"],
   ["redelivery-meets-its-own-row", "repeatable-work", "failed with duplicate key (23505)."],
-  ["too-few-outputs-for-every-input", "all-outputs", "past this record"],
+  ["duplicate-after-offset-gap", "allow-offset-gaps", "just before it, has a record of an aborted"],
+  ["outbox-row-marked-before-the-ack", "keep-stored", "UPDATE at DATABASE_URL succeeded"],
 ] as const)(
-  "%s has one error, the fix %s, and its deciding step in the shortest trace",
+  "%s has one error, the fix %s, and its deciding step in the trace",
   async ([name, change, step]) => {
     const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
     const report = await auditCluster(source, request);

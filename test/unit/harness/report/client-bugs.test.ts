@@ -126,17 +126,17 @@ test.for([
 });
 
 test.for([
-  ["kafka-go-read-uncommitted", "kafka-go/issues/1332", "replace-client"],
-  ["kafka-go-read-committed", "kafka-go/issues/1332", "replace-client"],
-  ["kafkajs-overlapping-aborts", "#nestjs-overlapping", "replace-client"],
-  ["aiokafka-heartbeat-error", "#faststream-heartbeat", "exit-at-authorization-error"],
-  ["aiokafka-former-leader", "#faststream-list-offsets", "refresh-metadata"],
-  ["aiokafka-offset-fetch-error", "#faust-offset-fetch-error", "downgrade-aiokafka"],
-  ["faust-exactly-once", "faust/issues/177", "await-faust-send,unique-ids"],
-  ["faust-exactly-once", "faust/issues/502", "idempotent-processing"],
-  ["faust-exactly-once", "#faust-commit-past-failed-send", "await-faust-send"],
-  ["commit-timeout-taken-for-an-abort", "#spring-kafka-commit-timeout", "resolve-commit"],
-] as const)("the saved timeline %s names %s, and advises only %s", async ([name, url, change]) => {
+  ["kafka-go-read-uncommitted", "kafka-go/issues/1332", ""],
+  ["kafka-go-read-committed", "kafka-go/issues/1332", ""],
+  ["kafkajs-overlapping-aborts", "#nestjs-overlapping", ""],
+  ["aiokafka-heartbeat-error", "#faststream-heartbeat", "resume-or-exit"],
+  ["aiokafka-former-leader", "#faststream-list-offsets", ""],
+  ["aiokafka-offset-fetch-error", "#faust-offset-fetch-error", ""],
+  ["faust-exactly-once", "faust/issues/177", ""],
+  ["faust-exactly-once", "faust/issues/502", ""],
+  ["faust-exactly-once", "#faust-commit-past-failed-send", ""],
+  ["commit-timeout-taken-for-an-abort", "#spring-kafka-commit-timeout", ""],
+] as const)("the saved timeline %s names %s, and advises only %j", async ([name, url, change]) => {
   const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/${name}.br`));
   const { findings } = await auditCluster(source, request);
   expect(findings.find(({ cause }) => cause.includes(url))?.fix.changes.join()).toBe(change);

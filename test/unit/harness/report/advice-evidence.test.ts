@@ -1,0 +1,88 @@
+// A report may advise a change only if that change has repaired a faulty application.
+import { existsSync, readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import type { Fix } from "../../../../src/harness/checks/cause.ts";
+import { CLIENT_CHANGES, GENERAL_CHANGES } from "../../../../src/harness/report/advice-table.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { variantsOf } from "../../../field/support/cases.ts";
+import { readScores } from "../../../field/support/scores.ts";
+import { PITFALLS } from "../../../support/pitfalls.ts";
+import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
+
+type Change = Fix["changes"][number];
+
+/** For each change, a faulty variant of the corpus, or a pitfall of the examples, whose passing twin has made it. */
+const SHOWN_BY: Readonly<Record<Change, string>> = {
+  "acks-all": "batch-job/leader-acknowledgement-only",
+  "allow-late-rows": "outbox-relay/cursor",
+  "allow-offset-gaps": "offset-gap-looks-stale/buggy",
+  "check-results": "billing/send-not-awaited",
+  "commit-after-processing": "pipeline/commit-before-flush",
+  "copy-records": "rows-share-one-array/buggy",
+  "delivery-timeout": "pipeline/delivery-timeout-logged",
+  "drop-nothing": "full-queue-drops-record/buggy",
+  "durable-state": "join/memory",
+  earliest: "offset-reset-latest",
+  "flush-on-exit": "shutdown-without-flush/buggy",
+  fsync: "no-fsync",
+  "handle-tombstones": "warehouse/stops-at-invalid",
+  idempotence: "no-idempotence",
+  "idempotent-sink": "payments/no-idempotency-key",
+  "keep-across-rebalance": "input-dropped-during-recovery/buggy",
+  "keep-order": "upsert/stale",
+  "keep-stored": "outbox-batch-is-deleted/buggy",
+  "min-isr-2": "min-isr-1",
+  "no-auto-commit": "pipeline/default-auto-commit",
+  "no-unclean-election": "unclean-election",
+  "offsets-in-transaction": "transactions/offsets-after-transaction",
+  "one-partition-per-send": "kafkajs-retry-skips-partition/buggy",
+  "position-with-output": "offsets/apart",
+  "read-committed": "transactions/read-uncommitted",
+  "repeat-transaction": "inbox/commit",
+  "repeatable-work": "breaker/dedup",
+  "resume-or-exit": "kafkajs-consumer-stops-after-crash/buggy",
+  retries: "retries-off",
+  "retry-or-stop": "rejected-batch-is-passed/buggy",
+  "retry-schema-lookup": "avro/lossy",
+  "set-aside-invalid": "spring-json/blocking",
+  "state-with-offsets": "bytewax/lossy",
+  transactions: "streams/lossy",
+  upgrade: "franz-go-sequence-reused/buggy",
+  "use-outbox": "outbox-relay/dual",
+  "wait-for-ack": "replication-slot-advances/buggy",
+};
+const ROWS = Object.entries(SHOWN_BY);
+
+/** Returns the saved timeline of a variant or a pitfall, if it has one. */
+function timelineOf(name: string): string | undefined {
+  const [flat, folder] = [name.replace("/", "-"), name.replace(/\/buggy$/, "")];
+  return [`core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder, flat]
+    .map((each) => `${FIXTURE_DIRECTORY}/${each}.br`)
+    .find((path) => existsSync(path));
+}
+
+test("each change names the application that it has repaired", () => {
+  expect(Object.keys({ ...CLIENT_CHANGES, ...GENERAL_CHANGES }).toSorted()).toEqual(
+    Object.keys(SHOWN_BY).toSorted(),
+  );
+});
+
+test.for(ROWS.filter(([, name]) => !PITFALLS.includes(name)))(
+  "%s has repaired %s, which has a passing twin and no recorded result to the contrary",
+  ([, name]) => {
+    const twins = variantsOf(name.split("/")[0]!).filter(({ verdict }) => verdict === "passed");
+    const { latest } = readScores();
+    expect(variantsOf(name)[0].verdict).toBe("failed");
+    expect(latest[name]?.outcome).toBeOneOf(["found", undefined]);
+    expect(twins.map((twin) => latest[twin.name]?.outcome ?? "passed")).toContain("passed");
+  },
+);
+
+test.for(ROWS.filter(([, name]) => timelineOf(name) !== undefined))(
+  "%s is advised for the saved timeline of %s",
+  async ([change, name]) => {
+    const { source, request } = unpack(readFileSync(timelineOf(name)!));
+    const { findings } = await auditCluster(source, request);
+    expect(findings.flatMap(({ fix }) => fix.changes)).toContain(change);
+  },
+);
