@@ -99,9 +99,10 @@ export class FaultPhase {
   stepsBehind(errors: readonly Finding[]): readonly PlanStep[] {
     const failed = new Set(failedStepsOf(this.#spans, errors));
     const { played, withStrength } = this.#player;
-    return this.#replayOf(
-      played.filter((step) => failed.has(step)).map((step) => withStrength.get(step) ?? step),
-    );
+    // `#replayOf` replaces or drops an excused step, and would not recognize a copy of it.
+    const stated = (step: PlanStep): PlanStep =>
+      this.#log.isExcused(step) ? step : (withStrength.get(step) ?? step);
+    return this.#replayOf(played.filter((step) => failed.has(step)).map(stated));
   }
 
   /** The names of the steps that have not begun, as far as they are known. */

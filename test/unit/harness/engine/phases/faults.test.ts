@@ -69,12 +69,17 @@ test("the plan for a replay repeats the harm of a step that has not reached its 
   expect(saved).toMatchObject([{ scenario: "rebalance-storm", seed: 7 }]);
 });
 
-test("a failed step states the size that its backlog had", async () => {
-  const points = [{ id: "backlog", steps: [{ scenario: "backlog" }] }];
+test.for([
+  ["states the size that its backlog had", "backlog", [{ scenario: "backlog", inputCount: 3 }]],
+  ["is left out if its fault has missed and need not hit", "backlogged/commit-error", []],
+] as const)("a failed step %s", async ([, scenario, expected]) => {
+  const points = [{ id: scenario, steps: [{ scenario }] }];
   const feed = { topic: null, pileUp: () => Promise.resolve([1, 2, 3]), haveArrived: () => true };
-  const faults = await phaseAfter(points, [], [new FakeTarget(["Fetch"])], { feed });
+  const faults = await phaseAfter(points, [], [new FakeTarget(["OffsetCommit", "Fetch"])], {
+    feed,
+  });
   const error = { startMs: 0, endMs: 0, fault: null, trace: { steps: [] } } as unknown as Finding;
-  expect(faults.stepsBehind([error])).toMatchObject([{ scenario: "backlog", inputCount: 3 }]);
+  expect(faults.stepsBehind([error])).toMatchObject(expected);
 });
 
 test.for([
