@@ -22,7 +22,7 @@ const AUDIT_OF_CONNECT = "test/e2e/audit/connect.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 /** Three explorations. The unit tests of the exploration cover shards and resuming on every commit. */
 const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
-/** Six runs. The unit tests of `accept` and `--last-failed` run on every commit. */
+/** Six runs. The unit tests of `known` and `--last-failed` run on every commit. */
 const GATE = "test/e2e/run/gate.test.ts";
 
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
