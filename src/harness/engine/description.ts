@@ -12,7 +12,7 @@ import {
   dependencySpecsOf,
   withWebhooks,
 } from "../application/dependencies/spec.ts";
-import { checkBrokerNumbers } from "../application/broker-placeholders.ts";
+import { brokerNumbersIn, checkBrokerNumbers } from "../application/broker-placeholders.ts";
 import { checkPlaceholders } from "../application/placeholder-check.ts";
 import {
   type ApplicationSpec,
@@ -101,9 +101,19 @@ export function situationOf(
       isAlternative ? [] : (topic ?? []),
     ),
     hasCheck: delivery.check !== null,
-    hasFixedAddresses: (spec.basePort ?? spec.advertise ?? application.compose) !== null,
+    hasFixedAddresses:
+      (spec.basePort ?? spec.advertise ?? application.compose) !== null ||
+      hasOnlyLastBroker(application, brokerCountOf(spec)),
     ...clusterSituationOf(spec, feed?.topic),
   };
+}
+
+/** Whether a process gets only the address of the last broker. That broker then cannot move to another port. */
+function hasOnlyLastBroker({ processes }: ApplicationSpec, brokerCount: number): boolean {
+  return processes.some(
+    ({ command, env }) =>
+      Math.min(...brokerNumbersIn(JSON.stringify([command, env]), brokerCount)) === brokerCount,
+  );
 }
 
 function sinkKindOf({ sinks }: DeliverySpec): Situation["sink"] {

@@ -187,7 +187,7 @@ async function waitForClientFailover(context: StepContext, request: HeldRequest)
   if ((await session.partitions()).some(({ leader }) => leader === null)) return;
   // Nor is one that could only learn of the successor from the node that is down (rule `real-faults`).
   if (application?.soleBootstrapNode === request.leader) {
-    log(`Node ${request.leader} came back early, because it has the address of --base-port.`);
+    log(`Node ${request.leader} came back early, because the application has only its address.`);
     application.warn?.(describeSoleAddress(request.leader));
     return;
   }

@@ -83,7 +83,7 @@ export interface Situation {
   readonly hasCheck: boolean;
   /** Whether the configs of the input's topic or of the brokers enable unclean leader elections. */
   readonly allowsUncleanElection: boolean;
-  /** Whether the user has chosen the brokers' ports or advertised addresses. */
+  /** Whether the user has chosen the brokers' ports or advertised addresses, or a process knows only the last broker. */
   readonly hasFixedAddresses: boolean;
   readonly hasSasl: boolean;
   /** Whether the options name a server besides Kafka, or a Compose project, which reveals its own when it starts. */

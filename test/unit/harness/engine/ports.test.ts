@@ -34,3 +34,13 @@ test.for<[RunOptions, number | undefined]>([
   ] as const;
   expect(soleBootstrapNodeOf(configOf(options), nodes)).toBe(expected);
 });
+
+test.for([
+  [[], false],
+  [["{brokers}"], false],
+  [["{brokers.1}"], false],
+  [["{brokers.2}", "{brokers.3}"], false],
+  [["{brokers.3}"], true],
+] as const)("with the arguments %j, the last broker must keep its port: %s", ([words, isFixed]) => {
+  expect(configOf({ command: ["app", ...words] }).situation.hasFixedAddresses).toBe(isFixed);
+});
