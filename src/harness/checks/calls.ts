@@ -3,6 +3,8 @@ import type { DependencyCallEvent, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { Starts } from "./liveness/starts.ts";
 import { Occurrences } from "./occurrences.ts";
+import { TIMES } from "./times.ts";
+import type { WorkClock } from "./work-clock.ts";
 
 /** A call to a dependency, with the time of its end. */
 export type Call = Extract<RunEvent, DependencyCallEvent>;
@@ -46,13 +48,18 @@ class OperationTraffic implements OperationSummary {
   carriesInput = false;
   /** The number of calls that cannot belong to a start or a shutdown, as those of a schema migration do. */
   workCount = 0;
+  /** Whether the application makes these calls unprovoked, and not only when it connects or after an error. */
+  isRegular = false;
+  /** The first of them since the last failed call to the dependency, or since a fault made the application connect. */
+  firstSinceErrorMs = Infinity;
 
   constructor(name: string) {
     this.name = name;
   }
 
   get interval(): OperationSummary["interval"] {
-    return this.all;
+    const { lastMs, maxGapMs, isSteady } = this.all;
+    return { lastMs, maxGapMs, isSteady: isSteady && this.isRegular };
   }
 }
 
@@ -85,6 +92,7 @@ class DependencyTraffic implements CallSummary {
 /** Learns from a timeline which calls the application makes to each dependency. */
 export class Calls implements EventReader {
   readonly byEndpoint = new Map<string, DependencyTraffic>();
+  readonly #clock: WorkClock;
   readonly #starts = new Starts();
   /** Whether no process is starting or stopping. A start may make calls until the first step after its end. */
   #isRunning = false;
@@ -93,8 +101,14 @@ export class Calls implements EventReader {
   /** The operation of each call without an id in the current step. If a process exits, they may be its shutdown's. */
   #undecided: OperationTraffic[] = [];
 
+  /** `clock` must read each event first. */
+  constructor(clock: WorkClock) {
+    this.#clock = clock;
+  }
+
   read(event: RunEvent): void {
     this.#starts.read(event);
+    this.#readProvocation(event);
     const phase = event.kind === "phase" ? event.phase : null;
     if (phase === "faults") this.#isRunning = true;
     else if (phase === "stopping" || event.kind === "process-start") this.#isRunning = false;
@@ -110,18 +124,38 @@ export class Calls implements EventReader {
     } else if (event.kind === "dependency-call" && event.operation !== "connect") this.#add(event);
   }
 
-  #add({ endpoint, protocol, operation: name, inputs, startMs, effect }: Call): void {
+  #readProvocation(event: RunEvent): void {
+    const provokes = (endpoint: string): boolean =>
+      event.kind === "dependency-call"
+        ? event.endpoint === endpoint &&
+          (hasFailed(event) || (event.operation === "connect" && this.#clock.isDisturbed))
+        : event.kind === "process-start";
+    for (const { name, byOperation } of this.byEndpoint.values())
+      if (provokes(name))
+        for (const each of byOperation.values()) each.firstSinceErrorMs = Infinity;
+  }
+
+  #add(call: Call): void {
+    const { endpoint, protocol, operation: name, inputs, startMs, effect } = call;
     const traffic = this.byEndpoint.get(endpoint) ?? new DependencyTraffic(endpoint);
     const operation = traffic.byOperation.get(name) ?? new OperationTraffic(name);
     this.byEndpoint.set(endpoint, traffic);
     traffic.byOperation.set(name, operation);
-    operation.all.add(startMs);
+    for (const { all } of [operation, traffic]) all.add(startMs, this.#clock.at(startMs));
+    this.#noteRegularity(operation, call);
     operation.carriesInput ||= inputs.length > 0;
     if (protocol !== "tcp") traffic.protocol = protocol;
     traffic.isSilent &&= protocol === "tcp" && effect !== "applied";
-    traffic.all.add(startMs);
     if (inputs.length > 0 || (this.#isRunning && this.#openStepCount <= 0))
       operation.workCount += 1;
     else if (this.#isRunning) this.#undecided.push(operation);
+  }
+
+  #noteRegularity(operation: OperationTraffic, call: Call): void {
+    if (hasFailed(call)) return;
+    operation.firstSinceErrorMs = Math.min(operation.firstSinceErrorMs, call.startMs);
+    operation.isRegular ||=
+      call.startMs - operation.firstSinceErrorMs >= TIMES.steadySpanMs ||
+      (call.inputs.length > 0 && !this.#clock.isDisturbed);
   }
 }

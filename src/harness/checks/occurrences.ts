@@ -8,15 +8,18 @@ export class Occurrences {
   count = 0;
   firstMs = Infinity;
   lastMs = -Infinity;
-  /** The longest time between two occurrences. */
+  /** The longest time between two occurrences, on the `WorkClock`. */
   maxGapMs = 0;
+  #lastWorkMs = -Infinity;
 
   get isSteady(): boolean {
     return this.count >= STEADY_COUNT && this.lastMs - this.firstMs >= TIMES.steadySpanMs;
   }
 
-  add(timeMs: number): void {
-    if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, timeMs - this.lastMs);
+  /** `workMs` is the same time on the `WorkClock`. */
+  add(timeMs: number, workMs = timeMs): void {
+    if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, workMs - this.#lastWorkMs);
+    this.#lastWorkMs = Math.max(this.#lastWorkMs, workMs);
     this.count += 1;
     this.firstMs = Math.min(this.firstMs, timeMs);
     this.lastMs = Math.max(this.lastMs, timeMs);

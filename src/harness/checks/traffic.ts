@@ -7,6 +7,7 @@ import { Calls } from "./calls.ts";
 import { getOrCreate } from "./evidence/collections.ts";
 import { Occurrences } from "./occurrences.ts";
 import { Programs } from "./programs.ts";
+import { WorkClock } from "./work-clock.ts";
 
 /** Stands for the instances whose connection had closed before its owner was found. */
 export const UNKNOWN_PROCESS = "the application";
@@ -64,7 +65,8 @@ export class Traffic implements TrafficView {
   /** The last request that got a response, by its API and transactional id. */
   readonly #lastInTransaction = new Map<string, RequestLogEntry>();
   #isService = false;
-  readonly #calls = new Calls();
+  readonly #clock = new WorkClock();
+  readonly #calls = new Calls(this.#clock);
   readonly #programs = new Programs();
   readonly #apis = new Map<string, Occurrences>();
   /** The number of writes by topic, for those with acks=all and those without. */
@@ -109,6 +111,7 @@ export class Traffic implements TrafficView {
   }
 
   read(event: RunEvent): void {
+    this.#clock.read(event);
     this.#calls.read(event);
     this.#programs.read(event);
     if (event.kind === "request") this.#addRequest(event.request, event.process);
@@ -215,7 +218,7 @@ export class Traffic implements TrafficView {
   #addOccurrence(api: string, timeMs: number): void {
     const occurrences = this.#apis.get(api) ?? new Occurrences();
     this.#apis.set(api, occurrences);
-    occurrences.add(timeMs);
+    occurrences.add(timeMs, this.#clock.at(timeMs));
   }
 
   #addArrival(

@@ -22,6 +22,7 @@ export interface OperationSummary {
 /** When and how often the application sends some kind of request. */
 export interface Interval {
   readonly lastMs: number;
+  /** The longest pause, without the time in which a fault has kept the application from working. */
   readonly maxGapMs: number;
   /** Whether the requests have recurred, unlike those of a start-up. */
   readonly isSteady: boolean;

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { type Call, Calls } from "../../../../src/harness/checks/calls.ts";
+import type { Call } from "../../../../src/harness/checks/calls.ts";
+import { Traffic } from "../../../../src/harness/checks/traffic.ts";
 import { FEED_CLIENT_ID, type RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, IDS } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
@@ -324,24 +325,25 @@ describe("a duplicate whose calls have all succeeded", () => {
   });
 });
 
-/** An event, a call with that operation, or a pause in ms. */
+/** An event, a call with that operation and, after a space, its error, or a pause in ms. */
 type Entry = RunFact | string | number;
 
 function summaryOf(...script: readonly Entry[]) {
-  const calls = new Calls();
+  const traffic = new Traffic();
   let timeMs = 0;
   for (const each of script) {
     if (typeof each === "number") timeMs += each;
-    else if (typeof each !== "string") calls.read({ ...each, timeMs });
+    else if (typeof each !== "string") traffic.read({ ...each, timeMs });
     else {
-      calls.read({
-        ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: each },
+      const [operation = "", status = "00000"] = each.split(" ");
+      traffic.read({
+        ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation },
         ...{ inputs: [], clientPort: 1, startMs: timeMs, timeMs },
-        ...{ status: "00000", fault: null, effect: "applied" },
+        ...{ status, fault: null, effect: operation === "connect" ? "none" : "applied" },
       });
     }
   }
-  return calls.byEndpoint.get("db")!;
+  return traffic.calls.get("db")!;
 }
 
 describe("the operations at which faults aim", () => {
@@ -357,5 +359,21 @@ describe("the operations at which faults aim", () => {
     ["after a restart", [...migration, faults, "SELECT", "SELECT", 9_000, ...migration]],
   ])("are not those of a start-up %s", ([, script]) => {
     expect(summaryOf(...script).operations.map(({ name }) => name)).toEqual(["SELECT"]);
+  });
+
+  const step = { kind: "step-begin", names: ["dependency-error"] } as const;
+  const end = { kind: "step-end", name: "dependency-error", steps: [], outcome: "hit" } as const;
+  const tenTimes = (...entries: Entry[]) => Array.from({ length: 10 }, () => entries).flat();
+
+  test.for<[string, boolean, Entry[]]>([
+    ["with each input", true, [...tenTimes("WITH", "INSERT", 300), step]],
+    ["on a new connection for each input", true, [...tenTimes("connect", "WITH", 300), step]],
+    ["only after an error", false, [step, ...tenTimes("INSERT 40P01", 2_000, "WITH")]],
+    ["only when it reconnects", false, [step, ...tenTimes("connect", "WITH", "WITH", 2_000)]],
+    ["only when it starts", false, [step, ...tenTimes(start, "WITH", "WITH", 2_000)]],
+  ])("include a write that the application makes %s: %s", ([, isAimedAt, script]) => {
+    const { operations } = summaryOf(faults, ...script, end);
+    const steady = operations.filter(({ interval }) => interval.isSteady);
+    expect(steady.some(({ name }) => name === "WITH")).toBe(isAimedAt);
   });
 });

@@ -298,7 +298,7 @@ describe("a dependency", () => {
   /** Returns calls to PostgreSQL with one operation, a second apart. */
   const statements = (operation: string, count: number) =>
     Array.from({ length: count }, (_, input) => {
-      const call = { protocol: "postgresql", operation, startMs: 1_000 * input };
+      const call = { protocol: "postgresql", operation, startMs: 1_000 * input, status: "00000" };
       return { ...callTo("db", [input]), ...call } as RunFact;
     });
 

@@ -1,6 +1,7 @@
 import { createServer } from "node:net";
 import { expect, test } from "vitest";
 import { Calls, hasFailed } from "../../../../../src/harness/checks/calls.ts";
+import { WorkClock } from "../../../../../src/harness/checks/work-clock.ts";
 import {
   FIRST_ID,
   listening,
@@ -97,7 +98,7 @@ test("the calls to a silent server recur without failing, so its outage is plann
     await clock.advance(100);
   }
   const recorded = events.map((event) => ({ ...event, timeMs: 1 }));
-  const calls = new Calls();
+  const calls = new Calls(new WorkClock());
   calls.read({ kind: "phase", phase: "faults", timeMs: 0 });
   for (const event of recorded) calls.read(event);
   expect(recorded.map(hasFailed)).toEqual([false, false]);

@@ -1,0 +1,70 @@
+import type { RunEvent } from "../timeline/run-events.ts";
+
+/**
+ * A clock that pauses while a fault keeps the application from working, so that the gaps between requests on it
+ * are the application's own. It counts a silence of the sinks during a step, or during the recovery from it, only as long
+ * as the longest one without a fault. In a run without sinks, it never pauses.
+ */
+export class WorkClock {
+  /** The total time for which it has paused before `#silentSinceMs`. */
+  #pausedMs = 0;
+  /** The last output or the end of the last wait, or else the first request. */
+  #silentSinceMs: number | null = null;
+  #usualSilenceMs = 0;
+  #hasOutput = false;
+  #hasFetched = false;
+  #openStepCount = 0;
+  #isRecovering = false;
+
+  /** Whether a step is in progress, or the application is recovering from a fault or a restart by the run. */
+  get isDisturbed(): boolean {
+    return this.#openStepCount > 0 || this.#isRecovering;
+  }
+
+  /** Converts a time since the last event, in ms since the epoch. */
+  at(timeMs: number): number {
+    const silenceMs = timeMs - (this.#silentSinceMs ?? timeMs);
+    const isPaused = this.#hasOutput && this.isDisturbed;
+    return timeMs - this.#pausedMs - (isPaused ? Math.max(0, silenceMs - this.#usualSilenceMs) : 0);
+  }
+
+  read(event: RunEvent): void {
+    const { timeMs } = event;
+    if (event.kind === "sink-read" && event.arrived.length > 0) this.#readOutput(timeMs);
+    else if (event.kind === "request") this.#readRequest(event.request.api, timeMs);
+    else this.#readRun(event);
+  }
+
+  #readRun(event: RunEvent): void {
+    if (event.kind === "step-begin") this.#openStepCount = event.names.length;
+    else if (event.kind === "process-exit") this.#isRecovering ||= event.ownCode === undefined;
+    else if (event.kind === "step-end") {
+      this.#openStepCount -= 1;
+      // A step that has missed has injected nothing, and shows how long a batch really takes.
+      this.#isRecovering ||= event.outcome !== "missed";
+    } else if (event.kind === "wait-end") {
+      this.#endSilence(event.timeMs);
+      this.#isRecovering = false;
+    }
+  }
+
+  /** The time that the application takes to start is no usual silence. */
+  #readRequest(api: string, timeMs: number): void {
+    const isFirstFetch = api === "Fetch" && !this.#hasFetched;
+    if (this.#silentSinceMs === null || (isFirstFetch && !this.#hasOutput))
+      this.#silentSinceMs = timeMs;
+    this.#hasFetched ||= isFirstFetch;
+  }
+
+  #readOutput(timeMs: number): void {
+    const silenceMs = timeMs - (this.#silentSinceMs ?? timeMs);
+    if (!this.isDisturbed) this.#usualSilenceMs = Math.max(this.#usualSilenceMs, silenceMs);
+    this.#endSilence(timeMs);
+    this.#hasOutput = true;
+  }
+
+  #endSilence(timeMs: number): void {
+    this.#pausedMs = timeMs - this.at(timeMs);
+    this.#silentSinceMs = timeMs;
+  }
+}
