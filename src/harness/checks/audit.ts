@@ -66,8 +66,7 @@ export async function runChecks(
     verdict,
     ok: verdict === "passed",
     scope,
-    // The option `bail` has done what it was given for.
-    doubts: doubts.filter(({ code }) => code !== "bailed" || verdict !== "failed"),
+    doubts: verdict === "failed" ? doubts.filter((doubt) => !isSettledByFailure(doubt)) : doubts,
     ...(run && resultsOfRun(run, { verdict, findings, byInput: collected.byInput })),
     findings,
     warnings: [
@@ -98,6 +97,11 @@ export async function runChecks(
 function findingsOf(collected: Findings, options: AuditOptions, run: CheckedRun | undefined) {
   const findings = collected.finish((tally) => severityOf(tally, options, run));
   return run?.known.apply(findings) ?? findings;
+}
+
+/** A run that has failed was right to end early or to cut its waits short, unless that has left input undecided. */
+function isSettledByFailure(doubt: CodedDoubt): boolean {
+  return doubt.code === "bailed" || (doubt.code === "undecided" && doubt.count === 0);
 }
 
 /** A failed setup explains why there was no input, no traffic and no fault. */

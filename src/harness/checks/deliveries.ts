@@ -14,6 +14,7 @@ import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
 import { Probes } from "./probes.ts";
 import { type InputFacts, statusOf } from "./status.ts";
+import { TIMES } from "./times.ts";
 
 /** The doubts about a run's input and sinks. `source` is the text of its option, and a sink has its short name. */
 export type DeliveryDoubt = Coded<{
@@ -40,8 +41,11 @@ export type DeliveryDoubt = Coded<{
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
   /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
   "ended-early": { pendingCount: number };
-  /** Absent inputs that are neither known to be lost nor to be safe. `Absence` defines the reasons. */
-  undecided: { reason: "held-up" | "unread"; count: number };
+  /**
+   * Absent inputs that are neither known to be lost nor to be safe. They are `unawaited` if the run had failed and has
+   * cut its waits short, which is a doubt even without such an input. `Absence` defines the other reasons.
+   */
+  undecided: { reason: "held-up" | "unread" | "unawaited"; count: number };
   "no-ordered-pair": object;
 }>;
 
@@ -194,6 +198,21 @@ export class Deliveries implements InputFacts {
   /** Whether a later input of the same partition has arrived. */
   isOvertaken(input: number): boolean {
     return input < (this.#newestByPartition.get(this.partitionOf(input)) ?? -1);
+  }
+
+  /** Whether a much later input of the same partition has arrived. The input is then lost, or waits for a slow retry. */
+  isLongOvertaken(input: number): boolean {
+    const newest = this.#newestByPartition.get(this.partitionOf(input)) ?? input;
+    return (this.acceptedMs[newest] ?? 0) - (this.acceptedMs[input] ?? 0) >= TIMES.likelyLossMs;
+  }
+
+  /** Returns the required inputs that have not arrived, oldest first. */
+  pendingInputs(): number[] {
+    const inputs: number[] = [];
+    if (this.sinks.length === 0) return inputs;
+    for (let input = this.firstPending; input < this.ids.length; input += 1)
+      if (this.isPending(input)) inputs.push(input);
+    return inputs;
   }
 
   /** Whether the input is required in every expected sink or, without one, by the option `check`. */

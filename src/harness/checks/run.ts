@@ -71,6 +71,7 @@ export function readRun(
   const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
   if (arrivals !== null) markFinal(arrivals, liveness, presumedMissing);
   const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
+  doubts.push(...doubtUnawaited(liveness, arrivals));
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
   // An obstacle or a past rejection of input keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
@@ -101,6 +102,14 @@ function markFinal(
   if (arrivals.isFinal) arrivals.timedOut = new Set(liveness.timedOutInputs);
   if (presumedMissing !== undefined) arrivals.timedOut = new Set(presumedMissing);
   arrivals.isFinal &&= liveness.hasRecoveryEnded;
+  const unawaited = new Set(liveness.unawaitedInputs);
+  arrivals.unawaited = new Set(arrivals.absent.filter((input) => unawaited.has(input)));
+}
+
+/** A run that has cut a wait short may have missed harm, so it cannot pass even if the audit finds no error. */
+function doubtUnawaited(liveness: LivenessResult, arrivals: Arrivals | null): CodedDoubt[] {
+  if (liveness.unawaitedInputs === null) return [];
+  return [{ code: "undecided", reason: "unawaited", count: arrivals?.unawaited.size ?? 0 }];
 }
 
 /** Adds the result of the option `check`, which ends a run early unless it passes. */

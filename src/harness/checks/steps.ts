@@ -50,6 +50,8 @@ export interface StepAudit {
 interface Step extends Pick<StepFacts, "number" | "name" | "aim" | "startMs"> {
   readonly outcome: StepEndEvent["outcome"];
   readonly hasRecovered: boolean;
+  /** Whether a run that had failed has stopped waiting before the application worked again. */
+  readonly isAbandoned: boolean;
   readonly endMs: number;
   /** The inputs that were still pending when the application had gone on to later ones. */
   readonly leftBehind: readonly number[];
@@ -158,6 +160,7 @@ export class Steps implements EventReader {
       aim: aimOf(name, steps[0]?.id ?? ""),
       outcome,
       hasRecovered: this.#hasRecovered,
+      isAbandoned: this.#liveness.isAbandoned,
       startMs: this.#startMs,
       endMs,
       leftBehind,
@@ -178,7 +181,7 @@ export class Steps implements EventReader {
 }
 
 function resultOf(
-  { outcome, hasRecovered, endMs, leftBehind, ...step }: Step,
+  { outcome, hasRecovered, isAbandoned, endMs, leftBehind, ...step }: Step,
   isAbsent: (input: number) => boolean,
   findings: readonly CodedFinding[] = [],
 ): CodedStep {
@@ -186,7 +189,7 @@ function resultOf(
   const facts = { ...step, durationMs: Math.round(endMs - step.startMs), findings, absentCount };
   if (findings.some(({ severity }) => severity === "error")) return { ...facts, result: "failed" };
   if (findings.length > 0) return { ...facts, result: "known" };
-  if (absentCount > 0 || !hasRecovered) return { ...facts, result: "undecided" };
+  if (absentCount > 0 || !hasRecovered || isAbandoned) return { ...facts, result: "undecided" };
   return { ...facts, result: RESULTS[outcome] };
 }
 

@@ -1,6 +1,7 @@
 import type { RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { Deliveries } from "./deliveries.ts";
+import { mayBeKnown } from "./known.ts";
 import { Liveness } from "./liveness/liveness.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -11,7 +12,9 @@ import { Traffic } from "./traffic.ts";
 export class RunViews implements EventReader {
   readonly traffic = new Traffic();
   readonly deliveries = new Deliveries();
-  readonly liveness = new Liveness(this.traffic, this.deliveries);
+  readonly liveness = new Liveness(this.traffic, this.deliveries, ({ known = [] }) =>
+    mayBeKnown(known, "missing", "lost", "stalled"),
+  );
 
   read(event: RunEvent): void {
     this.traffic.read(event);

@@ -106,7 +106,7 @@ export interface FeedControl {
   usePartitions(count: number): void;
   /** Removes all input so far from the feed's topic. What no group has committed becomes optional. Call it in `whileDrained`. */
   remove(removal: Removal): Promise<void>;
-  /** Pauses the feed, gives its inputs some time to reach the sinks, runs `action`, and resumes the feed. */
+  /** Pauses the feed, gives its inputs some time to reach the sinks unless they are long overtaken, runs `action`, and resumes the feed. */
   whileDrained(action: () => Promise<void>): Promise<void>;
 }
 

@@ -75,17 +75,22 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     remedy: "Let the run finish.",
   }),
   undecided: ({ reason, count }) =>
-    reason === "held-up"
-      ? {
-          reason: `The application stopped at an invalid or unusual input. For ${records(count, "accepted")} without an output, no committed offset shows that the application could still deliver ${agree(count, "it", "them")}.`,
-          remedy:
-            "Make the application set such an input aside and go on. If it stops there on purpose, leave out that step, as with --skip invalid-input.",
-        }
-      : {
-          reason: `${records(count, "accepted")} from the start of the feed never arrived. The application may not have been reading yet.`,
-          remedy:
-            'Make the application read its input from the beginning, or say with "ready" in holdfast.yaml when it reads.',
-        },
+    ({
+      unawaited: {
+        reason: `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count, "accepted")} had not arrived by the end, and may be lost or only late.`}`,
+        remedy: "Fix the errors or mark them as known, and run it again.",
+      },
+      "held-up": {
+        reason: `The application stopped at an invalid or unusual input. For ${records(count, "accepted")} without an output, no committed offset shows that the application could still deliver ${agree(count, "it", "them")}.`,
+        remedy:
+          "Make the application set such an input aside and go on. If it stops there on purpose, leave out that step, as with --skip invalid-input.",
+      },
+      unread: {
+        reason: `${records(count, "accepted")} from the start of the feed never arrived. The application may not have been reading yet.`,
+        remedy:
+          'Make the application read its input from the beginning, or say with "ready" in holdfast.yaml when it reads.',
+      },
+    })[reason],
   "no-ordered-pair": () => ({
     reason:
       "The order could not be checked: no two ids with one key have a defined order both where they were accepted and in a sink.",

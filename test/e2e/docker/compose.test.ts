@@ -103,7 +103,8 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
       expect(witness.accepted.length).toBeGreaterThan(100);
       expect(report.dependencies?.broken).toEqual(["db"]);
       expect(lost.length > 0).toBe(isLossy);
-      expect(missing.reduce((sum, { count }) => sum + count, 0)).toBe(lost.length);
+      const { undecided } = report.totals.absent!;
+      expect(missing.reduce((sum, { count }) => sum + count, undecided)).toBe(lost.length);
       expect(await remainsOf(run, folder)).toEqual([]);
     },
   );

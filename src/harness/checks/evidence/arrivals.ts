@@ -41,6 +41,8 @@ export class Arrivals implements IdSearch {
   isFinal: boolean;
   /** The inputs whose absence is final even then, because an earlier wait for them has run out. `readRun` sets them. */
   timedOut: ReadonlySet<number> = new Set();
+  /** The absent inputs for which a run that had failed did not wait. They are undecided. `readRun` sets them. */
+  unawaited: ReadonlySet<number> = new Set();
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
   /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */

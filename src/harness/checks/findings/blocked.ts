@@ -62,6 +62,7 @@ export function findPassedOver(
       deliveries.kindOf(input) === "unusual" &&
       !deliveries.hasArrived(input) &&
       !deliveries.irregular.isHeldUp(input) &&
+      (arrivals.unawaited.size === 0 || deliveries.isOvertaken(input)) &&
       !blocks.some((block) => block.input === input),
   );
   for (const { input, variant } of passed) {

@@ -76,9 +76,9 @@ function addAbsentIds(
   arrivals: Arrivals,
   findings: Findings,
 ): void {
-  const { deliveries, uncertain, isFinal, timedOut } = arrivals;
+  const { deliveries, uncertain, isFinal, timedOut, unawaited } = arrivals;
   const certain = arrivals.absent.filter(
-    (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input),
+    (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input) && !unawaited.has(input),
   );
   if (certain.length === 0) return;
   const trails = new Trails(evidence, arrivals);

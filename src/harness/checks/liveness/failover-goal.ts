@@ -102,7 +102,7 @@ export class SuccessorGoal implements Goal {
   #stalls(silence: Silence): Stall[] {
     const [work, { groups, topic }] = [this.#work, this.#goal];
     const isInputStuck = this.#inputStuckSinceMs <= this.#midpointMs;
-    if (isInputStuck) return [stallOfInputs(work, silence, work.pendingInputs(), null)];
+    if (isInputStuck) return [stallOfInputs(work, silence, work.deliveries.pendingInputs(), null)];
     const isAffected = (group: string): boolean =>
       groups.includes(group) || work.traffic.groups.get(group)?.topics.has(topic) === true;
     return [...this.#lagging]

@@ -29,6 +29,21 @@ export class Lapses {
     return this.#all.length;
   }
 
+  /** Whether one of them has shown a loss or a stall. The others have ended in a doubt. */
+  get hasHarm(): boolean {
+    return this.#all.some(({ status }) => "stalls" in status && status.stalls.length > 0);
+  }
+
+  get doubtCount(): number {
+    return this.#all.filter(({ status }) => "doubt" in status).length;
+  }
+
+  /** Whether the run has restarted the application because of the last one, and it has not worked since. */
+  get isRestarting(): boolean {
+    const last = this.#all.at(-1);
+    return last?.isRestarted === true && last.resumedAt === undefined;
+  }
+
   get timedOutInputs(): number[] {
     return this.#all.flatMap(({ timedOut }) => timedOut.inputs ?? []);
   }

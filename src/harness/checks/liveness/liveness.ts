@@ -1,7 +1,8 @@
 import { must } from "../../../base/assert.ts";
-import type { RunEvent, WaitGoal } from "../../timeline/run-events.ts";
+import type { RunBeginEvent, RunEvent, WaitGoal } from "../../timeline/run-events.ts";
 import { type Aggregate, hasAnswered } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
+import { TIMES } from "../times.ts";
 import type { Traffic } from "../traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
@@ -28,6 +29,8 @@ export interface LivenessResult {
   readonly hasRecoveryEnded: boolean;
   /** The inputs that have had their full time in some wait, whatever became of the later ones (rule `harm-stays`). */
   readonly timedOutInputs: readonly number[];
+  /** The inputs that were still pending in the end, and have not had their time. Null unless a wait was cut short. */
+  readonly unawaitedInputs: readonly number[] | null;
   /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
   readonly hasFetched: boolean;
   /** Whether the application is a command that has reported no failure by its exit code, and will retry nothing. */
@@ -59,12 +62,15 @@ export class Liveness {
   readonly #completion: Completion;
   readonly #blocks: Blocks;
   readonly #lapses: Lapses;
-  /** The inputs and the partitions that have had a whole timeout, and get no second one at the end of a stage. */
+  /** Whether an entry of the option `known` may match a loss or a stall. */
+  readonly #mayHarmBeKnown: (run: RunBeginEvent) => boolean;
+  /** The inputs and the partitions that have had a whole timeout, and get no second one. */
   readonly #overdueInputs = new Set<number>();
   #stuckPartitions: readonly number[] = [];
   /** The first input after the begin of the latest wait for all input so far. Infinity if a step has followed that. */
   #firstAfterCatchUp = Infinity;
   #lagStalls: readonly Stall[] = [];
+  #unawaitedInputs: readonly number[] | null = null;
   /** Set if the latest wait was for the option `check`, and has run out. It applies if the check passes after the stop. */
   #checkStall: Stall | null = null;
   /** Whether the last wait of a service has ended in the regular way. */
@@ -73,7 +79,12 @@ export class Liveness {
   #isBlind = false;
 
   /** `traffic` and `deliveries` must get each event first. */
-  constructor(traffic: Traffic, deliveries: Deliveries) {
+  constructor(
+    traffic: Traffic,
+    deliveries: Deliveries,
+    mayHarmBeKnown: (run: RunBeginEvent) => boolean,
+  ) {
+    this.#mayHarmBeKnown = mayHarmBeKnown;
     this.#work = new Work(traffic, deliveries);
     this.#completion = new Completion(this.#work);
     this.#lapses = new Lapses(this.#work);
@@ -95,11 +106,38 @@ export class Liveness {
     return this.#lapses.count;
   }
 
+  /** Whether a wait for a service has run out with a loss or a stall that no entry of the option `known` can match. */
+  get hasFailed(): boolean {
+    const work = this.#work;
+    return this.#lapses.hasHarm && work.run.isService && !this.#mayHarmBeKnown(work.run);
+  }
+
+  /** Whether the run has cut a wait short although the application was not working again. */
+  get isAbandoned(): boolean {
+    return !this.hasRecovered && this.#unawaitedInputs !== null;
+  }
+
+  /**
+   * The time at which the run cuts the current wait short, or Infinity. No second timeout can change the verdict of a run
+   * that has failed. It waits only as long as a working application needs, and never for input that is long overtaken.
+   */
+  get cutOffMs(): number {
+    const { wait } = this;
+    if (wait === null || !this.hasFailed) return Infinity;
+    if (this.isAbandoned || this.#lacksOnlyOvertaken(wait.goal)) return -Infinity;
+    // After a restart, the group may wait for the session of the old process to expire.
+    const rejoinMs = this.#lapses.isRestarting ? this.#work.traffic.memberTimeouts.sessionMs : 0;
+    const neededMs = Math.max(TIMES.retryMarginMs, 2 * this.#work.baselineLatencyMs) + rejoinMs;
+    return Math.min(wait.clockStartMs + neededMs, wait.deadlineMs);
+  }
+
   /** Whether the application has stopped doing or accepting work, so that a restart may help. */
   get isStalled(): boolean {
     const status = this.lastStatus;
     if (this.hasRecovered || this.#isBlind) return false;
     if (status.state !== "unknown") return "stalls" in status;
+    // A second restart would lead only to the same doubt again, after another timeout.
+    if (this.#lapses.doubtCount > 1) return false;
     // No restart helps if the cluster rejects the input, or if the feed's credentials have expired.
     const { doubt } = status;
     return doubt.code === "input-rejected" && !doubt.isLockedOut && this.#work.inputTopic === null;
@@ -123,8 +161,9 @@ export class Liveness {
     } else if (event.kind === "wait-end") {
       const wait = must(this.wait, "a wait has begun");
       this.wait = null;
-      if (event.isCalledOff === true) this.lastStatus = { state: "called-off" };
-      else this.#end(wait.goal, wait.silenceUntil(event.timeMs));
+      const silence = wait.silenceUntil(event.timeMs);
+      if (event.isCalledOff === true) this.#callOff(wait.goal, silence);
+      else this.#end(wait.goal, silence);
     } else if (event.kind === "cluster-health" && event.problems.length > 0) {
       // The application is not to blame for the last wait if a node has failed by itself.
       this.#lapses.withdraw(this.lastStatus);
@@ -147,6 +186,7 @@ export class Liveness {
       blocks: this.#blocks.lasting,
       doubts: [...general, ...statuses.flatMap((each) => ("doubt" in each ? each.doubt : []))],
       timedOutInputs: hasWorked ? this.#lapses.timedOutInputs : [],
+      unawaitedInputs: this.#unawaitedInputs,
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#isBlind,
       hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
@@ -185,6 +225,24 @@ export class Liveness {
     }
   }
 
+  #lacksOnlyOvertaken(goal: Goal): boolean {
+    return goal.awaited?.().every((input) => this.deliveries.isLongOvertaken(input)) === true;
+  }
+
+  /** A wait that is cut short shows no harm. Unless the application is known to work, no further fault follows it. */
+  #callOff(goal: Goal, silence: Silence): void {
+    const name = this.goalName;
+    this.lastStatus = { state: "called-off" };
+    if (!this.hasFailed) return;
+    this.#unawaitedInputs ??= [];
+    if (name === "end") {
+      this.#unawaitedInputs = goal.awaited?.() ?? [];
+      if (this.#hasTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
+      this.#endRun(this.lastStatus, silence);
+    } else if (name !== "failover" && name !== "idle")
+      this.hasRecovered &&= this.#lacksOnlyOvertaken(goal);
+  }
+
   #end(goal: Goal, silence: Silence): void {
     const name = this.goalName;
     // The input that is left may need later input, as an open window does. The audit decides whether it is missing.
@@ -197,12 +255,19 @@ export class Liveness {
       name === "check" && !goal.isMet ? stallWithoutInput(this.#work, silence, "check") : null;
     // `Aggregate` decides what a failing command means.
     if (name === "check") return;
-    const timedOut = stallOfInputs(this.#work, silence, this.#pendingThroughout(silence), null);
-    this.#lapses.add({ name, status, timedOut }, { wasWorking: this.hasRecovered });
+    this.#addLapse(status, silence);
     // A failover changes nothing else, because its node comes back. Nor does a silence, because the input does.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
+  }
+
+  #addLapse(status: WaitStatus, silence: Silence): void {
+    const inputs = this.#pendingThroughout(silence);
+    const timedOut = stallOfInputs(this.#work, silence, inputs, null);
+    this.#lapses.add({ name: this.goalName, status, timedOut }, { wasWorking: this.hasRecovered });
+    // After a doubt, only another wait can tell whether the input is stalled or missing.
+    if ("stalls" in status) for (const input of inputs) this.#overdueInputs.add(input);
   }
 
   /** Whether the application has worked throughout the last wait, and the run has then cut off its input. */
@@ -216,7 +281,7 @@ export class Liveness {
   #pendingThroughout({ lastProgressMs }: Silence): number[] {
     if (this.#isBlind || this.goalName === "failover" || !this.#work.run.isService) return [];
     const { acceptedMs } = this.deliveries;
-    return this.#work
+    return this.deliveries
       .pendingInputs()
       .filter((input) => (acceptedMs[input] ?? Infinity) <= lastProgressMs);
   }

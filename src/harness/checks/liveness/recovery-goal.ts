@@ -71,7 +71,7 @@ export class RecoveryGoal implements Goal {
     if (!work.run.isService) return IDLE;
     if (this.#worksAgain) return this.#labelPartial(silence);
     const groups = work.hasFeed ? work.groupsWithLag : this.backlog.laggingGroups;
-    const inputs = work
+    const inputs = work.deliveries
       .pendingInputs()
       .filter((input) => stuck.includes(work.deliveries.partitionOf(input)));
     if (inputs.length > 0) return labelInputs(work, silence, { inputs, groups, isStuck: true });

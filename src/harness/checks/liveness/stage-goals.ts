@@ -19,8 +19,11 @@ export function allInput(
 ): Goal {
   const backlog = new Backlog(work, beginMs);
   const awaited = (): number[] =>
-    work.pendingInputs().filter((input) => input < backlog.firstNewInput && !hasHadTime(input));
+    work.deliveries
+      .pendingInputs()
+      .filter((input) => input < backlog.firstNewInput && !hasHadTime(input));
   return {
+    awaited,
     get isMet() {
       return awaited().length === 0;
     },

@@ -10,6 +10,8 @@ export interface Goal {
   readonly timeoutMs?: number | undefined;
   /** The time up to which `isMet` is known, if that is not the present. */
   readonly observedMs?: number;
+  /** Returns the inputs that are left, if the goal is that they arrive. */
+  awaited?(): readonly number[];
   /** Returns whether the event is progress. Only finitely many are, so every wait ends. */
   read(event: RunEvent): boolean;
   /** Says afterwards what it means that the wait has run out. */
@@ -31,10 +33,14 @@ export class Wait {
     this.#timeoutMs = work.timeoutMs;
   }
 
-  /** The time at which the wait runs out, unless there is progress. The clock is paused during a start that the run has caused. */
+  /** The time at which the wait runs out, unless there is progress. */
   get deadlineMs(): number {
-    const timeoutMs = this.goal.timeoutMs ?? this.#timeoutMs;
-    return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs) + timeoutMs;
+    return this.clockStartMs + (this.goal.timeoutMs ?? this.#timeoutMs);
+  }
+
+  /** The time of the last progress. The clock is paused during a start that the run has caused. */
+  get clockStartMs(): number {
+    return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs);
   }
 
   read(event: RunEvent): void {

@@ -22,7 +22,6 @@ export class Work {
   readonly requestTimeout = new RequestTimeout();
   #run: RunBeginEvent | undefined;
   #hasHadFault = false;
-  /** The longest time that an input took to arrive before the first fault. */
   #maxLatencyMs = 0;
 
   constructor(traffic: Traffic, deliveries: Deliveries) {
@@ -67,6 +66,11 @@ export class Work {
     );
   }
 
+  /** The longest time that an input took to arrive, or the option `check` to pass, before the first fault. */
+  get baselineLatencyMs(): number {
+    return Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs);
+  }
+
   /** The recovery timeout: how long the application may make no progress. */
   get timeoutMs(): number {
     return this.timeoutCovering(this.requestTimeout.runningMs);
@@ -84,17 +88,8 @@ export class Work {
 
   #defaultCovering(requestTimeoutMs: number): number {
     const clientMs = Math.max(this.traffic.maxTimeoutMs, requestTimeoutMs) + TIMES.retryMarginMs;
-    const baselineMs = 2 * Math.max(this.#maxLatencyMs, this.aggregate.maxLatencyMs);
-    const neededMs = Math.max(TIMES.minRecoveryMs, clientMs, baselineMs);
+    const neededMs = Math.max(TIMES.minRecoveryMs, clientMs, 2 * this.baselineLatencyMs);
     return Math.min(neededMs, TIMES.maxRecoveryMs);
-  }
-
-  /** Returns the required inputs that have not arrived, oldest first. */
-  pendingInputs(): number[] {
-    const inputs: number[] = [];
-    for (let input = this.oldestPending; input < this.inputCount; input += 1)
-      if (this.deliveries.isPending(input)) inputs.push(input);
-    return inputs;
   }
 
   read(event: RunEvent): void {

@@ -25,6 +25,8 @@ export interface BaselineDependencies {
   readonly signal: AbortSignal;
   /** Called when a wait begins, with the words that complete "waiting for". */
   readonly onWait: (subject: string) => void;
+  /** Called at the end if the application writes its output in rare batches, with the time that the first has taken. */
+  readonly onSlowFlush?: (flushMs: number) => void;
 }
 
 /** Sends probes until they come through. Resolves with whether the application works. */
@@ -60,7 +62,20 @@ export async function waitForBaseline(dependencies: BaselineDependencies): Promi
   onWait("a sample of the application's requests");
   const startMs = state.nowMs;
   await state.until((nowMs) => hasSample(deliveries, nowMs - startMs), signal);
+  noteSlowFlush(dependencies, startMs);
   return true;
+}
+
+/** A slow start delays the first output too, but only a batcher keeps the input waiting that follows it. */
+function noteSlowFlush(
+  { state, tracker: { deliveries }, onSlowFlush }: BaselineDependencies,
+  firstOutputMs: number,
+): void {
+  const [{ acceptedMs, source }, [oldest = -1]] = [deliveries, deliveries.pendingInputs()];
+  const firstFetchMs = state.traffic.firstFetchesMs.get(source?.topic ?? "") ?? 0;
+  const flushMs = firstOutputMs - Math.max(firstFetchMs, acceptedMs[0] ?? Infinity);
+  const isHeld = state.nowMs - (acceptedMs[oldest] ?? Infinity) >= TIMES.outputSpreadMs;
+  if (isHeld && flushMs >= TIMES.maxOutputGapMs) onSlowFlush?.(flushMs);
 }
 
 /**

@@ -14,19 +14,15 @@ import { expectsFirstCommit, type Point, type Strategy } from "../strategies/str
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 import { StepLog } from "./step-log.ts";
-import { mayBeKnown } from "../../checks/known.ts";
 import type { Finding } from "../../report/types.ts";
 import { failedStepsOf, type StepSpan } from "./failed-steps.ts";
-
-/** The faults end after this many waits have run out. The run cannot pass by then, and each costs a whole timeout. */
-const MAX_LAPSE_COUNT = 3;
 
 export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
   readonly timeline: EventSink;
   readonly state: LiveState;
   readonly recovery: Recovery;
   readonly strategy: Strategy;
-  readonly likely: Pick<LikelyFindings, "current">;
+  readonly likely: Pick<LikelyFindings, "current" | "expectsLoss">;
   /** Resolves with whether the option `check` passes, if there is one. */
   readonly waitForCheck: (signal: AbortSignal) => Promise<boolean>;
 }
@@ -265,25 +261,21 @@ export class FaultPhase {
 
   /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
   async #waitOrRestart(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
-    const [{ recovery }, { bails, catchUp, known }] = [this.#dependencies, this.#config];
+    const [{ recovery }, { bails, catchUp }] = [this.#dependencies, this.#config];
     const { liveness } = recovery;
     // A wait within the step may have run out already.
     const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
     if (catchUp && liveness.lapseCount > 0) return false;
-    // A wait that has run out for a known finding does not fail the run.
-    const failureCount = mayBeKnown(known, "missing", "lost", "stalled") ? 0 : liveness.lapseCount;
-    if (bails && works && failureCount > 0) return this.#bail();
-    if (failureCount >= (bails ? 1 : MAX_LAPSE_COUNT)) return false;
+    if (bails && liveness.hasFailed) return works && this.#bail();
     return works || (await recovery.restart(signal));
   }
 
   /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
   async #lookForHarm(signal: AbortSignal): Promise<boolean> {
-    const [{ likely }, { bails, catchUp }] = [this.#dependencies, this.#config];
-    const suspicion = bails ? likely.current?.kind : undefined;
+    const [{ likely, state }, { bails, catchUp }] = [this.#dependencies, this.#config];
     // An output cannot be taken back, but a missing input may still arrive.
-    if (suspicion !== undefined && suspicion !== "missing") return this.#bail();
-    if (suspicion === "missing" || catchUp) return await this.#endStage(signal);
+    if (bails && likely.current !== null && likely.current.kind !== "missing") return this.#bail();
+    if (catchUp || (bails && likely.expectsLoss(state.nowMs))) return await this.#endStage(signal);
     return true;
   }
 

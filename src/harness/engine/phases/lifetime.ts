@@ -3,7 +3,7 @@ import { SystemClock, type Timer } from "../../../base/clock.ts";
 import { TIMES } from "../../checks/times.ts";
 import { isFaultStep } from "../../faults/plan.ts";
 import type { TargetSession } from "../../faults/target.ts";
-import { formatSeconds } from "../../report/text.ts";
+import { countOf, formatSeconds } from "../../report/text.ts";
 import type { RunConfig } from "../config.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { type BaselineDependencies, waitForBaseline } from "./baseline.ts";
@@ -42,7 +42,11 @@ export function lifetimeOf(dependencies: LifetimeDependencies, config: RunConfig
 }
 
 /** A service runs until it is stopped, so it first shows in a baseline that it works without faults. */
-function service({ state, tracker, faults }: LifetimeDependencies): Lifetime {
+function service({ state, tracker, faults, notify }: LifetimeDependencies): Lifetime {
+  const onSlowFlush = (flushMs: number): void => {
+    const stepCount = faults.upcoming.length;
+    if (stepCount > 0) notify(describeSlowFlush(flushMs, stepCount));
+  };
   return {
     prepare: () => faults.arm(isAtStartup),
     async waitForWork(wait) {
@@ -50,7 +54,7 @@ function service({ state, tracker, faults }: LifetimeDependencies): Lifetime {
       const leftMs = wait.deadlineMs - state.nowMs;
       await faults.waitForArmedSteps();
       const deadlineMs = state.nowMs + leftMs;
-      return await waitForBaseline({ ...wait, state, tracker, deadlineMs });
+      return await waitForBaseline({ ...wait, state, tracker, deadlineMs, onSlowFlush });
     },
     end: "the last records",
     canResumeFaults: false,
@@ -91,6 +95,16 @@ function command(
       return clock.after(Math.min(WARNING_DELAY_MS, commandTimeoutMs), () => notify(sentence));
     },
   };
+}
+
+/** A step waits for one flush to aim at, and for another that shows the recovery. */
+function describeSlowFlush(flushMs: number, stepCount: number): string {
+  const minutes = Math.ceil((stepCount * 2 * flushMs) / 60_000);
+  return (
+    `The application held its output for ${formatSeconds(flushMs)}, as if it wrote in batches. ` +
+    `Each step waits for up to two batches, so expect about ${minutes} min for ${countOf(stepCount, "step")}. ` +
+    "To finish sooner, configure a flush interval of a second or less for this test."
+  );
 }
 
 function isAtStartup({ steps: [first] }: Point): boolean {

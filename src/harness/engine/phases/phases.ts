@@ -53,10 +53,11 @@ export class Phases {
   /** The words that complete "waiting for", with the time that is left. Null if the run does not wait. */
   get waitingFor(): string | null {
     const { recovery, state } = this.#dependencies;
-    const { wait, goalName } = recovery.liveness;
+    const { wait, goalName, cutOffMs } = recovery.liveness;
     if (wait === null) return this.#subject;
     const subject = goalName === "end" ? this.#lifetime.end : GOAL_WORDS[goalName];
-    return `${subject} (${formatSeconds(Math.max(0, wait.deadlineMs - state.nowMs))} left)`;
+    const leftMs = Math.min(wait.deadlineMs, cutOffMs) - state.nowMs;
+    return `${subject} (${formatSeconds(Math.max(0, leftMs))} left)`;
   }
 
   /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */

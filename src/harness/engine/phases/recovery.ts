@@ -110,8 +110,12 @@ export class Recovery {
     { onBegin, isCalledOff }: WaitHooks,
   ): Promise<WaitStatus> {
     const [state, { liveness }] = [this.#state, this];
-    const isOver = (): boolean => liveness.wait?.isOverAt(state.nowMs) === true;
-    const mayEnd = (): boolean => isOver() || signal.aborted || isCalledOff?.() === true;
+    const isCutOff = (): boolean => state.nowMs > liveness.cutOffMs;
+    const isOver = (): boolean =>
+      liveness.wait?.goal.isMet === true ||
+      (liveness.wait?.isOverAt(state.nowMs) === true && !isCutOff());
+    const mayEnd = (): boolean =>
+      isOver() || isCutOff() || signal.aborted || isCalledOff?.() === true;
     // The inputs and arrivals from before the wait must precede it on the timeline.
     await state.syncDelivery(signal);
     state.append({ kind: "wait-begin", ...goal });

@@ -9,7 +9,7 @@ import type { Feeder } from "./feeder.ts";
 import { TopicFeed } from "./topic.ts";
 
 const POLL_MS = 25;
-/** How long the application gets to deliver its input. An id that an earlier fault has lost never arrives. */
+/** How long the application gets to deliver its input. A batch or a window may need more input. */
 const DRAIN_TIMEOUT_MS = 10_000;
 /** The feed rests while awaited output keeps arriving. After this time without any, a batch may need more input. */
 const REST_MS = 2_000;
@@ -76,7 +76,7 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
       feeder.isPaused = true;
       try {
         const hasArrived = (): boolean =>
-          deliveries.sinks.length === 0 || deliveries.firstPending === deliveries.ids.length;
+          deliveries.pendingInputs().every((input) => deliveries.isLongOvertaken(input));
         await until(() => feeder.isIdle && hasArrived(), DRAIN_TIMEOUT_MS);
         await action();
       } finally {

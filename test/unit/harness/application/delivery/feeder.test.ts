@@ -4,6 +4,7 @@ import type { Feed } from "../../../../../src/harness/application/delivery/feeds
 import { Feeder } from "../../../../../src/harness/application/delivery/feeds/feeder.ts";
 import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
+import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 
 function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ partition: 0 })) {
   const clock = new ManualClock();
@@ -156,6 +157,27 @@ test("keeps a rate just above the application's during a step, although nothing 
   expect(await countIn(20_000)).toBeOneOf([100, 101]);
   feeder.holdRate(false);
   expect(await countIn(20_000)).toBeLessThanOrEqual(41);
+});
+
+test.for([
+  ["waits for input that has just been overtaken", 1, false],
+  ["does not wait for input that is long overtaken", 5, true],
+] as const)("a drain %s", async ([, seconds, isDrained]) => {
+  const [{ clock, feeder }, run] = [start(1), new ScriptedRun()];
+  run.accept(0);
+  run.tick(seconds);
+  run.accept(0);
+  run.deliver((_, input) => input === 1);
+  const control = feedControlOf({
+    ...{ feed: { maxInFlight: 2, send: () => expect.unreachable() }, isStored: true },
+    ...{ timeline: run, deliveries: run.views.deliveries, inputOf: Number, feeder, clock },
+  });
+  let hasActed = false;
+  const drain = control.whileDrained(() => Promise.resolve(void (hasActed = true)));
+  await clock.advance(1_000);
+  expect(hasActed).toBe(isDrained);
+  await clock.advance(10_000);
+  await drain;
 });
 
 test("a silence outlasts the end of a pause, and ends although its action fails", async () => {

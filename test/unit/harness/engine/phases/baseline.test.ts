@@ -14,6 +14,7 @@ async function baseline(
   const [traffic, startMs] = [new Traffic(), run.nowMs];
   const secondOf = () => (run.nowMs - startMs) / 1_000;
   let isFeeding = false;
+  let flushMs: number | undefined;
   const works = await waitForBaseline({
     state: {
       traffic,
@@ -42,8 +43,9 @@ async function baseline(
     deadlineMs: startMs + START_TIMEOUT_MS,
     signal: new AbortController().signal,
     onWait: () => undefined,
+    onSlowFlush: (ms) => (flushMs = ms),
   });
-  return { works, seconds: secondOf(), doubts: run.deliveries.doubts() };
+  return { works, seconds: secondOf(), doubts: run.deliveries.doubts(), flushMs };
 }
 
 test("feeds a consumer that fetches only when there is input", async () => {
@@ -54,6 +56,22 @@ test("feeds a consumer that fetches only when there is input", async () => {
   expect(result).toEqual({ works: true, seconds: 4, doubts: [] });
 });
 
+test.for([
+  ["flushes every 20 s", 20, 19_000],
+  ["takes 20 s for its first output, and is prompt from then on", 1, undefined],
+] as const)(
+  "reports a slow flush, or none, if an application %s",
+  async ([, interval, flushMs]) => {
+    const held: number[] = [];
+    const result = await baseline((run, second, inputs) => {
+      run.send("Fetch");
+      held.push(...inputs);
+      if (second >= 20 && second % interval === 0) run.write(held.splice(0));
+    });
+    expect([result.works, result.flushMs]).toEqual([true, flushMs]);
+  },
+);
+
 test.each([
   ["flushes after 40 s", new PipelineRun()],
   ["starts 40 s after its driver", new PipelineRun(undefined, { isFed: false, topic: null })],
@@ -62,7 +80,7 @@ test.each([
     run.send("Fetch");
     if (second === 40) run.write([...run.deliveries.ids.keys()]);
   }, described);
-  expect(result).toEqual({ works: true, seconds: 42, doubts: [] });
+  expect(result).toMatchObject({ works: true, seconds: 42, doubts: [] });
 });
 
 test.each([

@@ -25,10 +25,10 @@ async function play({
   bail = false,
   principle = "idempotent-output",
 }) {
-  const [state, run] = [new ScriptedState(), new ScriptedRun()];
+  const known = [{ principle, after: ["kafka"], reason: "known" }];
+  const [state, run] = [new ScriptedState(), new ScriptedRun({ known })];
   const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
   const likely = new LikelyFindings(liveness, {}, ignore);
-  const known = [{ principle, after: ["kafka"], reason: "known" }];
   const dueMs = new Map<number, number>();
   let [stepCount, isStalled] = [0, false];
   const append = run.append.bind(run);
@@ -62,7 +62,7 @@ async function play({
     },
   } as unknown as FaultPhaseDependencies;
   await new FaultPhase(dependencies, {
-    ...configOf({ ...OPTIONS, bail, known }),
+    ...configOf({ ...OPTIONS, bail }),
     durationMs: 0,
   }).play(signal);
   await recovery.waitFor("end", signal);
@@ -96,7 +96,7 @@ test.for([false, true])(
 test.for([
   ["the steps go on after a restart", { stallCount: 1 }, PLAN.length, 1],
   ["they end if the restart does not help", { stallCount: 1, restartHelps: false }, 1, 1],
-  ["they end at the third stall", { stallCount: Infinity }, 3, 3],
+  ["they end at the second stall, which gets no timeout", { stallCount: Infinity }, 2, 1],
   [
     "they go on if stalls may be known",
     { stallCount: 4, principle: "keep-working", bail: true },
@@ -104,7 +104,7 @@ test.for([
     4,
   ],
   ["with bail, they end at the first", { stallCount: 1, bail: true }, 1, 1],
-] as const)("harm-stays: each stall is reported, and %s", async ([, options, steps, count]) => {
+] as const)("harm-stays: a stall is reported, and %s", async ([, options, steps, count]) => {
   const { stepCount, stalls, doubts } = await play(options);
   expect([stepCount, stalls.length, doubts]).toEqual([steps, count, []]);
 });

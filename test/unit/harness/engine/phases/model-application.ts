@@ -21,6 +21,8 @@ export interface Design {
   /** Default: 1. */
   readonly instanceCount?: 1 | 2;
   readonly startSeconds: number;
+  /** Set if the run has an entry of the option `known` for another loss, so that it cannot tell when it has failed. */
+  readonly hasKnownLoss?: boolean;
 }
 
 /** A part of the application. Null means all, and the numbers wrap around. */
@@ -103,6 +105,7 @@ const EXIT_INTERVAL_MS = 10_000;
 /** The ordinary inputs on either side of an invalid one. */
 const NEIGHBOUR_COUNT = 2;
 const FIRST_ID = 5e13;
+const OTHER_LOSS = { principle: "acks-all", after: ["kafka"], reason: "Rare." };
 
 export class ModelApplication {
   readonly run: ScriptedRun;
@@ -137,6 +140,7 @@ export class ModelApplication {
     this.#expected = Array.from({ length: design.sinkCount }, (_, at) => sinkOf(`file:out-${at}`));
     this.#deadLetters = design.hasDeadLetters === true ? sinkOf(DEAD_LETTERS) : undefined;
     this.run = new ScriptedRun({
+      known: design.hasKnownLoss === true ? [OTHER_LOSS] : [],
       source: design.feed === "http" ? { name: "http://localhost/orders", topic: null } : {},
       sinks: this.#sinks.map(({ name }) => ({
         name,

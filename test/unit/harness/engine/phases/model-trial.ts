@@ -46,9 +46,8 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
   await new Phases(dependencies, config).run(signal);
   dependencies.enter("stopping");
   model.stop();
-  const { verdict, findings, doubts, totals } = await model.topic.ledger.audit({
-    runEvents: run.events,
-  });
+  const report = await model.topic.ledger.audit({ runEvents: run.events });
+  const { verdict, findings, doubts, totals } = report;
   const errors = findings.filter(({ severity }) => severity === "error");
   return {
     verdict,
@@ -65,6 +64,9 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
     failedSteps: dependencies.faults
       .stepsBehind(errors)
       .map((step) => steps[[...scenarios.keys()].indexOf(stepNameOf(step))]!),
+    stepResults: report.steps?.map(({ result }) => result),
+    /** The number of waits that have run out. */
+    timeoutCount: run.liveness.lapseCount,
     stepCount: dependencies.faults.results.length,
     seconds: (state.nowMs - startMs) / 1_000,
   };
@@ -143,5 +145,6 @@ function dependenciesOf(model: ModelApplication, state: ScriptedState, config: t
   };
   const enter = (phase: RunPhase): void => run.append({ kind: "phase", phase });
   // The phases of a service use no other members of the application and the tracker.
-  return { application, tracker, state, faults, recovery, enter } as unknown as PhaseDependencies;
+  const parts = { application, tracker, state, faults, recovery };
+  return { ...parts, enter, notify: ignore } as unknown as PhaseDependencies;
 }

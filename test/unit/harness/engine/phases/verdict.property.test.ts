@@ -26,6 +26,7 @@ const designs: Arbitrary<Design> = fc.record({
   hasDeadLetters: fc.boolean(),
   instanceCount: fc.constantFrom(1, 2),
   startSeconds: between(0, 59),
+  hasKnownLoss: fc.boolean(),
 });
 const pauses = (seconds: Arbitrary<number>): Arbitrary<Reaction> =>
   fc.record({ kind: fc.constant("pause"), seconds, partition: oneOrAll, sink: oneOrAll });
@@ -117,16 +118,35 @@ function expectTrueSum({ totals, truth, verdict, errorKinds, ...model }: Result)
   expect(missing + stalled + undecided).toBeGreaterThanOrEqual(truth.dropped);
   if (missing > 0) expect(errorKinds).toContain("missing");
   if (stalled > 0) expect(errorKinds).toContain("stalled");
+  if (undecided > 0) expect(model.doubts).not.toEqual([]);
   if (verdict === "passed")
     expect([missing, stalled, undecided, model.hasNeededRestart]).toEqual([0, 0, 0, false]);
 }
 
-test("required-arrives: a loss fails, and exactly the lost inputs are missing", () =>
+test("required-arrives: a loss fails, and only lost inputs are missing", () =>
   forAll(plansWith(losses, fc.oneof(harmless, losses)), (result, { design }) => {
     expect(result.verdict).toBe("failed");
     // A last batch may keep the group from committing past the lost input, which then looks stalled too.
     if (design.batchSize === 1) expect(result.errorKinds).toEqual(["missing"]);
-    expect(result.missingIds.toSorted()).toEqual(result.lostIds.toSorted());
+    expect(result.missingIds).toContain(result.lostIds[0]);
+    expect(result.lostIds).toEqual(expect.arrayContaining(result.missingIds));
+    if (design.hasKnownLoss === true) expect(result.missingIds).toHaveLength(result.lostIds.length);
+  }));
+
+test("one-wait: a run that has failed waits out no second timeout", () =>
+  forAll(
+    plansWith(fc.oneof(losses, stalls, strands), fc.oneof(harmful, blocks), harmful),
+    ({ verdict, timeoutCount }, { design }) => {
+      expect(verdict).toBe("failed");
+      if (design.hasKnownLoss !== true) expect(timeoutCount).toBe(1);
+    },
+  ));
+
+test("one-wait: a run that may still pass waits once for each loss, and leaves none undecided", () =>
+  forAll(plansWith(losses, losses, losses), ({ totals, timeoutCount }, { design }) => {
+    if (design.hasKnownLoss !== true) return;
+    expect(timeoutCount).toBeLessThanOrEqual(3);
+    expect(totals.absent?.undecided).toBe(0);
   }));
 
 test("one-wait: repeats, batches, restarts and delays below the timeout pass", () =>
@@ -146,17 +166,19 @@ test("one-wait: the application's own exits do not stop the clock", () =>
   forAll(plansWith(crashLoops), (result) => expect(result.verdict).toBe("failed")));
 
 test("harm-stays: a stall fails, although a restart cures it", () =>
-  forAll(plansWith(stalls), (result, { plan, bails }) => {
+  forAll(plansWith(stalls), (result, { design, plan, bails }) => {
     expect(result.verdict).toBe("failed");
-    if (!bails) expect(result).toMatchObject({ errorKinds: ["stalled"], stepCount: plan.length });
+    if (!bails) expect(result.errorKinds).toEqual(["stalled"]);
+    if (design.hasKnownLoss === true) expect(result.stepCount).toBe(plan.length);
   }));
 
-test("harm-stays: a stall hides no earlier or later loss", () =>
-  forAll(plansWith(losses, stalls, losses), (result, { design, bails }) => {
+test("harm-stays: a stall hides no earlier loss, and no later one while the run may still pass", () =>
+  forAll(plansWith(losses, stalls, losses), (result, { design }) => {
     // Without commits, nothing shows that a stall which lasts to the end does not hold the lost input too.
-    if (!bails || design.keepsOwnOffsets !== true)
-      expect(result.missingIds).toEqual(expect.arrayContaining(result.lostIds));
-    if (!bails) expect(result.lostIds).toHaveLength(2);
+    if (design.keepsOwnOffsets !== true) expect(result.missingIds).toContain(result.lostIds[0]);
+    if (design.hasKnownLoss !== true) return;
+    expect(result.lostIds).toHaveLength(2);
+    expect(result.missingIds).toEqual(expect.arrayContaining(result.lostIds));
   }));
 
 test("required-arrives: input that is dropped after an invalid one prevents a pass", () =>

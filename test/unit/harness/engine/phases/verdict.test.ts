@@ -56,7 +56,7 @@ test.for([
 
 test("harm-stays: a sink error in a later wait excuses only the input that has not had its time", async () => {
   const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "hide" })];
-  const { verdict, missingIds, lostIds } = await playModel(DESIGN, plan);
+  const { verdict, missingIds, lostIds } = await playModel({ ...DESIGN, hasKnownLoss: true }, plan);
   expect(lostIds).toHaveLength(2);
   expect([verdict, missingIds]).toEqual(["failed", lostIds.slice(0, 1)]);
 });
@@ -74,6 +74,54 @@ test.for([
     expect(result).toMatchObject({ verdict, stepCount: 2, missingIds: result.lostIds });
   },
 );
+
+test("one-wait: a service that rejects all input again is not restarted again", async () => {
+  const plan = Array.from({ length: 5 }, () => step({ kind: "reject" }));
+  const result = await playModel({ ...DESIGN, feed: "http" }, plan);
+  expect(result).toMatchObject({ verdict: "inconclusive", stepCount: 2, timeoutCount: 2 });
+});
+
+test("one-wait: a loss after the run has failed costs no timeout, and is undecided", async () => {
+  const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "none" }, "irreversible")];
+  const { missingIds, lostIds, totals, doubts, ...result } = await playModel(DESIGN, plan);
+  expect(result).toMatchObject({ verdict: "failed", stepCount: 3 });
+  expect(result.seconds).toBeLessThan(120);
+  expect(missingIds).toEqual(lostIds.slice(0, 1));
+  expect(totals.absent).toMatchObject({ missing: 1, undecided: 1 });
+  expect(doubts).toMatchObject([{ code: "undecided" }]);
+});
+
+test("one-wait: a stall after the run has failed ends the faults, and its step is undecided", async () => {
+  const stall = { kind: "pause", seconds: Infinity, partition: null, sink: null } as const;
+  const loss = { ...step(LOSS), outageSeconds: 5 };
+  const plan = [loss, step(stall, "irreversible"), step({ kind: "none" }, "irreversible")];
+  expect(await playModel(DESIGN, plan)).toMatchObject({
+    errorKinds: ["missing"],
+    stepResults: ["failed", "undecided"],
+    timeoutCount: 1,
+  });
+});
+
+test("one-wait: a run that has failed has no doubt if all later input arrives", async () => {
+  const plan = [
+    step(LOSS),
+    step({ kind: "delay", seconds: 20 }, "irreversible"),
+    { ...step({ kind: "none" }, "irreversible"), outageSeconds: 35 },
+  ];
+  const result = await playModel({ ...DESIGN, commitsEarly: true }, plan);
+  expect(result).toMatchObject({ errorKinds: ["missing"], doubts: [], stepCount: 3 });
+});
+
+test("one-wait: input that was lost before a stall gets no second timeout after it", async () => {
+  const stall = step({ kind: "pause", seconds: Infinity, partition: null, sink: null });
+  const result = await playModel({ ...DESIGN, hasKnownLoss: true }, [step(LOSS), stall]);
+  expect(result).toMatchObject({ missingIds: result.lostIds, timeoutCount: 1 });
+});
+
+test("with the option bail, no step follows the one that has lost input", async () => {
+  const result = await playModel(DESIGN, [step(LOSS), step({ kind: "none" })], true);
+  expect(result).toMatchObject({ missingIds: result.lostIds, stepCount: 1, doubts: [] });
+});
 
 test("harm-stays: input that a rejecting service delivers only after its restart is a stall", async () => {
   const plan = [step({ kind: "exit", seconds: 95 })];
