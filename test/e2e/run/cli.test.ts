@@ -137,7 +137,7 @@ describe.concurrent("holdfast run", () => {
     ["fails", `--faults none -- ${PRODUCER} --count 1 --exit-code 42`, 42, "exited with code 42"],
   ])("exits with 1 if the command %s", async ([, line, exitCode, reason], { folder }) => {
     const { code, stdout, stderr, report } = await start(folder, line).finished();
-    expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("No request")]);
+    expect([report.run.scenarios, stderr]).toEqual([[], expect.not.stringContaining("no request")]);
     expect([code, report.verdict]).toEqual([1, "inconclusive"]);
     expect([report.run.exitCode, breakdownsIn(report)]).toEqual([exitCode, [textWith(reason)]]);
     expect(unwrapped(stdout)).toMatch(new RegExp(`^BROKEN: .*${reason}`, "m"));
