@@ -68,7 +68,7 @@ export interface FaultPoint {
 export interface DistinctFailure extends SavedTrial {
   /** Counted from 1. */
   readonly number: number;
-  /** For example "12 known records missing". */
+  /** For example "12 accepted records missing". */
   readonly title: string;
   /** The shortest plan that has failed in this way. It has no step if the application fails without faults. */
   readonly plan: Plan;
