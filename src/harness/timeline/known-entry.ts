@@ -38,7 +38,19 @@ export const FAULT_CLASSES = [
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
-/** Whether an item of an entry's `after` allows harm in a step with these kinds of fault. */
+/**
+ * Whether an item of an entry's `after` allows harm in a step with these kinds of fault. If the step has a signal or a
+ * rebalance, the item must name one: a retry loop that gives up at SIGTERM loses records in no other step, so an entry
+ * for `dependency` would hide it.
+ */
 export function allowsStep(item: string, after: string): boolean {
-  return item.split("+").every((kind) => after.split("+").includes(kind));
+  const [named, kinds] = [item.split("+"), after.split("+")];
+  return (
+    named.every((kind) => kinds.includes(kind)) &&
+    named.some(isInterruption) === kinds.some(isInterruption)
+  );
+}
+
+function isInterruption(kind: string): boolean {
+  return kind === "sigkill" || kind === "sigterm" || kind === "rebalance";
 }

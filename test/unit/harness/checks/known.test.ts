@@ -103,6 +103,23 @@ test("an entry for SIGKILL does not hide a loss at SIGTERM, and the summary prin
 });
 
 test.for([
+  ["kafka", "failed"],
+  ["sigterm", "passed"],
+  ["sigterm+kafka", "passed"],
+])("with an entry for %s, a loss at SIGTERM and a slow broker has %s", async ([item, verdict]) => {
+  const known = read(`- { principle: output-first, after: [${item}], reason: TICKET-1 }`);
+  const report = await audit("reported-java-commit-at-close-skips-batch", { known });
+  expect(report.verdict).toBe(verdict);
+});
+
+test("an entry for a failing dependency does not hide a loss at a rebalance during its retries", async () => {
+  const after = "[sigkill, sigterm, dependency]";
+  const known = read(`- { principle: repeatable-work, after: ${after}, reason: TICKET-1 }`);
+  const report = await audit("core-breaker-dedup", { known });
+  expect(entriesIn(report)).toMatchObject([{ after: ["rebalance+dependency"] }]);
+});
+
+test.for([
   ["core-billing-send-not-awaited", "output-first", ["sigkill", "sigterm", "record-too-large"]],
   // Some records are lost at the stop that ends the run.
   ["pitfall-exit-without-flush", "output-first", ["sigterm"]],

@@ -130,7 +130,7 @@ function lossOf(step: string, after: string, sinks = ["a"], process = "app"): Fi
 test("one mistake is one error, with its steps, its most costly cause and one entry", () => {
   const screen = screenOf([
     lossOf("write-outage", "kafka"),
-    lossOf("retrying/sigterm", "sigterm+kafka"),
+    lossOf("retrying/kill", "sigkill+kafka"),
     lossOf("stopping/dependency-error", "sigterm+dependency", ["a", "b"]),
     {
       ...lossOf("application-crash", "sigkill", ["b"]),
@@ -141,7 +141,7 @@ test("one mistake is one error, with its steps, its most costly cause and one en
   ]);
   expect(screen.match(/^error.*/gm)).toEqual(["error [missing]: 7 accepted records missing"]);
   expect(screen).toContain(
-    "After: application-crash, write-outage, retrying/sigterm, stopping/dependency-error",
+    "After: application-crash, write-outage, retrying/kill, stopping/dependency-error",
   );
   expect(screen).toContain("Cause: It exited.");
   expect(screen.match(/- \{.*/g)).toEqual([
