@@ -88,11 +88,15 @@ export function storingCallOf({ calls }: Pick<Trail, "calls">): Call | undefined
 export function markingCallOf({ calls }: Trail): Call | undefined {
   const call = calls.findLast(({ operation }) => CHANGES.has(operation));
   if (call === undefined) return undefined;
-  const isApplied = (each: Call): boolean =>
-    each.endpoint === call.endpoint && each.effect === "applied" && !READS.has(each.operation);
-  const index = calls.lastIndexOf(call);
-  const wasStored = calls.slice(0, index).some(isApplied);
-  return wasStored && calls.slice(index).some(isApplied) ? call : undefined;
+  const writes = calls.filter(
+    ({ endpoint, operation }) => endpoint === call.endpoint && !READS.has(operation),
+  );
+  const effects = writes.map(({ effect }) => effect);
+  const index = writes.lastIndexOf(call);
+  const [before, since] = [effects.slice(0, index), effects.slice(index)];
+  // If a later write to the same database has failed, that write is the missing output.
+  const isMark = before.includes("applied") && since.includes("applied") && !since.includes("none");
+  return isMark ? call : undefined;
 }
 
 /** Recognizes a transaction that wrote its rows before that of a neighbouring input did, and committed after it. */

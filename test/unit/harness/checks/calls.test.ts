@@ -124,6 +124,18 @@ describe("a missing id", () => {
     });
   });
 
+  test.for<[string, Partial<Call>[], string]>([
+    ["nothing else", [{ operation: "UPDATE" }], "keep-stored"],
+    ["a failed write to that database", [{ operation: "UPDATE" }, SHUTDOWN], "retry-or-stop"],
+    [
+      "an INSERT, as the UPDATE failed",
+      [{ ...SHUTDOWN, operation: "UPDATE" }, {}],
+      "retry-or-stop",
+    ],
+  ])("whose stored row got an UPDATE and then %s", async ([, calls, change]) => {
+    expect((await findingOf([{}, ...calls])).fix.changes).toEqual([change]);
+  });
+
   test("that meets its own row gets no advice to retry", async () => {
     const { cause, fix } = await findingOf([
       { status: null, fault: "drop-response" },
