@@ -53,6 +53,10 @@ function rankOfCause({ causeCode }: Finding): number {
   return Number(causeCode.endsWith("-without-output") || causeCode === "dropped-too-large");
 }
 
+function hasUsefulFix({ fix, causeCode }: Finding): boolean {
+  return fix.changes.length > 0 && causeCode !== "dropped-too-large";
+}
+
 /** Returns the findings that fail a run. */
 export function errorsIn({ findings }: Pick<AuditReport, "findings">): Finding[] {
   return findings.filter(({ severity }) => severity === "error");
@@ -199,7 +203,7 @@ function byImportance(a: FindingGroup["findings"], b: FindingGroup["findings"]):
   const difference = (rankOf: (first: Finding) => number): number => rankOf(a[0]) - rankOf(b[0]);
   return (
     difference(({ severity }) => SEVERITIES.indexOf(severity)) ||
-    difference(({ fix }) => Number(fix.changes.length === 0)) ||
+    difference((finding) => Number(!hasUsefulFix(finding))) ||
     byKind(a[0], b[0]) ||
     difference(rankOfCause) ||
     totalOf(b) - totalOf(a)

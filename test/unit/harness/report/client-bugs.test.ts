@@ -6,6 +6,7 @@ import type { Stall } from "../../../../src/harness/checks/liveness/types.ts";
 import { UNKNOWN_PROCESS } from "../../../../src/harness/checks/traffic.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { clientBugOf } from "../../../../src/harness/report/client-bugs.ts";
+import { errorsIn, groupFindings } from "../../../../src/harness/report/verdict.ts";
 import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "../checks/support/script.ts";
@@ -123,6 +124,14 @@ test.for([
     if (next === api) run.tick(5);
   };
   expect(issueAfter(play)).toBeUndefined();
+});
+
+test("one oversized record does not hide a bug that has no tested fix", async () => {
+  const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/faust-exactly-once.br`));
+  const groups = groupFindings(errorsIn(await auditCluster(source, request)));
+  const loss = groups.find(({ kind }) => kind === "missing");
+  expect(loss?.findings.map(({ causeCode }) => causeCode)).toContain("dropped-too-large");
+  expect(loss?.findings[0].cause).toContain("faust");
 });
 
 test.for([
