@@ -28,9 +28,9 @@ const PROMISES: Readonly<Record<string, readonly Harm[]>> = {
 export interface Grade {
   readonly outcome: Outcome;
   readonly verdict: Verdict;
-  /** The report's errors, as "KIND CAUSE". */
+  /** The report's errors, as "KIND CAUSE", including the causes that the summary does not show. */
   readonly errors: readonly string[];
-  /** Whether every error has one of the variant's cause codes. Null unless the mistake was found. */
+  /** Whether each cause that the summary shows for an error is one of the variant's. Null unless the mistake was found. */
   readonly hasRightCause: boolean | null;
   /** Whether the report counts what the truth does. Null if they cannot be compared. */
   readonly hasTrueCounts: boolean | null;

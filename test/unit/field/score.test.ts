@@ -160,6 +160,12 @@ describe("a grade", () => {
     expect(gradeOf(CORRECT, run, { guarantee: ["exactly-once"] }).outcome).toBe("false pass");
   });
 
+  test("ignores a cause that the summary does not show, but records it", () => {
+    const run = runOf("failed", [LOSS, "missing committed-without-output"], { missing: 2 });
+    const { hasRightCause, errors } = gradeOf(FAULTY, run, {});
+    expect([hasRightCause, errors.length]).toEqual([true, 2]);
+  });
+
   test("has the right cause only if each mistake shows it, and true counts only if they are exact", () => {
     expect(FOUND).toMatchObject({ hasRightCause: true, hasTrueCounts: true });
     const run = runOf("failed", [LOSS, "missing dual-write"], { missing: 1 });
