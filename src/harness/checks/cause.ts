@@ -120,6 +120,7 @@ export type ClientChange =
   | "retry-or-stop"
   | "retry-schema-lookup"
   | "set-aside-invalid"
+  | "no-rebootstrap"
   | "one-partition-per-send";
 
 /** A change to a topic's configs. */

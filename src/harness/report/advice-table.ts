@@ -1,7 +1,7 @@
 import type { Library, ClientChange, Framework, GeneralChange } from "../checks/cause.ts";
 import type { FindingKind } from "../checks/types.ts";
 
-// The words for each change. A change is listed only if it has repaired a faulty application of the corpus, which
+// The words for each change. A change is listed only if it has repaired an application of the corpus, which
 // test/unit/harness/report/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
 // docs/reference/clients.md shows which faults these settings have survived.
 
@@ -316,6 +316,8 @@ export const CLIENT_CHANGES = {
     ),
   },
 
+  // The workarounds of client-bug-table.ts, each for one library.
+  "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
   "one-partition-per-send": {
     scope: "producer",
     unknown: { text: "Give each send() the records of one partition only." },

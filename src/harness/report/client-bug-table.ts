@@ -65,6 +65,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     url: "https://github.com/confluentinc/librdkafka/issues/5511",
     symptom:
       "After brokers were down, send_offsets_to_transaction() can wait forever for a group coordinator that the client has discarded.",
+    workaround: ["no-rebootstrap"],
     matches(finding, requests) {
       const last = requests.find(({ api }) => TRANSACTION_APIS.has(api));
       const hangs = last?.api === "AddOffsetsToTxn" && last.errors?.length === 0;

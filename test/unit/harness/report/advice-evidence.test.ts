@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Fix } from "../../../../src/harness/checks/cause.ts";
 import { CLIENT_CHANGES, GENERAL_CHANGES } from "../../../../src/harness/report/advice-table.ts";
+import { describeFix } from "../../../../src/harness/report/advice.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { variantsOf } from "../../../field/support/cases.ts";
 import { readScores } from "../../../field/support/scores.ts";
@@ -12,7 +13,7 @@ import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 type Change = Fix["changes"][number];
 
 /** For each change, a faulty variant of the corpus, or a pitfall of the examples, whose passing twin has made it. */
-const SHOWN_BY: Readonly<Record<Change, string>> = {
+const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "acks-all": "batch-job/leader-acknowledgement-only",
   "allow-late-rows": "outbox-relay/cursor",
   "allow-offset-gaps": "offset-gap-looks-stale/buggy",
@@ -53,6 +54,9 @@ const SHOWN_BY: Readonly<Record<Change, string>> = {
 };
 const ROWS = Object.entries(SHOWN_BY);
 
+/** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
+const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
+
 /** Returns the saved timeline of a variant or a pitfall, if it has one. */
 function timelineOf(name: string): string | undefined {
   const [flat, folder] = [name.replace("/", "-"), name.replace(/\/buggy$/, "")];
@@ -63,8 +67,13 @@ function timelineOf(name: string): string | undefined {
 
 test("each change names the application that it has repaired", () => {
   expect(Object.keys({ ...CLIENT_CHANGES, ...GENERAL_CHANGES }).toSorted()).toEqual(
-    Object.keys(SHOWN_BY).toSorted(),
+    Object.keys({ ...SHOWN_BY, ...NEEDED_BY }).toSorted(),
   );
+});
+
+test.for(Object.entries(NEEDED_BY))("%s is the config that %s sets", ([change, path]) => {
+  const { configs } = describeFix({ changes: [change as Change], library: "librdkafka" });
+  expect(readFileSync(path, "utf8")).toContain(`"${configs[0]?.name}": "${configs[0]?.value}"`);
 });
 
 test.for(ROWS.filter(([, name]) => !PITFALLS.includes(name)))(
