@@ -11,6 +11,7 @@ import { distinctUses } from "./evidence/clients.ts";
 import { locationsOf } from "./evidence/id-location.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
+import { findLikelyLosses } from "./findings/missing.ts";
 import { readHistories } from "./evidence/histories.ts";
 import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
@@ -54,7 +55,7 @@ export async function runChecks(
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
   const runDoubts = auditRun(evidence, run, options, collected);
-  const findings = findingsOf(collected, options, run);
+  const findings = findingsOf(evidence, collected, options, run);
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
   // The end of a timeline explains whatever it lacks.
   const doubts: CodedDoubt[] =
@@ -94,9 +95,15 @@ export async function runChecks(
   };
 }
 
-function findingsOf(collected: Findings, options: AuditOptions, run: CheckedRun | undefined) {
+function findingsOf(
+  evidence: Evidence,
+  collected: Findings,
+  options: AuditOptions,
+  run: CheckedRun | undefined,
+) {
+  const likely = run?.arrivals ? findLikelyLosses(evidence, run.arrivals, collected) : [];
   const findings = collected.finish((tally) => severityOf(tally, options, run));
-  return run?.known.apply(findings) ?? findings;
+  return run?.known.apply(findings, likely) ?? findings;
 }
 
 /** A run that has failed was right to end early or to cut its waits short, unless that has left input undecided. */

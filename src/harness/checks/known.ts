@@ -85,9 +85,15 @@ export class KnownEntries implements EventReader {
     }
   }
 
-  /** Returns the findings, of which those that match are now `known`. */
-  apply(findings: readonly TalliedFinding[]): TalliedFinding[] {
-    return findings.map((finding) => this.#decide(finding, findings)).sort(compareFindings);
+  /**
+   * Returns the findings, of which those that match are now `known`. An error also gets the signatures of the `likely`
+   * losses from the same mistake: with an entry for it, the next run waits for those records, and finds them missing.
+   */
+  apply(findings: readonly TalliedFinding[], likely: readonly TalliedFinding[]): TalliedFinding[] {
+    const expected = likely.flatMap((each) => this.#decide(each, likely).signatures ?? []);
+    return findings
+      .map((finding) => withSameMistake(this.#decide(finding, findings), expected))
+      .sort(compareFindings);
   }
 
   /** Returns a warning for each entry that matches none of the findings that `apply` has returned. */
@@ -161,6 +167,21 @@ export class KnownEntries implements EventReader {
     const kinds = faults.filter(({ kind }) => !isInterrupted || !HOLDS.has(kind)).map(classOf);
     return FAULT_CLASSES.filter((each) => kinds.includes(each)).join("+") || period.otherwise;
   }
+}
+
+/** Adds those of `others` to the signatures of an error that differ from one of them only in the kinds of fault. */
+function withSameMistake(finding: TalliedFinding, others: readonly FindingSignature[]) {
+  if (finding.severity !== "error") return finding;
+  const signatures = [...(finding.signatures ?? [])];
+  for (const other of others) {
+    const same = signatures.filter(
+      ({ principle, process, sink }) =>
+        principle === other.principle && process === other.process && sink === other.sink,
+    );
+    const isNew = other.after !== undefined && same.every(({ after }) => after !== other.after);
+    if (same.length > 0 && isNew) signatures.push(other);
+  }
+  return { ...finding, signatures };
 }
 
 function classOf(fault: LedgerFault): FaultClass {

@@ -12,7 +12,13 @@ import { findPassedOver } from "./blocked.ts";
 import type { RunEvidence } from "./check.ts";
 import { explainTooLarge } from "./failure-cause.ts";
 import { readFate } from "./fate.ts";
-import type { Explanation, Findings, Incident, Tally } from "./findings.ts";
+import {
+  type Explanation,
+  Findings,
+  type Incident,
+  type TalliedFinding,
+  type Tally,
+} from "./findings.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
 import { type Absentee, explainerOf } from "./missing-cause.ts";
 import { tallyOfStall } from "./stalled.ts";
@@ -39,6 +45,33 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
   findPassedOver(evidence, run, findings);
   // The application had not accepted the other abandoned writes, or has delivered them in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
+}
+
+/**
+ * Returns the findings that a longer wait would probably have given: for the undecided inputs that the application has
+ * long gone past, and that no topic will deliver to it again. It leaves `findings`, which are the run's own, as they are.
+ */
+export function findLikelyLosses(
+  evidence: Evidence,
+  arrivals: Arrivals,
+  findings: Findings,
+): TalliedFinding[] {
+  const { deliveries, uncertain, isFinal, unawaited } = arrivals;
+  const inputs = [...unawaited].filter(
+    (input) => isFinal && !uncertain.has(input) && deliveries.isLongOvertaken(input),
+  );
+  if (inputs.length === 0) return [];
+  const [trails, likely] = [new Trails(evidence, arrivals), new Findings()];
+  const explain = explainerOf(trails, areIdsVisible(trails, inputs));
+  // An application may keep its offsets elsewhere.
+  const { logs, consumers, transactions } = evidence;
+  const hasCommits = logs.all.some((log) => consumers.progressOn(log, transactions).length > 0);
+  for (const [input, journey] of journeysOfAbsent(trails, inputs)) {
+    if (hasCommits && trails.isAwaitingCommit(journey)) continue;
+    const placed = place(trails, input, journey, findings);
+    addMissing(arrivals, { failOn: [] }, { ...placed, explanation: explain(placed) }, likely);
+  }
+  return likely.finish(() => "error");
 }
 
 /** A new group that starts at the end of the log skips the probes before it, and may. */
@@ -70,6 +103,13 @@ function withoutArrived(arrivals: Arrivals, journey: Journey): Journey {
   };
 }
 
+function* journeysOfAbsent({ evidence, arrivals }: Trails, inputs: readonly number[]) {
+  for (const [input, whole] of journeysOf(evidence, arrivals, inputs)) {
+    const isPartial = arrivals.deliveries.sinks.some((sink) => sink.finalCount(input) > 0);
+    yield [input, isPartial ? withoutArrived(arrivals, whole) : whole] as const;
+  }
+}
+
 function addAbsentIds(
   evidence: Evidence,
   run: RunEvidence,
@@ -84,9 +124,7 @@ function addAbsentIds(
   const trails = new Trails(evidence, arrivals);
   const stallTallies = new Map<Stall, Tally>();
   const missing: Placed[] = [];
-  for (const [input, whole] of journeysOf(evidence, arrivals, certain)) {
-    const isPartial = deliveries.sinks.some((sink) => sink.finalCount(input) > 0);
-    const journey = isPartial ? withoutArrived(arrivals, whole) : whole;
+  for (const [input, journey] of journeysOfAbsent(trails, certain)) {
     const placed = place(trails, input, journey, findings);
     if (addIfLostInput(trails, placed.trail, findings)) continue;
     const stall = stallOf(trails, run, placed, journey);
@@ -189,7 +227,7 @@ function placeOfWrite(evidence: Evidence, { send, index, isMissing }: Attempt, f
 
 function addMissing(
   arrivals: Arrivals,
-  { failOn }: RunEvidence,
+  { failOn }: Pick<RunEvidence, "failOn">,
   placed: Placed & { readonly explanation: Explanation },
   findings: Findings,
 ): void {

@@ -137,6 +137,27 @@ test.for([
   expect(errorsIn(await audit(name, { known }))).toEqual([]);
 });
 
+/** Returns an edit after which the first step's wait runs out, and each later one for all input is cut short. */
+function failingAtFirstStep() {
+  let [waitCount, isCutShort] = [0, false];
+  return (event: RunEvent): RunEvent => {
+    if (event.kind === "wait-end" && isCutShort) return { ...event, isCalledOff: true };
+    if (event.kind !== "wait-begin") return event;
+    [waitCount, isCutShort] = [waitCount + 1, ["catch-up", "end"].includes(event.goal)];
+    return waitCount === 1 ? { kind: "wait-begin", goal: "catch-up", timeMs: event.timeMs } : event;
+  };
+}
+
+test("the printed entry covers the records that the same mistake has left undecided", async () => {
+  const name = "core-billing-send-not-awaited";
+  const first = await audit(name, {}, failingAtFirstStep());
+  expect(groupsOf(first)[0]).toMatchObject({ severity: "error", steps: ["application-crash"] });
+  expect(first.doubts).toMatchObject([{ code: "undecided" }]);
+  const known = entriesIn(first);
+  expect(known).toMatchObject([{ after: ["sigkill", "sigterm", "record-too-large"] }]);
+  expect(errorsIn(await audit(name, { known }))).toEqual([]);
+});
+
 test("a run with two mistakes fails until each is known", async () => {
   const name = "faust-exactly-once";
   const known = await pastedFrom(name);
