@@ -50,8 +50,8 @@ export interface StepAudit {
 interface Step extends Pick<StepFacts, "number" | "name" | "aim" | "startMs"> {
   readonly outcome: StepEndEvent["outcome"];
   readonly hasRecovered: boolean;
-  /** Whether a run that had failed has stopped waiting before the application worked again. */
-  readonly isAbandoned: boolean;
+  /** Whether a run that had failed has stopped waiting for the application to fail over or to work again. */
+  readonly isCutShort: boolean;
   readonly endMs: number;
   /** The inputs that were still pending when the application had gone on to later ones. */
   readonly leftBehind: readonly number[];
@@ -68,6 +68,7 @@ export class Steps implements EventReader {
   #recovering: (StepEndEvent & RunEvent) | null = null;
   #startMs = 0;
   #hasRecovered = true;
+  #isCutShort = false;
   #firstUnpassed = 0;
   #settledCount = 0;
   #stopMs = Infinity;
@@ -99,12 +100,12 @@ export class Steps implements EventReader {
     if (event.kind === "step-begin") {
       this.#end();
       [this.#playing, this.#startMs, this.#hasRecovered] = [event.names, event.timeMs, true];
+      this.#isCutShort = false;
     } else if (event.kind === "step-end") {
       [this.#playing, this.#recovering] = [this.#playing.slice(1), event];
       if (this.#playing.length > 0) this.#end();
     } else if (event.kind === "wait-end") {
-      this.#hasRecovered &&= !["stalled", "unknown"].includes(this.#liveness.lastStatus.state);
-      this.#end(event.timeMs);
+      this.#endWait(event.timeMs);
     } else if (isPrematureEnd(event)) {
       this.#hasRecovered = false;
     } else if (isStopping) {
@@ -145,6 +146,14 @@ export class Steps implements EventReader {
     }));
   }
 
+  #endWait(timeMs: number): void {
+    const { lastStatus, hasFailed, goalName } = this.#liveness;
+    this.#hasRecovered &&= !["stalled", "unknown"].includes(lastStatus.state);
+    // The wait in a silence may lack only the input that earlier steps have lost.
+    this.#isCutShort ||= hasFailed && lastStatus.state === "called-off" && goalName !== "idle";
+    this.#end(timeMs);
+  }
+
   /** Ends the step that awaits its recovery, if there is one. Without a wait, it has ended with its faults. */
   #end(waitEndMs?: number): void {
     if (this.#recovering === null) return;
@@ -160,7 +169,7 @@ export class Steps implements EventReader {
       aim: aimOf(name, steps[0]?.id ?? ""),
       outcome,
       hasRecovered: this.#hasRecovered,
-      isAbandoned: this.#liveness.isAbandoned,
+      isCutShort: this.#isCutShort,
       startMs: this.#startMs,
       endMs,
       leftBehind,
@@ -181,7 +190,7 @@ export class Steps implements EventReader {
 }
 
 function resultOf(
-  { outcome, hasRecovered, isAbandoned, endMs, leftBehind, ...step }: Step,
+  { outcome, hasRecovered, isCutShort, endMs, leftBehind, ...step }: Step,
   isAbsent: (input: number) => boolean,
   findings: readonly CodedFinding[] = [],
 ): CodedStep {
@@ -189,7 +198,7 @@ function resultOf(
   const facts = { ...step, durationMs: Math.round(endMs - step.startMs), findings, absentCount };
   if (findings.some(({ severity }) => severity === "error")) return { ...facts, result: "failed" };
   if (findings.length > 0) return { ...facts, result: "known" };
-  if (absentCount > 0 || !hasRecovered || isAbandoned) return { ...facts, result: "undecided" };
+  if (absentCount > 0 || !hasRecovered || isCutShort) return { ...facts, result: "undecided" };
   return { ...facts, result: RESULTS[outcome] };
 }
 

@@ -77,7 +77,7 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
   undecided: ({ reason, count }) =>
     ({
       unawaited: {
-        reason: `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count, "accepted")} had not arrived by the end, and may be lost or only late.`}`,
+        reason: `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count)} had not arrived by the end, and may be lost or only late.`}`,
         remedy: "Fix the errors or mark them as known, and run it again.",
       },
       "held-up": {

@@ -113,7 +113,7 @@ export class Liveness {
   }
 
   /** Whether the run has cut a wait short although the application was not working again. */
-  get isAbandoned(): boolean {
+  get #isAbandoned(): boolean {
     return !this.hasRecovered && this.#unawaitedInputs !== null;
   }
 
@@ -124,7 +124,7 @@ export class Liveness {
   get cutOffMs(): number {
     const { wait } = this;
     if (wait === null || !this.hasFailed) return Infinity;
-    if (this.isAbandoned || this.#lacksOnlyOvertaken(wait.goal)) return -Infinity;
+    if (this.#isAbandoned || this.#lacksOnlyOvertaken(wait.goal)) return -Infinity;
     // After a restart, the group may wait for the session of the old process to expire.
     const rejoinMs = this.#lapses.isRestarting ? this.#work.traffic.memberTimeouts.sessionMs : 0;
     const neededMs = Math.max(TIMES.retryMarginMs, 2 * this.#work.baselineLatencyMs) + rejoinMs;

@@ -124,6 +124,24 @@ describe("a step", () => {
     expect(run.read().live).toMatchObject([{ result: "undecided" }]);
   });
 
+  test("is undecided if a run that had failed did not wait for its failover", () => {
+    const run = new Pipeline();
+    run.play("application-crash", { holds: true });
+    run.wait("catch-up", run.work);
+    const name = "leader-stays-down";
+    run.append({ kind: "step-begin", names: [name] });
+    run.append({
+      ...{ kind: "wait-begin", goal: "failover", downNode: 1, downMs: 0, server: "leader" },
+      ...{ api: "Produce", topic: "invoices", partition: 0, isAcksAll: true },
+      ...{ groups: [], transactionalIds: [] },
+    });
+    run.append({ kind: "wait-end", isCalledOff: true });
+    run.append({ kind: "step-end", name, steps: [], outcome: "hit" });
+    run.wait("recovery", run.work);
+    run.play("lost-ack");
+    expect(run.read().live.slice(1)).toMatchObject([{ result: "undecided" }, { result: "passed" }]);
+  });
+
   test("is undecided if the run was interrupted before the application had recovered", () => {
     const run = new Pipeline();
     run.append({ kind: "step-begin", names: ["lost-ack", "leader-move"] });
