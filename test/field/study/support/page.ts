@@ -45,7 +45,10 @@ Each program got one [\`holdfast run\`](../testing/run.md) with its description 
 
 These runs are not blind. A first round on 2026-12-30 gave each program a default run and a ten-minute exploration with an earlier build.
 It had no false pass and no false failure, but Flink and Spark were inconclusive until they got a longer start timeout. It also showed
-14 mistakes in Holdfast's waits, faults and explanations. The default steps were redesigned after that round.`;
+14 mistakes in Holdfast's waits, faults and explanations. The default steps were redesigned after that round.
+
+Flink passes with one known finding. At a rejected write its embedded TaskManager exits while its process lives on, so it stalls until
+Holdfast restarts it. It loses nothing.`;
 
 const BUGS = `## Bugs
 
