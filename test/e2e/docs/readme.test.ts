@@ -17,7 +17,7 @@ const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
-/** Two default runs of a service, of which one waits for records that never arrive. */
+/** A run that stops at its first failure, and a default one. */
 const TWO_RUNS = { timeout: 25 * 60_000 };
 
 let checkout: string;
