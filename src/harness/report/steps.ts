@@ -7,7 +7,7 @@ import type { StateName } from "../faults/combinations/states.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import type { SCENARIOS } from "../faults/scenarios/table.ts";
 import { type Line, wrap } from "./layout.ts";
-import { formatSeconds, records } from "./text.ts";
+import { formatList, formatSeconds, records } from "./text.ts";
 import type { Step } from "./types.ts";
 import { titlesOf } from "./verdict.ts";
 
@@ -189,12 +189,13 @@ export function isCorrected(shown: Step, final: Step): boolean {
   return RESULT_WORDS[shown.result].mark !== RESULT_WORDS[final.result].mark;
 }
 
-/** For example "21 passed, 2 failed, 1 did not hit". */
-export function formatStepTotals(steps: readonly Pick<Step, "result">[], verdict: Verdict): string {
+/** For example "21 passed, 2 failed, 1 undecided (backlog)". An undecided step is named, because it has the mark of a failed one. */
+export function formatStepTotals(steps: readonly Step[], verdict: Verdict): string {
   const totals = Object.entries(RESULT_WORDS)
     .flatMap(([result, { word }]) => {
-      const { length } = steps.filter((step) => step.result === result);
-      return length === 0 ? [] : `${length} ${word}`;
+      const names = steps.filter((step) => step.result === result).map(({ name }) => name);
+      if (names.length === 0) return [];
+      return `${names.length} ${word}${result === "undecided" ? ` (${formatList(names)})` : ""}`;
     })
     .join(", ");
   const isUnblamed = verdict === "failed" && steps.every(({ result }) => result !== "failed");

@@ -157,7 +157,7 @@ function likelyLines(
   const sequel =
     awaited === undefined
       ? "Press Ctrl-C to get the report now."
-      : `You can stop here with Ctrl-C. In case the records are only late, the run goes on, and waits ${Math.round(awaited.timeoutMs / 1000)} s for them (--recovery-timeout).`;
+      : `You can stop here with Ctrl-C. In case the records are only late, the run waits ${Math.round(awaited.timeoutMs / 1000)} s for them (--recovery-timeout).`;
   return [
     ...log.wrap("", prefix + describeLikelyFinding(finding), "error"),
     ...(audited === undefined

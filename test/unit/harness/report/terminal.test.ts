@@ -88,17 +88,18 @@ test("the end of a run repeats the steps whose marks the audit has changed, and 
     [{ ...LATE, number: 2 }, failed],
     [stepOf("lost-ack", { number: 3 }), failed],
     [stepOf("revocation", { number: 4, result: "missed" }), {}],
+    [{ ...LATE, number: 5 }, {}],
   ];
-  for (const [step] of pairs) reporter.onStepResult!(step, 4);
+  for (const [step] of pairs) reporter.onStepResult!(step, 5);
   const steps = pairs.map(([step, changes]) => ({ ...step, ...changes }));
   await reporter.onEnd!({ ...auditReport({ findings: [LOST] }), run: RUN, steps });
-  expect(screen.lines.slice(4, -1)).toEqual([
+  expect(screen.lines.slice(5, -1)).toEqual([
     "",
     "The audit has changed these results:",
-    expect.stringMatching(/^ {2}✓ +1\/4 .* no finding is blamed on this step$/),
-    expect.stringMatching(/^ {2}✗ +3\/4 .* 1 record duplicated$/),
+    expect.stringMatching(/^ {2}✓ +1\/5 .* no finding is blamed on this step$/),
+    expect.stringMatching(/^ {2}✗ +3\/5 .* 1 record duplicated$/),
     "",
-    "Steps: 1 passed, 2 failed, 1 did not hit",
+    "Steps: 1 passed, 2 failed, 1 undecided (application-crash), 1 did not hit",
   ]);
 });
 
