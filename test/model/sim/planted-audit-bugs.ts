@@ -89,7 +89,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: a wait that has run out is forgotten",
     file: "harness/checks/liveness/liveness.ts",
-    from: "this.#lapses.add({ name, status, timedOut }, { wasWorking: this.hasRecovered });",
+    from: "this.#addLapse(status, silence);",
     to: "",
   },
   {
@@ -101,8 +101,8 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "false finding: a pause of less than the recovery timeout is reported",
     file: "harness/checks/liveness/wait.ts",
-    from: "+ timeoutMs;",
-    to: "+ timeoutMs / 10;",
+    from: "?? this.#timeoutMs);",
+    to: "?? this.#timeoutMs) / 10;",
   },
   {
     name: "false finding: the timeline of a killed run is audited as if it were whole",
