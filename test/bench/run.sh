@@ -5,7 +5,7 @@
 #                                   held connections hostile cluster kit failover transactions rebalance audit
 #                                   open-loop; default: all
 #
-# Run `npm run build` and test/bench/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
+# Run `npm run build` and test/support/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
 # Node binary for Holdfast. Appends one JSON line per measurement to $OUT (default: a temporary file), then prints the table
 # for docs/reference/benchmarks.md and the CPU use of other processes. Unless a part says otherwise, both brokers use their
 # default config and one topic with one partition.

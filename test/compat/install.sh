@@ -1,8 +1,8 @@
 #!/bin/bash
-# Installs pinned versions of the clients that test/bench/kafka/setup.sh does not. Idempotent.
+# Installs pinned versions of the clients that test/support/kafka/setup.sh does not. Idempotent.
 set -e
 cd "$(dirname "$0")"
-. ../bench/kafka/env.sh
+. ../support/kafka/env.sh
 AIOKAFKA=0.14.0
 
 "$PY" -c "import aiokafka, cramjam, sys; sys.exit(aiokafka.__version__ != '$AIOKAFKA')" 2>/dev/null ||

@@ -14,7 +14,7 @@ const CODECS = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 
 const isInstalled = spawnSync("kcat", ["-V"]).status === 0;
 if (!isInstalled)
-  console.log("Skipping the kcat tests: kcat is not installed (see test/bench/kafka/setup.sh)");
+  console.log("Skipping the kcat tests: kcat is not installed (see test/support/kafka/setup.sh)");
 
 describe.skipIf(!isInstalled)("kcat", () => {
   const broker = sharedBroker();

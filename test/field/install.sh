@@ -6,7 +6,7 @@ set -euo pipefail
 shopt -s nullglob
 script=$(realpath "$0")
 tests=$(dirname "$script")/..
-. "$tests/bench/kafka/env.sh"
+. "$tests/support/kafka/env.sh"
 cd "$1"
 mkdir -p "$CACHE/field"
 
@@ -28,7 +28,7 @@ install_software() {
   if [ -f pom.xml ]; then
     mvn -B -q dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$target/libs"
   else
-    # Kafka Streams and Kafka Connect are among the jars of test/bench/kafka/setup.sh.
+    # Kafka Streams and Kafka Connect are among the jars of test/support/kafka/setup.sh.
     ln -s "$LIBS" "$target/libs"
   fi
   if compgen -G '*.java' >/dev/null; then

@@ -15,7 +15,7 @@ const QUIET = "-Xlog:disable";
 
 /** Returns the reason that Kafka's tools cannot run on this machine, or null if they can. */
 export function whyNoKafkaTools(): string | null {
-  if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/bench/kafka/setup.sh)";
+  if (!existsSync(LIBRARIES)) return "Kafka is not installed (test/support/kafka/setup.sh)";
   return spawnSync("java", ["-version"]).status === 0 ? null : "Java is not installed";
 }
 

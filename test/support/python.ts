@@ -3,7 +3,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { outputOf, spawnClient } from "./programs.ts";
 
-/** The folder in which test/bench/kafka/setup.sh installs Kafka and the client libraries. */
+/** The folder in which test/support/kafka/setup.sh installs Kafka and the client libraries. */
 export const PEERS_FOLDER = process.env["CACHE"] ?? join(homedir(), ".cache/holdfast-peers");
 
 /** The Python interpreter of the virtual environment that has confluent-kafka and aiokafka. */

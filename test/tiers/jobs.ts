@@ -358,7 +358,7 @@ function onNode(line: "20.19" | "24" | "26", check: Check): Check {
 
 /** Returns a check that first installs Java, Maven, Kafka and its clients. Most suites do that themselves. */
 function withKafka(check: Check): Check {
-  const command = `bash test/bench/kafka/setup.sh && ${check.command}`;
+  const command = `bash test/support/kafka/setup.sh && ${check.command}`;
   return { ...check, command, needs: ["kafka", ...check.needs] };
 }
 

@@ -27,7 +27,7 @@ runs:
         java-version: "17"
     - if: contains(fromJSON(inputs.names), 'kafka')
       shell: bash
-      run: sudo apt-get update && sudo apt-get install -y kcat librdkafka-dev maven python3-venv
+      run: sudo apt-get update && sudo apt-get install -y kcat maven python3-venv
     - if: contains(fromJSON(inputs.names), 'go')
       uses: actions/setup-go@v5
       with:

@@ -44,8 +44,8 @@ async function problemOf(wasRunning: boolean): Promise<string> {
   if (process.getuid?.() !== 0 || !existsSync("/usr/bin/apt-get")) {
     return wasRunning ? "" : "no Docker engine is running, and installing one needs root on Debian";
   }
-  const { exitCode, stderr } = await runProgram("bash", ["docker/docker-up.sh"]);
-  return exitCode === 0 ? "" : `docker/docker-up.sh exited with ${exitCode}: ${stderr.trim()}`;
+  const { exitCode, stderr } = await runProgram("bash", ["test/e2e/docker/docker-up.sh"]);
+  return exitCode === 0 ? "" : `docker-up.sh exited with ${exitCode}: ${stderr.trim()}`;
 }
 
 async function isRunning(): Promise<boolean> {

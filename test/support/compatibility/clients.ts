@@ -35,7 +35,7 @@ export interface Client {
   readonly clientId?: RegExp;
 }
 
-const KAFKA = { file: "test/bench/kafka/env.sh", pattern: /KV:-([\d.]+)/ };
+const KAFKA = { file: "test/support/kafka/env.sh", pattern: /KV:-([\d.]+)/ };
 const NODE_CLIENTS = "test/e2e/ecosystem/node-clients/install.sh";
 
 /** The clients of the compatibility page, in its order. */
@@ -47,7 +47,7 @@ export const CLIENTS = {
   },
   librdkafka: {
     name: "confluent-kafka (Python)",
-    version: { file: "test/bench/kafka/setup.sh", pattern: /confluent-kafka==([\d.]+)/ },
+    version: { file: "test/support/kafka/setup.sh", pattern: /confluent-kafka==([\d.]+)/ },
     clientId: /^rd(kafka)?$/,
   },
   aiokafka: {

@@ -2,7 +2,7 @@
 # Installs pinned versions of the Node clients in the cache folder. Idempotent.
 set -euo pipefail
 cd "$(dirname "$0")"
-. ../../../bench/kafka/env.sh
+. ../../../support/kafka/env.sh
 PACKAGES=(
   @confluentinc/kafka-javascript@1.11.1
   @nestjs/common@12.6.3

@@ -2,7 +2,7 @@
 # Installs pinned versions of Confluent's serializers in the cache folder. Idempotent.
 set -euo pipefail
 cd "$(dirname "$0")"
-. ../../../bench/kafka/env.sh
+. ../../../support/kafka/env.sh
 PYTHON_PACKAGES=("confluent-kafka[avro,json,protobuf]==2.16.1" grpcio-tools==1.86.1)
 NODE_PACKAGES=(@confluentinc/schemaregistry@1.10.1)
 folder=$CACHE/serializers
