@@ -48,7 +48,7 @@ runs:
         INPUT_REPORT: ${{ inputs.report }}
       run: exec bash "$GITHUB_ACTION_PATH/scripts/action.sh"
     - if: ${{ !cancelled() && steps.holdfast.outputs.report != '' && inputs.artifact-name != '' }}
-      uses: actions/upload-artifact@v4
+      uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
       with:
         name: ${{ inputs.artifact-name }}
         path: ${{ steps.holdfast.outputs.report }}

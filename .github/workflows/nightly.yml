@@ -19,8 +19,8 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
         with:
           node-version: "20"
           cache: npm
@@ -44,7 +44,7 @@ jobs:
       matrix:
         include: ${{ fromJSON(needs.list.outputs.jobs) }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/toolchains
         with:
           names: ${{ toJSON(matrix.toolchains) }}
@@ -56,7 +56,7 @@ jobs:
           read -ra checks <<< "$CHECKS"
           ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run test:nightly -- "${checks[@]}"
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
           name: ${{ matrix.job }}
           path: test-results

@@ -5,10 +5,10 @@ runs:
   using: composite
   steps:
     # Trusted publishing needs npm 11.5.1 or later.
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
       with:
         node-version: "24"
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
     - shell: bash
       run: |
         micromamba create --quiet --yes --prefix "$RUNNER_TEMP/tools" --file scripts/release/environment.yml

@@ -10,7 +10,7 @@ inputs:
 runs:
   using: composite
   steps:
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
       with:
         node-version: "20"
         cache: npm
@@ -21,7 +21,7 @@ runs:
       shell: bash
       run: git fetch --unshallow
     - if: contains(fromJSON(inputs.names), 'kafka')
-      uses: actions/setup-java@v4
+      uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
       with:
         distribution: temurin
         java-version: "17"
@@ -29,7 +29,7 @@ runs:
       shell: bash
       run: sudo apt-get update && sudo apt-get install -y kcat maven python3-venv
     - if: contains(fromJSON(inputs.names), 'go')
-      uses: actions/setup-go@v5
+      uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
       with:
         go-version: stable
         cache-dependency-path: test/compat/*/go.sum
@@ -40,9 +40,9 @@ runs:
       shell: bash
       run: docker info && docker compose version
     - if: contains(fromJSON(inputs.names), 'kubernetes')
-      uses: mamba-org/setup-micromamba@v2
+      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
     - if: contains(fromJSON(inputs.names), 'micromamba')
-      uses: mamba-org/setup-micromamba@v2
+      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
     # The suite downloads the package, for which the package lists must be current.
     - if: contains(fromJSON(inputs.names), 'prometheus')
       shell: bash
