@@ -2,8 +2,8 @@ import type { Uuid } from "../base/ids.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { PartitionId } from "../storage/manager/options.ts";
 import type { FollowerAssignment, LeaderAssignment, Leadership } from "./partition/assignments.ts";
-import type { FollowedPartition } from "./partition/followed-partition.ts";
-import { Partition } from "./partition/partition.ts";
+import type { FollowerPartition } from "./partition/follower-partition.ts";
+import { LeaderPartition } from "./partition/leader-partition.ts";
 import { noTraffic, type Traffic } from "./partition/traffic.ts";
 import { assert } from "../base/assert.ts";
 import type { TimeSlice } from "../base/time-slice.ts";
@@ -19,7 +19,7 @@ export interface HostedTopic {
 }
 
 /** A local replica with an open log, either the leader or a follower. */
-export type Replica = Partition | FollowedPartition;
+export type Replica = LeaderPartition | FollowerPartition;
 
 /**
  * A local replica whose log could not be opened. The broker keeps running, but the disk needs an
@@ -71,12 +71,12 @@ export function offlineFrom(
 /** Returns the client traffic counters of a local replica, leader or follower. */
 export function trafficOf(partition: HostedPartition): Traffic {
   if (partition instanceof OfflinePartition) return noTraffic();
-  return partition instanceof Partition ? partition.traffic : partition.reads.traffic;
+  return partition instanceof LeaderPartition ? partition.traffic : partition.reads.traffic;
 }
 
 /** Returns the partition if this broker is its leader and its log is open. */
-export function leaderOf(hosted: HostedPartition | undefined): Partition | undefined {
-  return hosted instanceof Partition ? hosted : undefined;
+export function leaderOf(hosted: HostedPartition | undefined): LeaderPartition | undefined {
+  return hosted instanceof LeaderPartition ? hosted : undefined;
 }
 
 /** All topics in the cluster metadata, whether or not this broker hosts them. */
@@ -134,10 +134,10 @@ export class HostedTopics {
     return this.#byName.values();
   }
 
-  *leaders(): IterableIterator<Partition> {
+  *leaders(): IterableIterator<LeaderPartition> {
     for (const { partitions } of this.all) {
       for (const partition of partitions.values()) {
-        if (partition instanceof Partition) yield partition;
+        if (partition instanceof LeaderPartition) yield partition;
       }
     }
   }

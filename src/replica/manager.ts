@@ -15,7 +15,7 @@ import {
   type FetchPartitions,
   type FetchTarget,
 } from "./fetch/delayed-fetch.ts";
-import { FollowedPartition } from "./partition/followed-partition.ts";
+import { FollowerPartition } from "./partition/follower-partition.ts";
 import {
   checkTopicNotRecreated,
   type ClusterTopics,
@@ -38,7 +38,7 @@ import {
   type ReplicaAssignment,
 } from "./partition/assignments.ts";
 import { type AlterIsr, IsrChanges } from "./partition/isr-changes.ts";
-import { type LeaderContext, Partition } from "./partition/partition.ts";
+import { type LeaderContext, LeaderPartition } from "./partition/leader-partition.ts";
 import { LogStarts } from "./partition/log-starts.ts";
 import type { LogStore, PartitionLog } from "./partition/partition-log.ts";
 import {
@@ -49,8 +49,9 @@ import {
 } from "./partition/log-ends.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type { ReadablePartition, ReadScope } from "./partition/readable-partition.ts";
-import { isStorageError } from "./partition/rejection.ts";
-import type { LeaderStreams, LedPartitions } from "./stream/replication-ports.ts";
+import { isStorageError } from "./partition/errors.ts";
+import type { ReplicationReceivers } from "./stream/replication-receivers.ts";
+import type { ReplicationSources } from "./stream/replication-ports.ts";
 import { addTraffic, noTraffic, type Traffic } from "./partition/traffic.ts";
 import type { BrokerIncarnations } from "./partition/isr-state.ts";
 
@@ -67,7 +68,7 @@ const NO_LEADER = -1;
  * registrations and the leader lease.
  */
 export interface Replication {
-  readonly streams: Pick<LeaderStreams, "follow" | "unfollow">;
+  readonly receivers: Pick<ReplicationReceivers, "follow" | "unfollow">;
   readonly alterIsr: AlterIsr;
   readonly brokers: BrokerIncarnations;
   /**
@@ -82,7 +83,7 @@ export interface Replication {
 
 /** The Replication of a single-node cluster, which has no followers and needs no lease. */
 export const SINGLE_NODE: Replication = {
-  streams: { follow: () => undefined, unfollow: () => undefined },
+  receivers: { follow: () => undefined, unfollow: () => undefined },
   alterIsr: () => Promise.reject(new KafkaError("NOT_CONTROLLER")),
   brokers: { brokerEpoch: () => null, isActive: () => false },
   holdsLease: () => true,
@@ -95,7 +96,7 @@ export const SINGLE_NODE: Replication = {
  * partitions here, and the controller's leadership changes are applied here. Changes to one
  * partition run one at a time, in call order.
  */
-export class ReplicaManager implements LedPartitions {
+export class ReplicaManager implements ReplicationSources {
   readonly deletions: RecordDeletions;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -116,7 +117,7 @@ export class ReplicaManager implements LedPartitions {
    * Partitions with acks that are due but withheld until the leader lease is renewed (rule
    * `leader-lease`).
    */
-  readonly #withheldAcks = new Set<Partition>();
+  readonly #withheldAcks = new Set<LeaderPartition>();
   /** Accumulated traffic of replicas that have been removed or replaced. */
   readonly #pastTraffic = noTraffic();
   #isClosed = false;
@@ -136,7 +137,7 @@ export class ReplicaManager implements LedPartitions {
     readonly truncatesCommittedRecords?: boolean;
     /** See `LeaderContext.ignoresMissedPurges`. */
     readonly ignoresMissedPurges?: boolean;
-    /** See `FollowedPartitionDependencies.servesStaleFetches`. */
+    /** See `FollowerPartitionDependencies.servesStaleFetches`. */
     readonly servesStaleFetches?: boolean;
   }) {
     this.#clock = dependencies.clock;
@@ -227,7 +228,7 @@ export class ReplicaManager implements LedPartitions {
   }
 
   /** Returns the partition if this broker is its leader and its log is open. */
-  partition(topic: string, partitionIndex: number): Partition | undefined {
+  partition(topic: string, partitionIndex: number): LeaderPartition | undefined {
     const topicId = this.topicByName(topic)?.topicId;
     return topicId && this.partitionById(topicId, partitionIndex);
   }
@@ -248,11 +249,11 @@ export class ReplicaManager implements LedPartitions {
    */
   isServed(topicId: Uuid, partitionIndex: number): boolean {
     if (this.#topics.isDeferred(topicId, partitionIndex)) return true;
-    return this.partitionById(topicId, partitionIndex)?.rejection(-1) === null;
+    return this.partitionById(topicId, partitionIndex)?.isServing === true;
   }
 
   /** Returns the partition with this topic id if this broker is its leader and its log is open. */
-  partitionById(topicId: Uuid, partitionIndex: number): Partition | undefined {
+  partitionById(topicId: Uuid, partitionIndex: number): LeaderPartition | undefined {
     return leaderOf(this.#topics.get(topicId, partitionIndex));
   }
 
@@ -264,13 +265,13 @@ export class ReplicaManager implements LedPartitions {
     topic: HostedTopic | undefined,
     partitionIndex: number,
     isById: boolean,
-  ): Partition | ErrorName {
+  ): LeaderPartition | ErrorName {
     if (topic === undefined) return isById ? "UNKNOWN_TOPIC_ID" : "UNKNOWN_TOPIC_OR_PARTITION";
     const partition =
       topic.partitions.get(partitionIndex) ?? this.#topics.get(topic.topicId, partitionIndex);
-    if (partition instanceof Partition) return partition;
+    if (partition instanceof LeaderPartition) return partition;
     if (partition instanceof OfflinePartition) return "KAFKA_STORAGE_ERROR";
-    if (partition instanceof FollowedPartition) return "NOT_LEADER_OR_FOLLOWER";
+    if (partition instanceof FollowerPartition) return "NOT_LEADER_OR_FOLLOWER";
     const { partitions = [] } = this.#cluster.topicsById.get(topic.topicId) ?? {};
     return partitionIndex >= 0 && partitionIndex < partitions.length
       ? "NOT_LEADER_OR_FOLLOWER"
@@ -286,7 +287,7 @@ export class ReplicaManager implements LedPartitions {
     scope: ReadScope,
   ): ReadablePartition | ErrorName {
     const hosted = topic?.partitions.get(partitionIndex);
-    if (scope !== "leader" && hosted instanceof FollowedPartition) return hosted.readsIn(scope);
+    if (scope !== "leader" && hosted instanceof FollowerPartition) return hosted.readsIn(scope);
     return this.find(topic, partitionIndex, isById);
   }
 
@@ -332,7 +333,7 @@ export class ReplicaManager implements LedPartitions {
   /**
    * Returns the leader partition for a replication stream, or the error to send to the follower.
    */
-  ledPartition(topicId: Uuid, partitionIndex: number): Partition | ErrorName {
+  replicationSource(topicId: Uuid, partitionIndex: number): LeaderPartition | ErrorName {
     return this.find(this.topicById(topicId), partitionIndex, true);
   }
 
@@ -356,7 +357,7 @@ export class ReplicaManager implements LedPartitions {
     // A deferred partition is empty, and creating it here would block the event loop.
     if (this.#topics.isDeferred(topicId, partitionIndex)) return 0;
     const partition = this.partitionById(topicId, partitionIndex);
-    const isKnown = partition?.rejection(-1) === null && partition.isHighWatermarkKnown;
+    const isKnown = partition?.isServing === true && partition.isHighWatermarkKnown;
     return isKnown ? partition.highWatermark : null;
   }
 
@@ -391,11 +392,11 @@ export class ReplicaManager implements LedPartitions {
    * the log cannot be opened, the partition goes offline (KAFKA_STORAGE_ERROR) and the promise
    * rejects with the log's error.
    */
-  becomeLeader(assignment: LeaderAssignment): Promise<Partition> {
+  becomeLeader(assignment: LeaderAssignment): Promise<LeaderPartition> {
     return this.#change(assignment.topic, assignment.partitionIndex, async () => {
       await this.#removeOlderTopic(assignment);
       const hosted = this.#hosted(assignment);
-      if (hosted instanceof Partition && hosted.isLeader) {
+      if (hosted instanceof LeaderPartition && hosted.isLeader) {
         const needsNewPartition =
           hosted.hasLostRecords && assignment.leaderEpoch > hosted.leaderEpoch;
         if (!needsNewPartition) {
@@ -404,7 +405,7 @@ export class ReplicaManager implements LedPartitions {
         }
         this.#stopLeader(hosted);
       }
-      if (hosted instanceof FollowedPartition) await this.#unfollow(hosted);
+      if (hosted instanceof FollowerPartition) await this.#unfollow(hosted);
       return await this.#lead(assignment, replicaOf(hosted)?.highWatermark ?? null);
     });
   }
@@ -448,14 +449,14 @@ export class ReplicaManager implements LedPartitions {
     return this.#change(topic, partitionIndex, async () => {
       await this.#removeOlderTopic(assignment);
       const hosted = replicaOf(this.#hosted(assignment));
-      if (hosted instanceof FollowedPartition) {
+      if (hosted instanceof FollowerPartition) {
         if (hosted.leaderId === leaderId && hosted.leaderEpoch === leaderEpoch) {
           hosted.update(assignment);
           return;
         }
         await this.#unfollow(hosted);
       }
-      if (hosted instanceof Partition) this.#stopLeader(hosted);
+      if (hosted instanceof LeaderPartition) this.#stopLeader(hosted);
       await this.#follow(assignment, hosted?.highWatermark ?? null);
     });
   }
@@ -486,13 +487,13 @@ export class ReplicaManager implements LedPartitions {
       const replica = this.replica(topicId, partitionIndex);
       if (replica === undefined) return;
       try {
-        if (replica instanceof Partition) replica.replaceLog(await open(replica));
+        if (replica instanceof LeaderPartition) replica.replaceLog(await open(replica));
         else await replica.replaceLog(() => open(replica));
       } catch (error) {
-        const leadership = replica instanceof Partition ? replica.leadership : null;
+        const leadership = replica instanceof LeaderPartition ? replica.leadership : null;
         const offline = new OfflinePartition(replica, leadership);
         if (this.#topics.byId(topicId) !== undefined) this.#topics.set(replica, offline);
-        if (replica instanceof Partition) replica.resign();
+        if (replica instanceof LeaderPartition) replica.resign();
         else await this.#unfollow(replica);
         throw error;
       }
@@ -503,7 +504,7 @@ export class ReplicaManager implements LedPartitions {
   updateConfig(topic: string, assigned: AssignedConfig): void {
     const partitions = this.#topics.byName(topic)?.partitions.values() ?? [];
     for (const partition of partitions) {
-      if (partition instanceof FollowedPartition) partition.updateConfig(assigned.config);
+      if (partition instanceof FollowerPartition) partition.updateConfig(assigned.config);
       leaderOf(partition)?.updateConfig(configOf(assigned));
     }
   }
@@ -521,7 +522,7 @@ export class ReplicaManager implements LedPartitions {
     for (const topic of this.topics) {
       for (const partition of topic.partitions.values()) {
         leaderOf(partition)?.resign();
-        if (partition instanceof FollowedPartition) ends.push(this.#unfollow(partition));
+        if (partition instanceof FollowerPartition) ends.push(this.#unfollow(partition));
       }
     }
     await Promise.all(ends);
@@ -544,7 +545,10 @@ export class ReplicaManager implements LedPartitions {
     await this.#logs.deleteLog(topic, partitionIndex);
   }
 
-  async #lead(assignment: LeaderAssignment, knownHighWatermark: number | null): Promise<Partition> {
+  async #lead(
+    assignment: LeaderAssignment,
+    knownHighWatermark: number | null,
+  ): Promise<LeaderPartition> {
     const log = await this.#openLog(assignment);
     return this.#leadWith(
       log,
@@ -553,9 +557,13 @@ export class ReplicaManager implements LedPartitions {
     );
   }
 
-  #leadWith(log: PartitionLog, assignment: LeaderAssignment, highWatermark: number): Partition {
+  #leadWith(
+    log: PartitionLog,
+    assignment: LeaderAssignment,
+    highWatermark: number,
+  ): LeaderPartition {
     const start = { highWatermark, ...configOf(assignment) };
-    const partition = new Partition(log, assignment, assignment, start, this.#leaderContext);
+    const partition = new LeaderPartition(log, assignment, assignment, start, this.#leaderContext);
     // The manager was closed while the log was opening, so the partition must not acknowledge
     // anything.
     if (this.#isClosed) partition.resign();
@@ -566,13 +574,13 @@ export class ReplicaManager implements LedPartitions {
   async #follow(assignment: FollowerAssignment, knownHighWatermark: number | null): Promise<void> {
     const log = await this.#openLog(assignment);
     const highWatermark = knownHighWatermark ?? this.#checkpointedHighWatermark(assignment);
-    const followed = new FollowedPartition(log, assignment, highWatermark, {
+    const followed = new FollowerPartition(log, assignment, highWatermark, {
       logger: this.#logger,
       logStarts: this.#logStarts,
       servesStaleFetches: this.#servesStaleFetches,
       checkpointRecoveryPoint: (each) => this.#logs.checkpointRecoveryPoint(each),
-      onFailed: (partition) => this.#replication.streams.unfollow(partition),
-      onReady: (partition) => this.#replication.streams.follow(partition.leaderId, partition),
+      onFailed: (partition) => this.#replication.receivers.unfollow(partition),
+      onReady: (partition) => this.#replication.receivers.follow(partition.leaderId, partition),
     });
     followed.update(assignment);
     this.#topics.set(assignment, followed);
@@ -580,11 +588,11 @@ export class ReplicaManager implements LedPartitions {
     // A log on a full disk starts following once it recovers. Following now would make it look in
     // sync.
     else if (followed.leaderId !== NO_LEADER && log.failure === null)
-      this.#replication.streams.follow(followed.leaderId, followed);
+      this.#replication.receivers.follow(followed.leaderId, followed);
   }
 
-  async #unfollow(followed: FollowedPartition): Promise<void> {
-    this.#replication.streams.unfollow(followed);
+  async #unfollow(followed: FollowerPartition): Promise<void> {
+    this.#replication.receivers.unfollow(followed);
     addTraffic(this.#pastTraffic, followed.reads.traffic);
     await followed.close();
   }
@@ -639,7 +647,7 @@ export class ReplicaManager implements LedPartitions {
 
   #removeReplica(name: string, partitionIndex: number): void {
     const partition = this.#topics.delete(name, partitionIndex);
-    if (partition instanceof FollowedPartition) void this.#unfollow(partition);
+    if (partition instanceof FollowerPartition) void this.#unfollow(partition);
     const leader = leaderOf(partition);
     if (leader !== undefined) this.#stopLeader(leader);
   }
@@ -648,7 +656,7 @@ export class ReplicaManager implements LedPartitions {
    * Resigns a leader partition. Call it after removing the partition, so that the requests it wakes
    * find it gone.
    */
-  #stopLeader(partition: Partition): void {
+  #stopLeader(partition: LeaderPartition): void {
     addTraffic(this.#pastTraffic, partition.traffic);
     this.#withheldAcks.delete(partition);
     partition.resign();

@@ -2,7 +2,7 @@ import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { AckGroup, type Deadlines } from "./partition/delayed.ts";
 import type { LogStarts } from "./partition/log-starts.ts";
-import type { Partition } from "./partition/partition.ts";
+import type { LeaderPartition } from "./partition/leader-partition.ts";
 
 export interface RecordDeletionsDependencies {
   readonly logStarts: LogStarts;
@@ -32,10 +32,10 @@ export class RecordDeletions {
    * every live replica.
    *
    * Rejects with KafkaError: POLICY_VIOLATION, OFFSET_OUT_OF_RANGE, or an error from
-   * `Partition.rejection`.
+   * `LeaderPartition.notServingError`.
    */
   async deleteBefore(
-    partition: Partition,
+    partition: LeaderPartition,
     offset: number,
     timeoutMs: number,
   ): Promise<DeletionOutcome> {
@@ -57,8 +57,8 @@ export class RecordDeletions {
 }
 
 /** Validates a DeleteRecords offset and returns the new log start offset. Throws KafkaError. */
-function newLogStartOffset(partition: Partition, offset: number): number {
-  const rejection = partition.rejection(-1);
+function newLogStartOffset(partition: LeaderPartition, offset: number): number {
+  const rejection = partition.notServingError;
   if (rejection !== null) throw new KafkaError(rejection);
   if (!partition.config.log.cleanupPolicy.deletes) {
     throw new KafkaError(

@@ -10,7 +10,7 @@ import type { CorruptRange } from "../storage/segment/corruption.ts";
 import type { FetchedBatches, FetchMissing } from "../storage/cleaner/segment-repair.ts";
 import type { ReplicaManager } from "./manager.ts";
 import type { MissingBatchesRequest } from "./missing-batches.ts";
-import { Partition } from "./partition/partition.ts";
+import { LeaderPartition } from "./partition/leader-partition.ts";
 
 /** The operations on other brokers that a log repair needs. */
 export interface RepairPeers {
@@ -198,7 +198,7 @@ export class Repairs {
     const { replicas, peers, logger } = this.#dependencies;
     const { topic, topicId, partitionIndex } = corrupt.id;
     const replica = replicas.replica(topicId, partitionIndex);
-    if (corrupt.hasResigned || !(replica instanceof Partition) || !replica.isLeader) return;
+    if (corrupt.hasResigned || !(replica instanceof LeaderPartition) || !replica.isLeader) return;
     corrupt.hasResigned = await peers.resign(corrupt.id);
     if (!corrupt.hasResigned) return;
     const fields = { topic, partitionIndex, leaderEpoch: replica.leaderEpoch };
@@ -220,7 +220,7 @@ export class Repairs {
     const { dueMs, backoffMs } = corrupt.nextReport;
     const replica = replicas.replica(topicId, partitionIndex);
     if (this.#isClosed || clock.nowMs() < dueMs) return;
-    if (!(replica instanceof Partition) || !replica.isBlockedByCorruption) return;
+    if (!(replica instanceof LeaderPartition) || !replica.isBlockedByCorruption) return;
     const { leaderEpoch, highWatermark } = replica;
     if (!(await peers.reportLoss(corrupt.id))) return;
     corrupt.nextReport = { dueMs: clock.nowMs() + backoffMs, backoffMs: 2 * backoffMs };

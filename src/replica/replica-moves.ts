@@ -11,7 +11,7 @@ import { fitsFutureName } from "../storage/format/file-names.ts";
 import type { ReplicaManager } from "./manager.ts";
 import { type Replica, replicaOf } from "./hosted-topic.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
-import { toKafkaError } from "./partition/rejection.ts";
+import { toKafkaError } from "./partition/errors.ts";
 
 /** The broker services that ReplicaMoves uses. */
 export interface ReplicaMovesDependencies {

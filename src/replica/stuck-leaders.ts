@@ -4,12 +4,12 @@ import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import { parentDirectory } from "../storage/format/file-names.ts";
 import type { Leadership } from "./partition/assignments.ts";
-import { FollowedPartition } from "./partition/followed-partition.ts";
+import { FollowerPartition } from "./partition/follower-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
 import type { IsrChange } from "./partition/isr-changes.ts";
 import type { TopicIdPartition } from "./partition/log-ends.ts";
 import type { ReplicaManager, Replication } from "./manager.ts";
-import { Partition } from "./partition/partition.ts";
+import { LeaderPartition } from "./partition/leader-partition.ts";
 import type { PartitionLog } from "./partition/partition-log.ts";
 
 /** The broker services that StuckLeaders uses. */
@@ -36,7 +36,7 @@ export interface StuckLeadersDependencies {
  * A partition that the controller has assigned this broker to lead, whether its log is open or
  * offline.
  */
-type AssignedLeader = Partition | (OfflinePartition & { readonly leadership: Leadership });
+type AssignedLeader = LeaderPartition | (OfflinePartition & { readonly leadership: Leadership });
 
 /** Tracks a log that is waiting for its disk or cannot be opened. */
 interface Stall {
@@ -80,7 +80,7 @@ const MAX_CHANGES = 1_000;
  * - The metadata log has no disk space. The lease cannot be renewed then (rule `leader-lease`), so
  *   all partitions resign.
  * - It has lost records that followers may have. It keeps asking until a new leader epoch begins
- *   (see `Partition.hasLostRecords`).
+ *   (see `LeaderPartition.hasLostRecords`).
  *
  * A leader that cannot open its log and has no successor in the ISR or ELR reports its records as
  * lost. That moves it to the last known ELR and starts a best-log election.
@@ -246,7 +246,7 @@ function isQueued(log: PartitionLog): boolean {
 }
 
 function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {
-  if (hosted instanceof FollowedPartition) return false;
+  if (hosted instanceof FollowerPartition) return false;
   return hosted.leadership !== null && hosted.leadership.replicas.length > 1;
 }
 

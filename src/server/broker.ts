@@ -7,7 +7,7 @@ import { ReplicaMoves } from "../replica/replica-moves.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { RaftClient } from "../raft/raft-client.ts";
 import { noRaftTraffic } from "../raft/transport/peer-transport.ts";
-import type { Partition } from "../replica/partition/partition.ts";
+import type { LeaderPartition } from "../replica/partition/leader-partition.ts";
 import { MonitoredDisk, WRITE_BEHIND_BYTES } from "../storage/manager/monitored-disk.ts";
 import { LogManager } from "../storage/manager/log-manager.ts";
 import {
@@ -677,14 +677,14 @@ class NodeBroker implements Broker {
   #createPublisher(
     { lifecycle, replicas, coordinator, transactions }: Parts,
     timers: TimerQueue,
-  ): BrokerMetadataPublisher<Partition> {
+  ): BrokerMetadataPublisher<LeaderPartition> {
     const { clock, logger } = this.#ports;
     const epochRaiser = new LeaderEpochRaiser({
       alterPartition: (topics) => lifecycle.alterPartition(topics),
       timers,
       logger,
     });
-    return new BrokerMetadataPublisher<Partition>(
+    return new BrokerMetadataPublisher<LeaderPartition>(
       {
         replicas,
         coordinators: new Map([
@@ -732,7 +732,7 @@ interface Parts extends NodeMetadata, NodeTransactions {
 function scheduleOpenRetry(
   timers: TimerQueue,
   logs: LogManager,
-  publisher: BrokerMetadataPublisher<Partition>,
+  publisher: BrokerMetadataPublisher<LeaderPartition>,
 ): void {
   const isOnlineDirectory = (id: Uuid): boolean =>
     logs.directories.some(({ directoryId, isOnline }) => isOnline && directoryId === id);
@@ -761,7 +761,7 @@ function untilAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T> {
  */
 function coordinatorLeadershipListener(
   coordinator: CoordinatorHost<CoordinatorLog>,
-): CoordinatorHost<Partition> {
+): CoordinatorHost<LeaderPartition> {
   return {
     onLeadership: (partitionIndex, leaderEpoch, partition) => {
       const load = (): void => {

@@ -27,7 +27,7 @@ const KAFKA_VERSIONS = { listOffsets: { first: 2, last: 5 }, fetch: { first: 4, 
 const clock = new SystemClock();
 
 /** A partition and its current leader. The leader epoch is -1 if the brokers do not report one. */
-export type LedPartition = Omit<PartitionState, "timeMs" | "replicas" | "isUnclean">;
+export type ReplicationSource = Omit<PartitionState, "timeMs" | "replicas" | "isUnclean">;
 
 /** The reason why a log cannot be copied yet. Its message is the end of a sentence. */
 export class NotFinalError extends Error {}
@@ -50,7 +50,7 @@ export class Copier {
   }
 
   /** Copies the batches from the log start offset up to the high watermark. */
-  async copy(state: LedPartition): Promise<FinalLog> {
+  async copy(state: ReplicationSource): Promise<FinalLog> {
     const endOffset = await this.#committedEndOffset(state);
     const { topic, topicId, partition } = state;
     let logStartOffset = await this.#listOffset(state, EARLIEST_TIMESTAMP);
@@ -80,7 +80,7 @@ export class Copier {
   }
 
   /** Returns the high watermark, once it covers the records that the leader had at the first call. */
-  async #committedEndOffset(state: LedPartition): Promise<number> {
+  async #committedEndOffset(state: ReplicationSource): Promise<number> {
     const key = `${state.topicId} ${state.partition} ${String(state.leader)} ${state.leaderEpoch}`;
     const logEndOffset =
       this.#endOffsets.get(key) ??
@@ -115,7 +115,7 @@ export class Copier {
   }
 
   async #listOffset(
-    state: LedPartition,
+    state: ReplicationSource,
     timestamp: bigint,
     replicaId = CONSUMER_REPLICA_ID,
   ): Promise<number> {
@@ -129,7 +129,7 @@ export class Copier {
     return checked(state, response.topics[0]?.partitions[0]).offset;
   }
 
-  async #fetch(state: LedPartition, fetchOffset: number) {
+  async #fetch(state: ReplicationSource, fetchOffset: number) {
     const { topic, partition, leaderEpoch: currentLeaderEpoch } = state;
     const partitions = [
       { partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes: FETCH_BYTES },
@@ -163,7 +163,7 @@ export class Copier {
     }
   }
 
-  #leaderOf({ leader }: LedPartition): SendRequest {
+  #leaderOf({ leader }: ReplicationSource): SendRequest {
     if (leader === null) throw new NotFinalError("it has no leader");
     return this.senderTo(leader, `its leader, node ${leader},`);
   }
@@ -179,7 +179,7 @@ export class Copier {
 
 /** Returns a partition's part of a response. Throws NotFinalError if it has an error. */
 function checked<Result extends { readonly errorCode: number }>(
-  { leader }: LedPartition,
+  { leader }: ReplicationSource,
   result: Result | undefined,
 ): Result {
   if (result?.errorCode === 0) return result;

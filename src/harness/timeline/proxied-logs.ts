@@ -2,7 +2,7 @@ import { isUuid, ZERO_UUID } from "../../base/ids.ts";
 import { APIS } from "../../protocol/apis.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { MetadataResponse } from "../../protocol/messages/03-metadata.ts";
-import { type Copier, type LedPartition, NotFinalError, UnreadableError } from "./copier.ts";
+import { type Copier, type ReplicationSource, NotFinalError, UnreadableError } from "./copier.ts";
 import { copyUntilFinal, type LogCopies } from "./final-logs.ts";
 import type { AuditJob } from "./job.ts";
 import type { MetadataHistory } from "./metadata-history.ts";
@@ -91,7 +91,7 @@ function isUnknown(views: Views, { topic: name, partition }: UsedPartition): boo
 }
 
 /** Returns the leader of the highest epoch that any broker knows. Throws NotFinalError. */
-function locate(views: Views, used: UsedPartition, minEpoch: number): LedPartition {
+function locate(views: Views, used: UsedPartition, minEpoch: number): ReplicationSource {
   if (views instanceof NotFinalError) throw views;
   const { topic, topicId, partition } = used;
   if (topic === "") {

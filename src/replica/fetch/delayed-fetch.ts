@@ -11,7 +11,7 @@ import type {
   ReadScope,
 } from "../partition/readable-partition.ts";
 import { type ConsumerRead, readCached, readRecords, readWithAborted } from "./read-records.ts";
-import { toKafkaError } from "../partition/rejection.ts";
+import { toKafkaError } from "../partition/errors.ts";
 import type { LogReadOptions } from "../../storage/log/log.ts";
 import type { Timer } from "../../base/clock.ts";
 
@@ -109,8 +109,8 @@ interface Pass {
   readonly watched: ReadablePartition[];
   /** The responses of the partitions in `watched`, in the same order. */
   readonly watchedResponses: PartitionResponse[];
-  /** Sum of `exposedBytes` over the partitions in `watched` when the pass began. */
-  exposedBytes: number;
+  /** Sum of `committedBytes` over the partitions in `watched` when the pass began. */
+  committedBytes: number;
   readonly readable: Readable[];
   /** The partitions in which an open transaction hides committed records from this fetch. */
   readonly blocked: BlockedPartition[];
@@ -127,12 +127,12 @@ interface Pass {
 
 /**
  * The reason a parked fetch wakes up:
- * - `exposed`: enough new bytes are readable, or memory became available.
+ * - `committed`: enough new bytes are readable, or memory became available.
  * - `ended`: a partition is no longer served here.
  * - `expired`: `maxWaitMs` has elapsed.
  * - `closed`: the client's connection closed.
  */
-type WakeReason = "exposed" | "ended" | "expired" | "closed";
+type WakeReason = "committed" | "ended" | "expired" | "closed";
 
 /** The per-partition responses to a Fetch, in the order of its targets. */
 export type PartitionResponses = readonly PartitionResponse[];
@@ -227,7 +227,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   /** Bytes currently charged to the memory budget. */
   #chargedBytes = 0;
   readonly #onMemoryAvailable = (): boolean => {
-    this.#unpark("exposed");
+    this.#unpark("committed");
     return true;
   };
 
@@ -275,14 +275,14 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       this.#dropRecords(pass);
       // Bytes that became readable while the pass was reading triggered no wakeup, so count them
       // here.
-      this.#availableBytes += pass.readBytes + exposedBytes(pass.watched) - pass.exposedBytes;
+      this.#availableBytes += pass.readBytes + committedBytes(pass.watched) - pass.committedBytes;
       this.#blocked = pass.blocked;
       if (this.#mayHaveEnough() && !pass.isStarved) continue;
       const reason = await this.#park(pass);
       if (reason === "closed") return null;
       const isCurrent = pass.readBytes === 0 && (!this.#hasAdvanced || pass.isStarved);
       if (reason === "expired" && isCurrent) return pass;
-      this.#isLastPass = reason !== "exposed";
+      this.#isLastPass = reason !== "committed";
     }
   }
 
@@ -312,10 +312,10 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
     this.#unpark("expired");
   }
 
-  onExposed(bytes: number): void {
+  onCommitted(bytes: number): void {
     this.#hasAdvanced = true;
     this.#availableBytes += bytes;
-    if (this.#mayHaveEnough()) this.#unpark("exposed");
+    if (this.#mayHaveEnough()) this.#unpark("committed");
   }
 
   onEnd(): void {
@@ -348,7 +348,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       responses: [],
       watched: [],
       watchedResponses: [],
-      exposedBytes: 0,
+      committedBytes: 0,
       readable: [],
       blocked: [],
       readBytes: 0,
@@ -394,7 +394,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
   ): void {
     pass.watched.push(partition);
     pass.watchedResponses.push(response);
-    pass.exposedBytes += partition.exposedBytes;
+    pass.committedBytes += partition.committedBytes;
     const rejection =
       partition.rejection(target.currentLeaderEpoch) ?? outOfRange(partition, target);
     if (rejection !== null) {
@@ -493,7 +493,7 @@ export class DelayedFetch implements Expirable, PartitionWatcher {
       const { errorName } = toKafkaError(error);
       // If the log was closed during the read, report that the replica is gone rather than a disk
       // failure.
-      setError(response, partition.rejection(-1) ?? errorName);
+      setError(response, partition.notServingError ?? errorName);
       pass.isUrgent = true;
     }
     this.#chargeMemory(-reservedBytes);
@@ -616,8 +616,8 @@ function hasStabilized({ partition, lastStableOffset }: BlockedPartition): boole
   return partition.lastStableOffset > lastStableOffset;
 }
 
-function exposedBytes(partitions: readonly ReadablePartition[]): number {
+function committedBytes(partitions: readonly ReadablePartition[]): number {
   let bytes = 0;
-  for (const partition of partitions) bytes += partition.exposedBytes;
+  for (const partition of partitions) bytes += partition.committedBytes;
   return bytes;
 }

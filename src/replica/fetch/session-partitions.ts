@@ -123,7 +123,7 @@ export class SessionPartitions implements FetchPartitions {
     const { fetch } = this.#activity;
     this.endFetch();
     this.#activateTopicsUnless(() => false);
-    fetch?.onExposed(Infinity);
+    fetch?.onCommitted(Infinity);
   }
 
   #get(name: PartitionName): SessionPartition | undefined {
@@ -186,9 +186,9 @@ class SessionPartition implements PartitionWatcher {
     if (this.#activity.fetch === null) this.unwatch();
   }
 
-  onExposed(bytes: number): void {
+  onCommitted(bytes: number): void {
     this.onChange();
-    this.#activity.fetch?.onExposed(bytes);
+    this.#activity.fetch?.onCommitted(bytes);
   }
 
   onEnd(): void {

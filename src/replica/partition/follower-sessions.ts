@@ -5,11 +5,7 @@ import { hasSpareReplica, type IsrSizes } from "./high-watermark.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import type { ReadableFollower } from "./readable-partition.ts";
 import type { ReplicaPosition, SessionEndReason } from "../stream/replication-messages.ts";
-import type {
-  Follower,
-  FollowerSession,
-  LedPartitionWatcher,
-} from "../stream/replication-ports.ts";
+import type { Follower, FollowerSession, SessionWatcher } from "../stream/replication-ports.ts";
 
 /** The leader partition, as seen by its followers' replication sessions. */
 export interface SessionHost {
@@ -112,7 +108,7 @@ export class FollowerSessions {
   begin(
     follower: Follower,
     position: ReplicaPosition,
-    watcher: LedPartitionWatcher,
+    watcher: SessionWatcher,
     listener: SessionListener,
   ): FollowerSession {
     const older = this.#sessions.get(follower.brokerId);
@@ -171,7 +167,7 @@ export class FollowerSessions {
 class Session implements FollowerSession {
   readonly leaderEpoch: number;
   readonly follower: Follower;
-  readonly watcher: LedPartitionWatcher;
+  readonly watcher: SessionWatcher;
   receivedOffset = -1;
   followerStartOffset: number;
   readonly #host: SessionHost;
@@ -183,7 +179,7 @@ class Session implements FollowerSession {
     host: SessionHost,
     follower: Follower,
     { fetchOffset, logStartOffset }: ReplicaPosition,
-    watcher: LedPartitionWatcher,
+    watcher: SessionWatcher,
     listener: SessionListener,
   ) {
     this.#host = host;

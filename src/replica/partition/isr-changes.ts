@@ -3,7 +3,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { BrokerIncarnations, IsrProposal } from "./isr-state.ts";
-import type { Partition } from "./partition.ts";
+import type { LeaderPartition } from "./leader-partition.ts";
 
 /** One partition's entry in an AlterPartition request. */
 export interface IsrChange {
@@ -51,7 +51,7 @@ const DEFINITE_REJECTIONS: ReadonlySet<ErrorName> = new Set([
  */
 export class IsrChanges {
   readonly #dependencies: IsrChangesDependencies;
-  readonly #waiting = new Set<Partition>();
+  readonly #waiting = new Set<LeaderPartition>();
   #isSending = false;
   #isClosed = false;
 
@@ -60,7 +60,7 @@ export class IsrChanges {
   }
 
   /** Queues a partition whose ISR may need to shrink or expand. */
-  enqueue(partition: Partition): void {
+  enqueue(partition: LeaderPartition): void {
     if (this.#isClosed) return;
     this.#waiting.add(partition);
     if (!this.#isSending) void this.#sendAll();
@@ -91,7 +91,7 @@ export class IsrChanges {
 
   #proposals() {
     const { holdsLease, lagMaxMs, brokers, logger } = this.#dependencies;
-    const proposals: { readonly partition: Partition; readonly change: IsrChange }[] = [];
+    const proposals: { readonly partition: LeaderPartition; readonly change: IsrChange }[] = [];
     // Without a lease the controller is probably unreachable. Also, a pending ISR member could be
     // elected, so proposing one would stop a sole leader from acknowledging writes (rule
     // `leader-lease`).
@@ -112,7 +112,7 @@ export class IsrChanges {
   }
 
   async #send(
-    proposals: readonly { readonly partition: Partition; readonly change: IsrChange }[],
+    proposals: readonly { readonly partition: LeaderPartition; readonly change: IsrChange }[],
   ): Promise<void> {
     const outcomes = await this.#outcomesOf(proposals.map(({ change }) => change));
     const errors = outcomes?.filter((error) => error !== null) ?? [];
@@ -143,7 +143,7 @@ export class IsrChanges {
     }
   }
 
-  #retryLater(partition: Partition, error: ErrorName | null): void {
+  #retryLater(partition: LeaderPartition, error: ErrorName | null): void {
     const { topic, partitionIndex } = partition;
     this.#dependencies.logger.debug(
       { topic, partitionIndex, error },

@@ -26,9 +26,9 @@ export interface ReadableFollower {
  */
 export interface PartitionWatcher {
   /** Called when the high watermark has advanced by approximately `bytes` bytes. */
-  onExposed(bytes: number): void;
+  onCommitted(bytes: number): void;
   /**
-   * Called when a fetch may get another response although no records were exposed: the leader epoch,
+   * Called when a fetch may get another response although no records were committed: the leader epoch,
    * the log start offset or the replica's ISR membership has changed, or its log was truncated or moved.
    */
   onChange?(): void;
@@ -50,12 +50,15 @@ export interface ReadablePartition {
   readonly lastStableOffset: number;
   readonly isHighWatermarkKnown: boolean;
   /** Approximate total bytes that the high watermark has passed. Never decreases. */
-  readonly exposedBytes: number;
+  readonly committedBytes: number;
   readonly maxMessageBytes: number;
   readonly traffic: Traffic;
+  /** The error for every request while the replica is not serving, or null while it is. */
+  readonly notServingError: ErrorName | null;
   /**
-   * Returns the error for a client request with `currentLeaderEpoch` (-1 skips the epoch check), or
-   * null if the request can be served.
+   * Returns the error for a request that carries `currentLeaderEpoch`, or null if the request can be
+   * served. The error is `notServingError`, FENCED_LEADER_EPOCH or UNKNOWN_LEADER_EPOCH (KIP-320).
+   * A client that knows no epoch sends -1, which passes the epoch check.
    */
   rejection(currentLeaderEpoch: number): ErrorName | null;
   /** The error to return for a fetch offset beyond `logEndOffset`. */
@@ -70,4 +73,14 @@ export interface ReadablePartition {
    */
   watch(watcher: PartitionWatcher): boolean;
   unwatch(watcher: PartitionWatcher): void;
+}
+
+/** Implements `ReadablePartition.rejection`. A failed log is reported whatever the request's epoch. */
+export function rejectionOf(
+  { leaderEpoch, notServingError }: Pick<ReadablePartition, "leaderEpoch" | "notServingError">,
+  currentLeaderEpoch: number,
+): ErrorName | null {
+  const isEpochValid = currentLeaderEpoch === -1 || currentLeaderEpoch === leaderEpoch;
+  if (isEpochValid || notServingError === "KAFKA_STORAGE_ERROR") return notServingError;
+  return currentLeaderEpoch < leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
 }

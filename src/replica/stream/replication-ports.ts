@@ -10,10 +10,10 @@ export interface Follower {
 }
 
 /**
- * Callbacks from a leader partition to a follower's stream. They run synchronously, so they should
+ * Callbacks from a leader partition to a ReplicationSender. They run synchronously, so they should
  * only schedule work.
  */
-export interface LedPartitionWatcher {
+export interface SessionWatcher {
   /**
    * Called when there may be more to send: records were written, or the high watermark or log start
    * offset advanced.
@@ -58,30 +58,30 @@ export interface FollowerSession {
   end(): void;
 }
 
-/** A leader partition, as seen by the streams to its followers. */
-export interface LedPartition {
+/** A leader partition, as seen by a ReplicationSender. */
+export interface ReplicationSource {
   /**
    * Validates a follower's fetch position against the log. If it matches, starts a session,
    * replacing any earlier one from the same broker. Otherwise returns the reason it does not.
    */
-  follow(
+  openSession(
     follower: Follower,
     position: ReplicaPosition & { readonly leaderEpoch: number },
-    watcher: LedPartitionWatcher,
+    watcher: SessionWatcher,
   ): FollowerSession | SessionEndReason;
 }
 
 /** Looks up the partitions that this broker leads. */
-export interface LedPartitions {
+export interface ReplicationSources {
   /**
    * Returns the leader partition, or UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
    * NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR.
    */
-  ledPartition(topicId: Uuid, partitionIndex: number): LedPartition | ErrorName;
+  replicationSource(topicId: Uuid, partitionIndex: number): ReplicationSource | ErrorName;
 }
 
-/** A follower replica, as seen by the stream to its leader. */
-export interface FollowedLog {
+/** A follower replica, as seen by a ReplicationReceiver. */
+export interface FollowerLog {
   readonly topicId: Uuid;
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
@@ -118,15 +118,4 @@ export interface FollowedLog {
    * removes it.
    */
   setProgressListener(listener: (() => void) | null): void;
-}
-
-/** The replication streams from this broker to the leaders it follows. */
-export interface LeaderStreams {
-  /**
-   * Starts replicating the log from the given leader at its current position, and stops replicating
-   * it from any other.
-   */
-  follow(leaderId: number, log: FollowedLog): void;
-  /** Stops replicating the log. Idempotent. */
-  unfollow(log: FollowedLog): void;
 }

@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { RateLimit } from "../../base/rate-limit.ts";
-import type { FollowedLog } from "./replication-ports.ts";
+import type { FollowerLog } from "./replication-ports.ts";
 
 export interface ThrottledPartition {
   readonly topicId: Uuid;
@@ -53,21 +53,21 @@ export class Throttle {
 export class PausedLogs {
   readonly #clock: Pick<Clock, "after">;
   readonly #throttle: Throttle | undefined;
-  readonly #onChange: (log: FollowedLog) => void;
-  readonly #paused = new Set<FollowedLog>();
+  readonly #onChange: (log: FollowerLog) => void;
+  readonly #paused = new Set<FollowerLog>();
   #timer: Timer | null = null;
 
   constructor(
     clock: Pick<Clock, "after">,
     throttle: Throttle | undefined,
-    onChange: (log: FollowedLog) => void,
+    onChange: (log: FollowerLog) => void,
   ) {
     this.#clock = clock;
     this.#throttle = throttle;
     this.#onChange = onChange;
   }
 
-  has(log: FollowedLog): boolean {
+  has(log: FollowerLog): boolean {
     return this.#paused.has(log);
   }
 
@@ -75,7 +75,7 @@ export class PausedLogs {
    * Records bytes received for a partition that still lacks committed records, and pauses it if the
    * limit is exceeded.
    */
-  record(log: FollowedLog, byteCount: number): void {
+  record(log: FollowerLog, byteCount: number): void {
     if (this.#throttle === undefined) return;
     this.#throttle.record(log, byteCount);
     if (this.#paused.has(log)) return;
@@ -87,7 +87,7 @@ export class PausedLogs {
   }
 
   /** Stops tracking a partition whose session has ended. */
-  forget(log: FollowedLog): void {
+  forget(log: FollowerLog): void {
     this.#paused.delete(log);
   }
 

@@ -1,10 +1,10 @@
-import type { Partition } from "../../replica/partition/partition.ts";
+import type { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { CoordinatorLog } from "./log.ts";
 
 /** Adapts a partition that this broker leads to the CoordinatorLog interface. */
 export function partitionCoordinatorLog(
   partition: Pick<
-    Partition,
+    LeaderPartition,
     | "appendAsLeader"
     | "confirmLeadership"
     | "highWatermark"
@@ -16,7 +16,7 @@ export function partitionCoordinatorLog(
   >,
 ): CoordinatorLog {
   return {
-    // A new Partition object is created whenever leadership is lost and regained, or records are
+    // A new LeaderPartition object is created whenever leadership is lost and regained, or records are
     // lost.
     writer: partition,
     get startOffset() {

@@ -1,7 +1,7 @@
 import type { Logger } from "../../base/logger.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import type { Partition } from "../../replica/partition/partition.ts";
+import type { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 
 export interface LeaderEpochRaiserDependencies {
@@ -25,14 +25,14 @@ const MAX_PARTITIONS = 1_000;
 export class LeaderEpochRaiser {
   readonly #dependencies: LeaderEpochRaiserDependencies;
   /** Invariant: a request or its timer is pending while this is not empty. */
-  readonly #waiting = new Set<Partition>();
+  readonly #waiting = new Set<LeaderPartition>();
 
   constructor(dependencies: LeaderEpochRaiserDependencies) {
     this.#dependencies = dependencies;
   }
 
   /** Requests a higher leader epoch if the partition needs one, until the metadata shows it. */
-  check(partition: Partition): void {
+  check(partition: LeaderPartition): void {
     if (!needsHigherEpoch(partition) || this.#waiting.has(partition)) return;
     const { timers, logger } = this.#dependencies;
     const { topic, partitionIndex, leaderEpoch, log } = partition;
@@ -60,11 +60,11 @@ export class LeaderEpochRaiser {
   }
 }
 
-function needsHigherEpoch({ isLeader, leaderEpoch, log }: Partition): boolean {
+function needsHigherEpoch({ isLeader, leaderEpoch, log }: LeaderPartition): boolean {
   return isLeader && log.latestLeaderEpoch > leaderEpoch;
 }
 
-function requestOf(partition: Partition): AlterPartitionCommand["topics"][number] {
+function requestOf(partition: LeaderPartition): AlterPartitionCommand["topics"][number] {
   const { topicId, partitionIndex, leadership, log } = partition;
   const requested = {
     partitionIndex,

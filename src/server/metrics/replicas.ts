@@ -2,7 +2,7 @@ import type { TimeSlice } from "../../base/time-slice.ts";
 import { type HostedPartition, OfflinePartition } from "../../replica/hosted-topic.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
 import { effectiveMinInsyncReplicas } from "../../replica/partition/high-watermark.ts";
-import { Partition } from "../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { Log } from "../../storage/log/log.ts";
 import type { LogManager } from "../../storage/manager/log-manager.ts";
 import type { IsrChangeCounts } from "./partition-changes.ts";
@@ -21,7 +21,7 @@ interface ReplicaRow extends Labeled {
 }
 
 interface LeaderRow extends ReplicaRow {
-  readonly partition: Partition;
+  readonly partition: LeaderPartition;
 }
 
 /** How far beyond the max timeout an open transaction counts as late, as in Kafka (KIP-664). */
@@ -117,7 +117,7 @@ export async function replicaMetrics(
       rows.push({ labels: labelText({ topic, partition: partitionIndex }), log, partition });
     }
   }
-  const leaders = rows.filter((row): row is LeaderRow => row.partition instanceof Partition);
+  const leaders = rows.filter((row): row is LeaderRow => row.partition instanceof LeaderPartition);
   await text.table(REPLICA_COLUMNS, rows, slice);
   await text.table(LEADER_COLUMNS, leaders, slice);
   writeCounts(text, counts);
@@ -143,7 +143,7 @@ export async function replicaMetrics(
 }
 
 /** Returns how many replicas may leave the ISR before the leader rejects acks=all writes. */
-function spareInSyncReplicas({ isrSizes }: Partition): number {
+function spareInSyncReplicas({ isrSizes }: LeaderPartition): number {
   const { committedIsrSize, minInsyncReplicas, replicationFactor } = isrSizes;
   return committedIsrSize - effectiveMinInsyncReplicas(minInsyncReplicas, replicationFactor);
 }
@@ -151,7 +151,7 @@ function spareInSyncReplicas({ isrSizes }: Partition): number {
 function count(counts: PartitionCounts, partition: HostedPartition): void {
   if (partition instanceof OfflinePartition || partition.log.failure !== null) {
     counts.offline += 1;
-  } else if (partition instanceof Partition) {
+  } else if (partition instanceof LeaderPartition) {
     const { committedIsrSize, replicationFactor } = partition.isrSizes;
     const spareCount = spareInSyncReplicas(partition);
     counts.led += 1;

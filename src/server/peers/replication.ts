@@ -2,12 +2,12 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Random } from "../../base/random.ts";
 import { errorName, type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { FollowerStreams } from "../../replica/stream/follower-streams.ts";
+import { ReplicationSenders } from "../../replica/stream/replication-senders.ts";
 import type { AlterIsr, IsrChange } from "../../replica/partition/isr-changes.ts";
 import type { BrokerIncarnations } from "../../replica/partition/isr-state.ts";
 import { readMissing } from "../../replica/missing-batches.ts";
 import { Repairs } from "../../replica/repairs.ts";
-import { LeaderStreams } from "../../replica/stream/leader-streams.ts";
+import { ReplicationReceivers } from "../../replica/stream/replication-receivers.ts";
 import type { ReplicaManager, Replication } from "../../replica/manager.ts";
 import { StuckLeaders } from "../../replica/stuck-leaders.ts";
 import type { Profile } from "../config/profiles.ts";
@@ -68,9 +68,9 @@ export class NodeReplication {
   readonly replication: Replication;
   readonly #parts: NodeReplicationParts;
   readonly #options: NodeReplicationOptions;
-  readonly #leaders: LeaderStreams;
+  readonly #receivers: ReplicationReceivers;
   readonly #stop = new AbortController();
-  #followers: FollowerStreams | null = null;
+  #senders: ReplicationSenders | null = null;
   #repairs: Repairs | null = null;
   #stuckLeaders: StuckLeaders | null = null;
 
@@ -78,7 +78,7 @@ export class NodeReplication {
     this.#parts = parts;
     this.#options = options;
     const { peers, clock, random, logger } = parts;
-    this.#leaders = new LeaderStreams(
+    this.#receivers = new ReplicationReceivers(
       { rpc: peers.rpc, clock, random, logger },
       {
         hello: peers.hello,
@@ -86,7 +86,7 @@ export class NodeReplication {
         addressOf: (brokerId) => peers.registeredAddress(parts.metadata.image, brokerId),
       },
     );
-    this.replication = replicationOf(parts, this.#leaders, options);
+    this.replication = replicationOf(parts, this.#receivers, options);
   }
 
   /**
@@ -95,7 +95,7 @@ export class NodeReplication {
    */
   serve(replicas: ReplicaManager): void {
     const { peers, metadata, lifecycle, clock, logger } = this.#parts;
-    this.#followers = new FollowerStreams(
+    this.#senders = new ReplicationSenders(
       { clock, logger },
       {
         hello: peers.hello,
@@ -105,7 +105,7 @@ export class NodeReplication {
         waitsForFetch: this.#options.profile === "kafka",
       },
     );
-    peers.serveReplication(this.#followers.service);
+    peers.serveReplication(this.#senders.service);
     peers.serveLogEnds((request) =>
       markVanishedLogEnds(replicas.logEnds(request), this.#parts.logs, metadata.image),
     );
@@ -144,7 +144,7 @@ export class NodeReplication {
     metadata.subscribe((image, { previous }) => {
       repairs.retry((id) => findPartition(image, id) !== findPartition(previous, id));
       if (image.brokers === previous.brokers) return;
-      this.#leaders.retry();
+      this.#receivers.retry();
       replicas.onBrokersChanged();
       repairs.retry();
     });
@@ -153,8 +153,8 @@ export class NodeReplication {
   /** Closes all replication streams and aborts repairs in progress. Idempotent. */
   async close(): Promise<void> {
     this.#stop.abort();
-    this.#followers?.close();
-    this.#leaders.close();
+    this.#senders?.close();
+    this.#receivers.close();
     this.#stuckLeaders?.close();
     await this.#repairs?.close();
   }
@@ -162,7 +162,7 @@ export class NodeReplication {
 
 function replicationOf(
   { metadata, lifecycle, clock }: NodeReplicationParts,
-  streams: LeaderStreams,
+  receivers: ReplicationReceivers,
   { nodeId, lagMaxMs, leaseMs, profile }: NodeReplicationOptions,
 ): Replication {
   const brokers: BrokerIncarnations = {
@@ -182,7 +182,7 @@ function replicationOf(
     return changes.map((change) => outcomeOf(response.topics, change));
   };
   return {
-    streams,
+    receivers,
     alterIsr,
     brokers,
     holdsLease: () => clock.nowMs() - lifecycle.confirmedMs < leaseMs,

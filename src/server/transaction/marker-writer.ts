@@ -3,8 +3,8 @@ import { errorCode, type ErrorName, KafkaError } from "../../protocol/errors/kaf
 import { buildMarkerBatch } from "../../protocol/records/marker-batch.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
 import { AckGroup } from "../../replica/partition/delayed.ts";
-import type { Partition } from "../../replica/partition/partition.ts";
-import { toKafkaError } from "../../replica/partition/rejection.ts";
+import type { LeaderPartition } from "../../replica/partition/leader-partition.ts";
+import { toKafkaError } from "../../replica/partition/errors.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 import type { CompleteOffsetTransaction, TransactionMarker, TransactionPeer } from "./contract.ts";
 
@@ -73,7 +73,7 @@ function resultOf(partitionIndex: number, error: ErrorName) {
 
 async function writeMarker(
   { clock, replicas, completeOffsetTransaction }: MarkerWriterDependencies,
-  partition: Partition,
+  partition: LeaderPartition,
   marker: TransactionMarker,
 ): Promise<void> {
   if (marker.producerId < 0 || marker.producerEpoch < 0) throw new KafkaError("INVALID_REQUEST");

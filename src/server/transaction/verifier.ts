@@ -4,7 +4,7 @@ import { ignore } from "../../base/ignore.ts";
 import { KeyedMutex } from "../../base/keyed-mutex.ts";
 import { type ErrorName, errorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { ReplicaManager } from "../../replica/manager.ts";
-import type { Partition } from "../../replica/partition/partition.ts";
+import type { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import { coordinatorPartition } from "../../protocol/partition-for-key.ts";
 import { type MetadataImage, NO_LEADER, type PartitionImage } from "../metadata/image.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
@@ -85,7 +85,7 @@ export class TransactionVerifier {
    * producers. Throws (or rejects with) the errors of `verify` and `append`.
    */
   appendVerified<T>(
-    partition: Partition,
+    partition: LeaderPartition,
     write: TransactionalWrite,
     append: (guard: VerificationGuard) => T | Promise<T>,
   ): T | Promise<T> {
@@ -98,7 +98,7 @@ export class TransactionVerifier {
   }
 
   #verify(
-    partition: Partition,
+    partition: LeaderPartition,
     write: TransactionalWrite,
   ): VerificationGuard | Promise<VerificationGuard> {
     if (!write.addsPartition && !this.#dependencies.isEnabled()) return ignore;
@@ -125,7 +125,7 @@ export class TransactionVerifier {
    * metadata. The old one may not know of its successor either. It would then confirm a transaction
    * that has ended, and the write would hang (invariant `partition-verification`).
    */
-  #knowsOnlyOldCoordinator({ log }: Partition, write: TransactionalWrite): boolean {
+  #knowsOnlyOldCoordinator({ log }: LeaderPartition, write: TransactionalWrite): boolean {
     const { coordinatorEpoch = -1 } = log.producerStatus(write.producerId) ?? {};
     const known = this.#dependencies.coordinatorOf(write.transactionalId);
     return known !== null && known.leaderEpoch < coordinatorEpoch;

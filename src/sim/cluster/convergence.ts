@@ -1,5 +1,5 @@
 import { type Random, randomBelow } from "../../base/random.ts";
-import { Partition } from "../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { ClusterWorld, PartitionRef } from "./world.ts";
 
 /** Time the cluster has to recover fully after the last fault. */
@@ -123,7 +123,7 @@ function describePartitions(world: ClusterWorld): string {
       const image = world.partition(topicPartition);
       const replicas = (image?.replicas ?? []).map((id) => {
         const replica = world.replica(world.node(id), topicPartition);
-        const role = replica instanceof Partition ? "leads" : "follows";
+        const role = replica instanceof LeaderPartition ? "leads" : "follows";
         const { logEndOffset, writtenEndOffset, safeEndOffset, failure } = replica?.log ?? {};
         return `${id} ${role} ${JSON.stringify({
           logEndOffset,
@@ -146,7 +146,8 @@ export function isPartitionInSync(world: ClusterWorld, topicPartition: Partition
   if (addingReplicas.length + removingReplicas.length > 0) return false;
   if (image.isr.length !== image.replicas.length) return false;
   const leader = world.replica(world.node(image.leader), topicPartition);
-  if (!(leader instanceof Partition) || leader.leaderEpoch !== image.leaderEpoch) return false;
+  if (!(leader instanceof LeaderPartition) || leader.leaderEpoch !== image.leaderEpoch)
+    return false;
   const { logEndOffset } = leader;
   return image.replicas.every((id) => {
     const replica = world.replica(world.node(id), topicPartition);

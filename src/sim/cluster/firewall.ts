@@ -1,4 +1,4 @@
-import { Partition } from "../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { FirewallRule } from "../runtime/rpc.ts";
 import { isInSync, until, waitFor } from "./convergence.ts";
 import type { ClusterWorld } from "./world.ts";
@@ -48,7 +48,7 @@ function findOutage(world: ClusterWorld, rule: FirewallRule): string | null {
   const stuck = world.partitions.find((partition) => {
     const leader = world.partitionLeader(partition);
     const replica = leader === null ? undefined : world.replica(leader, partition);
-    if (!(replica instanceof Partition) || !replica.mayAck) return true;
+    if (!(replica instanceof LeaderPartition) || !replica.mayAck) return true;
     const canBeInSync = (id: number): boolean =>
       id === leader?.id ? ids.includes(id) : world.node(id).machine !== rule.machine;
     return replica.replicas.some((id) => replica.isr.includes(id) !== canBeInSync(id));

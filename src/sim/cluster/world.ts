@@ -4,8 +4,8 @@ import type { Rpc } from "../../base/rpc.ts";
 import type { ReplicaKey } from "../../raft/core/voters.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
-import { FollowedPartition } from "../../replica/partition/followed-partition.ts";
-import { Partition } from "../../replica/partition/partition.ts";
+import { FollowerPartition } from "../../replica/partition/follower-partition.ts";
+import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { MetadataImage, PartitionImage } from "../../server/metadata/image.ts";
 import { SimClock } from "../runtime/clock.ts";
 import { SimNet } from "../runtime/net.ts";
@@ -201,12 +201,12 @@ export class ClusterWorld implements NodeWatcher {
   replica(
     node: ClusterNode,
     topicPartition: PartitionRef,
-  ): Partition | FollowedPartition | undefined {
+  ): LeaderPartition | FollowerPartition | undefined {
     const topics = node.process?.replicas;
     const replica = topics
       ?.topicByName(topicPartition.topic)
       ?.partitions.get(topicPartition.partitionIndex);
-    return replica instanceof Partition || replica instanceof FollowedPartition
+    return replica instanceof LeaderPartition || replica instanceof FollowerPartition
       ? replica
       : undefined;
   }

@@ -48,7 +48,7 @@ export const RULES = {
 export const DATA_RULES = {
   "replica-log-matching":
     "replicas with the same (offset, epoch) have identical logs up to that offset",
-  "committed-never-lost": "a leader has every record that earlier leaders exposed",
+  "committed-never-lost": "a leader has every record that earlier leaders committed",
   "committed-on-all-isr": "a record is on every ISR member when it is committed",
   "strong-isr":
     "the controller's ISR has every record below the high watermark of any replica that acts as leader",
@@ -59,7 +59,7 @@ export const DATA_RULES = {
   "same-epoch-progress": "only fetches in the current leader epoch advance the high watermark",
   "no-committed-truncation": "committed records are never truncated",
   "follower-high-watermark-bounded":
-    "a follower's high watermark never exceeds what leaders have exposed",
+    "a follower's high watermark never exceeds what leaders have committed",
   "high-watermark-needs-min-isr":
     "the high watermark does not advance while the ISR is below min.insync.replicas",
   "no-deposed-leader-ack":

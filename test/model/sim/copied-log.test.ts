@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { batch } from "../../unit/replica/support.ts";
@@ -9,10 +9,10 @@ import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 const COPIED_EPOCH = 500;
 
-function leaderReplica(world: ClusterWorld): Partition | null {
+function leaderReplica(world: ClusterWorld): LeaderPartition | null {
   const leader = world.partitionLeader(PARTITION);
   const replica = leader && world.replica(leader, PARTITION);
-  return replica instanceof Partition ? replica : null;
+  return replica instanceof LeaderPartition ? replica : null;
 }
 
 test.each([1, 3])(

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { corruptSegmentsFault } from "../../../src/sim/workloads/data/corrupt-segments.ts";
@@ -28,7 +28,7 @@ test("the simulator corrupts a segment again before its time index is rebuilt", 
   await runScript(world, random, async () => {
     const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
     const partition = world.replica(leader, PARTITION);
-    if (!(partition instanceof Partition)) throw new Error("The partition is not open");
+    if (!(partition instanceof LeaderPartition)) throw new Error("The partition is not open");
     for (let count = 0; count < 2; count += 1) {
       (partition.log as Log).rollSegment();
       await partition.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" }).acked;

@@ -3,7 +3,7 @@ import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { SimClient } from "../../../src/sim/clients/client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld, PartitionRef } from "../../../src/sim/cluster/world.ts";
@@ -237,7 +237,7 @@ function stallMetadata(world: ClusterWorld, ms = 60_000, nodeId = 1): void {
 }
 
 async function whenMoved(world: ClusterWorld, partition: PartitionRef): Promise<void> {
-  const isLeader = () => world.replica(world.node(2), partition) instanceof Partition;
+  const isLeader = () => world.replica(world.node(2), partition) instanceof LeaderPartition;
   await until(world, isLeader, "broker 2 is the leader");
 }
 

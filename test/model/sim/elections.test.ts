@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
@@ -28,10 +28,10 @@ async function run(name: string, script: (world: ClusterWorld) => Promise<void>)
   await runScript(world, random, () => script(world));
 }
 
-function openLeader(world: ClusterWorld): Partition | null {
+function openLeader(world: ClusterWorld): LeaderPartition | null {
   const node = world.partitionLeader(PARTITION);
   const replica = node && world.replica(node, PARTITION);
-  return replica instanceof Partition ? replica : null;
+  return replica instanceof LeaderPartition ? replica : null;
 }
 
 async function append(world: ClusterWorld): Promise<void> {

@@ -1,7 +1,7 @@
 // Rule `two-way-reachability`: a firewall blocks connections depending on which node opens them.
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
 import { checkMajorityServes } from "../../../src/sim/cluster/firewall.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
@@ -60,7 +60,8 @@ async function withNode(
 function hasTwoAcknowledgingLeaders(world: ClusterWorld): boolean {
   const replicas = world.brokers.map((node) => world.replica(node, PARTITION));
   return (
-    replicas.filter((each) => each instanceof Partition && each.isLeader && each.mayAck).length > 1
+    replicas.filter((each) => each instanceof LeaderPartition && each.isLeader && each.mayAck)
+      .length > 1
   );
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
@@ -41,9 +41,10 @@ const leaderOf = (world: ClusterWorld) => must(world.partitionLeader(PARTITION),
 const followersOf = (world: ClusterWorld) =>
   world.brokers.filter((node) => node !== leaderOf(world));
 
-function partitionOf(world: ClusterWorld): Partition {
+function partitionOf(world: ClusterWorld): LeaderPartition {
   const partition = world.replica(leaderOf(world), PARTITION);
-  if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
+  if (!(partition instanceof LeaderPartition))
+    throw new Error("The leader has not opened the partition");
   return partition;
 }
 

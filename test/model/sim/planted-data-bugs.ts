@@ -25,7 +25,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "flush-on-followers: a follower reports records as safe before their fsync",
-    file: "replica/partition/followed-partition.ts",
+    file: "replica/partition/follower-partition.ts",
     from: "return Math.min(this.#log.safeEndOffset, this.#gapOffset ?? Infinity);",
     to: "return this.#log.writtenEndOffset;",
   },
@@ -117,7 +117,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "local-loss-stays-local: a replica joins the ISR before it is repaired",
-    file: "replica/partition/followed-partition.ts",
+    file: "replica/partition/follower-partition.ts",
     from: " || this.#log.corruptRanges.some(isMissingRange)",
     to: "",
   },
@@ -188,7 +188,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a leader keeps leading after it resigns",
-    file: "replica/partition/partition.ts",
+    file: "replica/partition/leader-partition.ts",
     from: "    this.#isLeader = false;\n",
     to: "",
   },
@@ -260,7 +260,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "first-batch-first: a producer's second batch overtakes its first",
-    file: "replica/partition/partition.ts",
+    file: "replica/partition/leader-partition.ts",
     from: "    this.#checkFirstSequence(batch, options);\n",
     to: "",
   },

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
-import type { Partition } from "../../../src/replica/partition/partition.ts";
+import type { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { topicOverrides } from "../../../src/server/metadata/image.ts";
 import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
@@ -69,7 +69,7 @@ async function leaveStaleReplica(
 
 async function deleteRecords(world: ClusterWorld, offset: number): Promise<void> {
   const leader = leaderOf(world);
-  const partition = world.replica(leader, PARTITION) as Partition;
+  const partition = world.replica(leader, PARTITION) as LeaderPartition;
   await leader.process!.replicas!.deletions.deleteBefore(partition, offset, 5_000);
 }
 

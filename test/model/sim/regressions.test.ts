@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { formatQuorumState } from "../../../src/raft/log/quorum-state.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import {
   CONTROL_SERVICE,
   type ControlResponse,
@@ -34,7 +34,8 @@ const SEPARATE_CONTROLLER = [1, 2, 3, 4].map((nodeId) => ({
 function leadership(world: ClusterWorld) {
   const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
   const partition = world.replica(leader, PARTITION);
-  if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
+  if (!(partition instanceof LeaderPartition))
+    throw new Error("The leader has not opened the partition");
   return { leader, partition, followers: world.brokers.filter((node) => node !== leader) };
 }
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
@@ -28,7 +28,7 @@ test(
       const { faults, broker } = node.process!;
       const isReady = (): boolean => broker!.health().every(({ status }) => status !== "failed");
       const deposed = world.replica(node, PARTITION);
-      if (!(deposed instanceof Partition)) throw new Error("Broker 1 is not the leader");
+      if (!(deposed instanceof LeaderPartition)) throw new Error("Broker 1 is not the leader");
       const fault = { kind: "delay", ms: 60_000 } as const;
       const path = `${node.options.logDirectory}/__cluster_metadata-0/*.log`;
       faults.setRules([{ path, times: Infinity, fault }]);

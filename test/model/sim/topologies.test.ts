@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { batch } from "../../unit/replica/support.ts";
@@ -20,7 +20,8 @@ async function appendWithAcksAll(world: ClusterWorld): Promise<void> {
   await until(world, isInSync, "all replicas are in sync");
   const leader = must(world.partitionLeader(PARTITION), "the partition has a leader");
   const partition = world.replica(leader, PARTITION);
-  if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
+  if (!(partition instanceof LeaderPartition))
+    throw new Error("The leader has not opened the partition");
   await partition.appendAsLeader(batch(), { requiredAcks: -1, origin: "client" }).acked;
 }
 

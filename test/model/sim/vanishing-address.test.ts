@@ -2,7 +2,7 @@
 // and that of a live node behind a network partition.
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { Partition } from "../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
@@ -53,7 +53,9 @@ async function withNode(
 function acknowledgingIds(world: ClusterWorld): number[] {
   return world.brokers.flatMap((node) => {
     const replica = world.replica(node, PARTITION);
-    return replica instanceof Partition && replica.isLeader && replica.mayAck ? [node.id] : [];
+    return replica instanceof LeaderPartition && replica.isLeader && replica.mayAck
+      ? [node.id]
+      : [];
   });
 }
 

@@ -60,7 +60,7 @@ describe("ReplicaManager", () => {
     const node = new Node();
     const replicas = [1, 2, 3];
     const partition = await node.lead({ replicas, ...before });
-    const session = partition.follow(
+    const session = partition.openSession(
       { brokerId: 2, brokerEpoch: 20 },
       { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 },
       { onUpdate: vi.fn(), onEnd: vi.fn() },
@@ -133,8 +133,8 @@ describe("ReplicaManager", () => {
     expect(node.logs.deleted).toEqual([]);
     const second = await node.lead({ leaderEpoch: 5 });
     expect(second).not.toBe(first);
-    expect(first.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
-    // The new Partition owns the records and receives the log's advances.
+    expect(first.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
+    // The new LeaderPartition owns the records and receives the log's advances.
     expect(second.logEndOffset).toBe(1);
     node.log().makeSafe();
     expect(second.highWatermark).toBe(1);
@@ -171,33 +171,33 @@ describe("ReplicaManager", () => {
 
   test("does not follow while the disk is full, so that the replica does not look in sync", async () => {
     const { clock, logs } = new Node();
-    const streams = { follow: vi.fn(), unfollow: vi.fn() };
+    const receivers = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
     const replicas = new ReplicaManager({
       ...dependencies,
-      replication: { ...SINGLE_NODE, streams },
+      replication: { ...SINGLE_NODE, receivers },
     });
     await replicas.becomeLeader(assignmentOf({ replicas: [1, 2] }));
     logs.log("t", 0).fail("ENOSPC");
     const following = { ...assignmentOf({ leaderEpoch: 4 }), leaderId: 2, isInSync: false };
     await replicas.becomeFollower(following);
-    expect(streams.follow).not.toHaveBeenCalled();
+    expect(receivers.follow).not.toHaveBeenCalled();
     logs.log("t", 0).recover();
-    expect(streams.follow).toHaveBeenCalledOnce();
+    expect(receivers.follow).toHaveBeenCalledOnce();
   });
 
   test("follows again after a log directory move, so that the leader learns the new directory", async () => {
     const { clock, logs } = new Node();
-    const streams = { follow: vi.fn(), unfollow: vi.fn() };
+    const receivers = { follow: vi.fn(), unfollow: vi.fn() };
     const dependencies = { clock, logs, logger: SILENT_LOGGER, nodeId: 1 };
     const replicas = new ReplicaManager({
       ...dependencies,
-      replication: { ...SINGLE_NODE, streams },
+      replication: { ...SINGLE_NODE, receivers },
     });
     await replicas.becomeFollower({ ...assignmentOf(), leaderId: 2, isInSync: true });
     const replica = replicas.replica(TOPIC_ID, 0)!;
     await replicas.replaceLog(replica, () => Promise.resolve(logs.log("t", 0)));
-    expect(streams.follow.mock.calls).toEqual([
+    expect(receivers.follow.mock.calls).toEqual([
       [2, replica],
       [2, replica],
     ]);
@@ -214,7 +214,7 @@ describe("ReplicaManager", () => {
     const partition = await replicas.becomeLeader(assignmentOf({ replicas: [1, 2] }));
     const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
-    const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
+    const session = partition.openSession({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
     if ("kind" in session) throw new Error(`Expected a session, got ${session.kind}`);
     session.reportProgress(0, 0);
     await settle();
@@ -238,9 +238,9 @@ describe("ReplicaManager", () => {
     node.log().fail("ENOSPC");
     node.log().recover();
     expect(await node.lead({ leaderEpoch: 3, partitionEpoch: 9, ...replicated })).toBe(before);
-    expect(before.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(before.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
     const after = await node.lead({ leaderEpoch: 4, ...replicated });
-    expect(after.rejection(-1)).toBeNull();
+    expect(after.isServing).toBe(true);
     expect(after.logEndOffset).toBe(0);
   });
 
@@ -295,7 +295,7 @@ describe("ReplicaManager", () => {
     expect(node.logs.deleted).toEqual(["t-0"]);
   });
 
-  test("never exposes a deleted topic's records in a recreated topic", async () => {
+  test("never serves a deleted topic's records in a recreated topic", async () => {
     const node = new Node();
     const old = await node.lead();
     const oldSecond = await node.lead({ partitionIndex: 1 });
@@ -389,7 +389,7 @@ describe("ReplicaManager", () => {
     await closed;
     await node.replicas.close();
     await expect(node.lead({ partitionIndex: 2 })).rejects.toThrow("closed");
-    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
     expect(node.clock.pendingCount).toBe(0);
   });
 });

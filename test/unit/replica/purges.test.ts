@@ -7,8 +7,8 @@ import {
   encodeFetchedBatches,
   readMissing,
 } from "../../../src/replica/missing-batches.ts";
-import { FollowedPartition } from "../../../src/replica/partition/followed-partition.ts";
-import type { Partition } from "../../../src/replica/partition/partition.ts";
+import { FollowerPartition } from "../../../src/replica/partition/follower-partition.ts";
+import type { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { DirectoryWindow } from "../../../src/replica/stream/directory-window.ts";
 import { OutboundSession } from "../../../src/replica/stream/outbound-session.ts";
 import {
@@ -40,9 +40,9 @@ class Replica {
   readonly #isKafka: boolean;
   brokerEpoch = 0;
   log!: Log;
-  leader!: Partition;
+  leader!: LeaderPartition;
   #replicas!: ReplicaManager;
-  #followed!: FollowedPartition;
+  #followed!: FollowerPartition;
   #session: OutboundSession | null = null;
   /** How often a leader has told this replica to discard its log. */
   resetCount = 0;
@@ -133,7 +133,7 @@ class Replica {
   async #connect(source: Replica): Promise<OutboundSession | null> {
     const { leaderEpoch } = source.leader;
     const identity = { ...IDENTITY, leaderId: source.id, leaderEpoch };
-    this.#followed = new FollowedPartition(this.log, identity, 0, {
+    this.#followed = new FollowerPartition(this.log, identity, 0, {
       logger: SILENT_LOGGER,
       checkpointRecoveryPoint: () => this.world.manager.checkpointRecoveryPoint(this.log),
       logStarts: { advance: () => Promise.resolve(), durableStartOf: () => 0 },
@@ -144,7 +144,7 @@ class Replica {
     const session = new OutboundSession(position, new DirectoryWindow());
     const follower = { brokerId: this.id, brokerEpoch: this.brokerEpoch };
     const watcher = { onUpdate: () => undefined, onEnd: () => void session.end() };
-    const outcome = source.leader.follow(follower, position, watcher);
+    const outcome = source.leader.openSession(follower, position, watcher);
     if ("kind" in outcome) {
       if (outcome.kind !== "outOfRange") throw new Error(`Not served: ${JSON.stringify(outcome)}`);
       this.resetCount += 1;

@@ -4,7 +4,7 @@ import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { stampBatch } from "../../../src/protocol/records/batch.ts";
-import type { FollowedPartition } from "../../../src/replica/partition/followed-partition.ts";
+import type { FollowerPartition } from "../../../src/replica/partition/follower-partition.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { ReplicaMoves } from "../../../src/replica/replica-moves.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
@@ -89,7 +89,7 @@ async function follow() {
     isInSync: true,
   };
   await node.run(node.replicas.becomeFollower(assignment));
-  const partition = node.replicas.replica(TOPIC_ID, 0) as FollowedPartition;
+  const partition = node.replicas.replica(TOPIC_ID, 0) as FollowerPartition;
   /** Appends records as if the leader had sent them. */
   const append = async (records: Buffer): Promise<void> => {
     stampBatch(records, 0, partition.position.fetchOffset, 3);
@@ -153,14 +153,14 @@ test("keeps fetches waiting during a move", async () => {
   const { run, partition, moves, there, until } = await lead();
   const seen: string[] = [];
   partition.watch({
-    onExposed: () => seen.push("exposed"),
+    onCommitted: () => seen.push("committed"),
     onEnd: () => seen.push("end"),
   });
   expect(await run(moves.alter("t", 0, there))).toBeNull();
   await until(there);
   expect(seen).toEqual([]);
   await run(partition.appendAsLeader(batch(1), CLIENT).acked);
-  expect(seen).toEqual(["exposed"]);
+  expect(seen).toEqual(["committed"]);
 });
 
 test("throttles the copy without delaying appends", async () => {

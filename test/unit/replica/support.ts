@@ -20,7 +20,10 @@ import type {
 } from "../../../src/replica/partition/assignments.ts";
 import type { LogStore, PartitionLog } from "../../../src/replica/partition/partition-log.ts";
 import { ReplicaManager, SINGLE_NODE } from "../../../src/replica/manager.ts";
-import type { LeaderContext, Partition } from "../../../src/replica/partition/partition.ts";
+import type {
+  LeaderContext,
+  LeaderPartition,
+} from "../../../src/replica/partition/leader-partition.ts";
 import type {
   LogAppendOptions,
   LogAppendResult,
@@ -357,7 +360,7 @@ export class Node {
     return null;
   }
 
-  lead(assignment: Partial<LeaderAssignment> = {}): Promise<Partition> {
+  lead(assignment: Partial<LeaderAssignment> = {}): Promise<LeaderPartition> {
     return this.replicas.becomeLeader(assignmentOf(assignment));
   }
 

@@ -20,8 +20,8 @@ import {
 } from "../../../replica/partition/delayed.ts";
 import type { HostedTopic } from "../../../replica/hosted-topic.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
-import type { Partition } from "../../../replica/partition/partition.ts";
-import { toKafkaError } from "../../../replica/partition/rejection.ts";
+import type { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
+import { toKafkaError } from "../../../replica/partition/errors.ts";
 import type { Traffic } from "../../../replica/partition/traffic.ts";
 import type { LogAppendResult } from "../../../storage/log/log.ts";
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
@@ -179,7 +179,7 @@ class ProduceAppend {
    * These promises never reject: a failure goes into the partition's response.
    */
   readonly #appending: Promise<void>[] = [];
-  readonly #partitions = new Set<Partition>();
+  readonly #partitions = new Set<LeaderPartition>();
   readonly #acks = new AckGroup();
   readonly #awaited: AwaitedAck[] = [];
   #hasError = false;
@@ -277,7 +277,7 @@ class ProduceAppend {
       recordErrors: [],
       errorMessage: null,
     };
-    let found: Partition | null = null;
+    let found: LeaderPartition | null = null;
     try {
       if (denial !== null) throw denial;
       const partition = this.#find(topic, request, isById);
@@ -295,7 +295,7 @@ class ProduceAppend {
   #awaitAppend(
     result: Promise<LogAppendResult>,
     response: PartitionResponse,
-    partition: Partition,
+    partition: LeaderPartition,
     request: PartitionRequest,
   ): void {
     this.#appending.push(
@@ -306,7 +306,11 @@ class ProduceAppend {
     );
   }
 
-  #find(topic: HostedTopic | undefined, request: PartitionRequest, isById: boolean): Partition {
+  #find(
+    topic: HostedTopic | undefined,
+    request: PartitionRequest,
+    isById: boolean,
+  ): LeaderPartition {
     const partition = this.#replicas.find(topic, request.index, isById);
     if (typeof partition === "string") throw new KafkaError(partition);
     this.#checkTopic(partition.topic);
@@ -322,7 +326,7 @@ class ProduceAppend {
   }
 
   #append(
-    partition: Partition,
+    partition: LeaderPartition,
     records: Buffer | null,
   ): LogAppendResult | Promise<LogAppendResult> {
     const requiredAcks = requiredAcksOf(this.#request.acks);
@@ -337,7 +341,7 @@ class ProduceAppend {
   }
 
   #appendVerified(
-    partition: Partition,
+    partition: LeaderPartition,
     records: Buffer,
     requiredAcks: RequiredAcks,
   ): LogAppendResult | Promise<LogAppendResult> {
@@ -354,7 +358,10 @@ class ProduceAppend {
     );
   }
 
-  #transactionalWrite({ topic, partitionIndex }: Partition, records: Buffer): TransactionalWrite {
+  #transactionalWrite(
+    { topic, partitionIndex }: LeaderPartition,
+    records: Buffer,
+  ): TransactionalWrite {
     const { transactionalId } = this.#request;
     if (transactionalId === null) {
       throw new KafkaError(
@@ -377,7 +384,11 @@ class ProduceAppend {
     };
   }
 
-  #appended(response: PartitionResponse, partition: Partition, result: LogAppendResult): void {
+  #appended(
+    response: PartitionResponse,
+    partition: LeaderPartition,
+    result: LogAppendResult,
+  ): void {
     response.baseOffset = result.baseOffset;
     response.logAppendTimeMs = result.logAppendTimeMs;
     response.logStartOffset = result.logStartOffset;
@@ -414,7 +425,7 @@ class ProduceAppend {
   #reject(
     response: PartitionResponse,
     rejection: KafkaError,
-    partition: Partition | null,
+    partition: LeaderPartition | null,
     { records }: PartitionRequest,
   ): void {
     const error = errorForVersion(rejection, this.#context.apiVersion);

@@ -15,7 +15,7 @@ import type { HostedTopic } from "../../../replica/hosted-topic.ts";
 import { findOffset, type ReadEnd } from "../../../replica/fetch/list-offsets.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { ReadScope } from "../../../replica/partition/readable-partition.ts";
-import { toKafkaError } from "../../../replica/partition/rejection.ts";
+import { toKafkaError } from "../../../replica/partition/errors.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { TimestampedOffset } from "../../../storage/segment/timestamp-search.ts";
 
@@ -132,7 +132,7 @@ async function lookUpOffset(
   const { readEnd } = query;
   const found: TimestampedOffset = await findOffset(partition, { timestamp, readEnd }, offload);
   // Leadership may have been lost during the search, which makes the result stale.
-  const end = partition.rejection(-1);
+  const end = partition.notServingError;
   if (end !== null) throw new KafkaError(end);
   const hasEpoch = query.apiVersion >= FIRST_VERSION_WITH_LEADER_EPOCH;
   return {

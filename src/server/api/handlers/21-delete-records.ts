@@ -3,7 +3,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { DeleteRecordsRequest } from "../../../protocol/messages/21-delete-records.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
-import { toKafkaError } from "../../../replica/partition/rejection.ts";
+import { toKafkaError } from "../../../replica/partition/errors.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import { groupBy } from "../../../base/group-by.ts";

@@ -3,7 +3,7 @@ import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.
 import type { OffsetForLeaderEpochResponse } from "../../../protocol/messages/23-offset-for-leader-epoch.ts";
 import { endOfEpoch, UNKNOWN_END } from "../../../replica/partition/reconcile.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
-import type { Partition } from "../../../replica/partition/partition.ts";
+import type { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 
 // OffsetForLeaderEpoch, versions 2-4 (KIP-101, KIP-320): returns the end offset of a leader epoch.
@@ -59,7 +59,7 @@ export function offsetForLeaderEpochHandler({
  * `no-consumer-rewind`).
  */
 function checkLeadership(
-  partition: Partition,
+  partition: LeaderPartition,
   wanted: { readonly currentLeaderEpoch: number; readonly leaderEpoch: number },
 ): ErrorName | null {
   const mayBeDeposed = wanted.leaderEpoch > partition.leaderEpoch && !partition.mayAck;

@@ -3,7 +3,7 @@ import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, errorMessage, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { DescribeProducersResponse } from "../../../protocol/messages/61-describe-producers.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
-import type { Partition } from "../../../replica/partition/partition.ts";
+import type { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { validateTopicName } from "../../../protocol/topic-names.ts";
 import type { Access } from "../../security/acl/access.ts";
@@ -49,7 +49,7 @@ function describePartition(
   }
   const partition = replicas.find(replicas.topicByName(topic), partitionIndex, false);
   if (typeof partition === "string") return errorResponse(partitionIndex, partition);
-  const rejection = partition.rejection(-1);
+  const rejection = partition.notServingError;
   if (rejection !== null) return errorResponse(partitionIndex, rejection);
   return {
     partitionIndex,
@@ -63,7 +63,7 @@ function describePartition(
  * Describes each producer by its latest batch. Entries are ordered oldest first, so later ones
  * overwrite earlier ones.
  */
-function activeProducers({ log }: Partition): ActiveProducer[] {
+function activeProducers({ log }: LeaderPartition): ActiveProducer[] {
   const newest = new Map<WideInt64, ActiveProducer>();
   for (const entry of log.producerEntries()) {
     newest.set(entry.producerId, {

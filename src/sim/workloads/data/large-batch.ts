@@ -1,5 +1,5 @@
 import { buildBatch } from "../../../protocol/records/batch-builder.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { CREDIT_BYTES } from "../../../replica/stream/replication-messages.ts";
 import { isPartitionInSync, until, waitFor } from "../../cluster/convergence.ts";
 import type { FaultSchedule } from "../../cluster/faults.ts";
@@ -52,7 +52,8 @@ export async function checkLargeBatch(schedule: FaultSchedule, admin: TopicAdmin
 function append(world: ClusterWorld, topicPartition: PartitionRef, valueBytes: number): void {
   const node = world.partitionLeader(topicPartition);
   const leader = node && world.replica(node, topicPartition);
-  if (!(leader instanceof Partition)) throw new Error(`${topicPartition.topic} has no leader`);
+  if (!(leader instanceof LeaderPartition))
+    throw new Error(`${topicPartition.topic} has no leader`);
   const records = [{ key: null, value: Buffer.alloc(valueBytes) }];
   const batch = buildBatch({ records, timestampMs: world.clock.wallMs });
   leader.append(batch, { requiredAcks: -1, origin: "client" });

@@ -8,9 +8,9 @@ import {
   OfflinePartition,
   type Replica,
 } from "../../../replica/hosted-topic.ts";
-import { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
+import { FollowerPartition } from "../../../replica/partition/follower-partition.ts";
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import type { RecordDeletions } from "../../../replica/record-deletions.ts";
 import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
@@ -111,7 +111,7 @@ export class ReplicaChecks {
   #checkLeader(process: NodeProcess, ack: Ack, text: () => string): void {
     const { topicId, partitionIndex, endOffset, maxAgeMs } = ack;
     const hosted = process.replicas?.replica(topicId, partitionIndex);
-    if (!(hosted instanceof Partition) || !hosted.isLeader) return;
+    if (!(hosted instanceof LeaderPartition) || !hosted.isLeader) return;
     // Skip a delayed acknowledgement: since it was sent, the broker may have truncated its log and
     // become the leader again.
     const isWritten = maxAgeMs > 0 || hosted.log.writtenEndOffset >= endOffset;
@@ -179,7 +179,7 @@ export class ReplicaChecks {
     const { cleanup } = tracker;
     // Retention learns of an election before the follower replica is replaced.
     const isLeader = (): boolean =>
-      hosted instanceof Partition || this.#controllerState(hosted)?.leader === node.id;
+      hosted instanceof LeaderPartition || this.#controllerState(hosted)?.leader === node.id;
     if (cleanup.hasRetention && hosted.log.config.cleanupPolicy.deletes && isLeader())
       cleanup.onLeading(node, tracker.shadow(node.id).last);
     cleanup.onLogStart(node, hosted.log.logStartOffset);
@@ -187,7 +187,7 @@ export class ReplicaChecks {
 
   #checkHighWatermark(node: ClusterNode, seen: ReplicaObservation, hosted: Replica): void {
     const { highWatermark } = hosted;
-    if (hosted instanceof FollowedPartition) {
+    if (hosted instanceof FollowerPartition) {
       if (highWatermark !== seen.highWatermark)
         this.#onFollowerHighWatermark(node, seen, highWatermark);
       seen.highWatermark = highWatermark;
@@ -216,7 +216,7 @@ export class ReplicaChecks {
     this.transitions.watch(node, hosted);
     this.#watchLog(node, seen, hosted);
     tracker.observe(node.id, log);
-    if (hosted instanceof Partition) {
+    if (hosted instanceof LeaderPartition) {
       this.#onLeader(node, seen, hosted);
       // A leader that meets min ISR by itself commits its log as soon as it is created.
       if (!tracker.mayLose)
@@ -233,7 +233,7 @@ export class ReplicaChecks {
    * Checks the high watermark when a leader resigns. The check after the event would miss an
    * advance made in the same event.
    */
-  #watchResign(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
+  #watchResign(node: ClusterNode, seen: ReplicaObservation, partition: LeaderPartition): void {
     const resign = partition.resign.bind(partition);
     partition.resign = () => {
       if (partition.highWatermark !== seen.highWatermark)
@@ -256,7 +256,7 @@ export class ReplicaChecks {
     };
   }
 
-  #watchProposals(tracker: PartitionTracker, partition: Partition): void {
+  #watchProposals(tracker: PartitionTracker, partition: LeaderPartition): void {
     const propose = partition.proposeIsr.bind(partition);
     partition.proposeIsr = (lagMaxMs, brokers) => {
       const proposal = propose(lagMaxMs, brokers);
@@ -271,7 +271,7 @@ export class ReplicaChecks {
    * Checks that a replica proposed for the ISR has every committed record, fsynced if the flush
    * policy requires it (invariant `isr-join-caught-up`, rule `flush-on-followers`).
    */
-  #onProposed(tracker: PartitionTracker, partition: Partition, nodeId: number): void {
+  #onProposed(tracker: PartitionTracker, partition: LeaderPartition, nodeId: number): void {
     const { topicId, partitionIndex, leaderEpoch } = partition;
     // The controller rejects proposals from a deposed leader.
     if (tracker.mayLose || this.#controllerState(partition)?.leaderEpoch !== leaderEpoch) return;
@@ -309,7 +309,7 @@ export class ReplicaChecks {
       if (result.kind !== "appended") return result;
       this.#world.result.check(
         "one-leader-per-epoch",
-        this.#replica(node.id, topicId, partitionIndex) instanceof Partition,
+        this.#replica(node.id, topicId, partitionIndex) instanceof LeaderPartition,
         () => `${tracker.name}: node ${node.id} appended as leader while it is a follower`,
       );
       tracker.onAppend(node.id, batch);
@@ -366,7 +366,7 @@ export class ReplicaChecks {
     };
   }
 
-  #onLeader(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
+  #onLeader(node: ClusterNode, seen: ReplicaObservation, partition: LeaderPartition): void {
     seen.leaderEpoch = partition.leaderEpoch;
     // A replica that is elected while it reports a loss serves nothing in that epoch.
     if (partition.hasLostRecords && partition.log.hasUnreportedLoss) return;
@@ -392,7 +392,11 @@ export class ReplicaChecks {
     );
   }
 
-  #onLeaderHighWatermark(node: ClusterNode, seen: ReplicaObservation, partition: Partition): void {
+  #onLeaderHighWatermark(
+    node: ClusterNode,
+    seen: ReplicaObservation,
+    partition: LeaderPartition,
+  ): void {
     const { result } = this.#world;
     const { tracker, highWatermark: previous } = seen;
     const { highWatermark, leaderEpoch, isr, isrSizes } = partition;

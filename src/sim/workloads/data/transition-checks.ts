@@ -2,8 +2,8 @@ import type { Rpc } from "../../../base/rpc.ts";
 import { CONTROLLER_APIS } from "../../../protocol/apis.ts";
 import { codecFor } from "../../../protocol/codec/codec.ts";
 import type { Replica } from "../../../replica/hosted-topic.ts";
-import type { FollowedPartition } from "../../../replica/partition/followed-partition.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import type { FollowerPartition } from "../../../replica/partition/follower-partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { truncationOffset } from "../../../replica/partition/reconcile.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
 import { type MetadataImage, NO_LEADER } from "../../../server/metadata/image.ts";
@@ -32,7 +32,7 @@ export class TransitionChecks {
 
   /** Starts observing a replica that has just become a leader or a follower. */
   watch(node: ClusterNode, replica: Replica): void {
-    if (replica instanceof Partition) this.#watchProposals(node, replica);
+    if (replica instanceof LeaderPartition) this.#watchProposals(node, replica);
     else this.#watchDivergence(node, replica);
   }
 
@@ -78,7 +78,7 @@ export class TransitionChecks {
     });
   }
 
-  #watchProposals(leader: ClusterNode, partition: Partition): void {
+  #watchProposals(leader: ClusterNode, partition: LeaderPartition): void {
     const world = this.#world;
     if (!world.plan.topics.some(({ name }) => name === partition.topic)) return;
     const propose = partition.proposeIsr.bind(partition);
@@ -97,7 +97,7 @@ export class TransitionChecks {
    * Checks that a follower truncates its log when the leader reports a divergence. It would otherwise
    * get the same response until the next leader change (KIP-279, rule `leader-epoch-truncation`).
    */
-  #watchDivergence(node: ClusterNode, follower: FollowedPartition): void {
+  #watchDivergence(node: ClusterNode, follower: FollowerPartition): void {
     const reconcile = follower.reconcile.bind(follower);
     follower.reconcile = (reason) => {
       const { log } = follower;

@@ -1,4 +1,4 @@
-import { Partition } from "../../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import { partitionsOf } from "../../clients/cluster-client.ts";
 import type { ProducerOptions } from "../../clients/producer.ts";
@@ -224,7 +224,7 @@ async function strikeCoordinatorLoad(
       : schedule.reboot(old, (node) => node.kill());
   const loading = await triggers.when(() => {
     const next = world.partitionLeader(OFFSETS);
-    const isLoading = next !== null && world.replica(next, OFFSETS) instanceof Partition;
+    const isLoading = next !== null && world.replica(next, OFFSETS) instanceof LeaderPartition;
     return isLoading && next !== old ? next : null;
   }, LONG_MS);
   if (loading !== null && schedule.below(2) === 0) await strike(schedule, loading);

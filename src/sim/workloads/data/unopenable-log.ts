@@ -1,5 +1,5 @@
 import { type Random, randomBelow } from "../../../base/random.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { partitionDirectoryName } from "../../../storage/format/file-names.ts";
 import { pick } from "../../clients/cluster-client.ts";
 import { CONVERGENCE_MS, isInSync, until, waitFor } from "../../cluster/convergence.ts";
@@ -45,7 +45,7 @@ export async function checkUnopenableLogIsBypassed(
     others.some((node) => {
       const isLeader =
         node.process?.isStarted === true && world.partitionLeader(partition) === node;
-      return isLeader && world.replica(node, partition) instanceof Partition;
+      return isLeader && world.replica(node, partition) instanceof LeaderPartition;
     });
   world.result.check(
     "sound-replica-leads",

@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { batchProducerEpoch, batchProducerId } from "../../../protocol/records/batch.ts";
 import type { Replica } from "../../../replica/hosted-topic.ts";
-import { Partition } from "../../../replica/partition/partition.ts";
+import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { decodeGroupRecord } from "../../../server/group/shard/records.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import type { TopicPartition } from "../../clients/cluster-client.ts";
@@ -300,7 +300,7 @@ export class TransactionChecks {
 
   #checkLeader(node: ClusterNode, partition: TopicPartition): void {
     const replica = this.#world.replica(node, partition);
-    if (replica instanceof Partition && replica.isLeader)
+    if (replica instanceof LeaderPartition && replica.isLeader)
       this.checkLastStableOffset(partition, replica.lastStableOffset, replica.highWatermark);
   }
 

@@ -3,7 +3,7 @@ import { must } from "../../../../src/base/assert.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { batchRecordCount } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
-import { Partition } from "../../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../../src/sim/cluster/world.ts";
@@ -54,7 +54,8 @@ export async function write(
   requiredAcks: -1 | 1 = -1,
 ): Promise<void> {
   const partition = world.replica(leaderOf(world), PARTITION);
-  if (!(partition instanceof Partition)) throw new Error("The leader has not opened the partition");
+  if (!(partition instanceof LeaderPartition))
+    throw new Error("The leader has not opened the partition");
   for (const key of keys) {
     const records = [{ key: Buffer.from(key), value: Buffer.from("value") }];
     const batch = buildBatch({ records, timestampMs: world.clock.wallMs });

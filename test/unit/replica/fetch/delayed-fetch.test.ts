@@ -7,7 +7,7 @@ import {
   fixedPartitions,
 } from "../../../../src/replica/fetch/delayed-fetch.ts";
 import { noTraffic } from "../../../../src/replica/partition/traffic.ts";
-import type { Partition } from "../../../../src/replica/partition/partition.ts";
+import type { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { stateOf, TOPIC_ID } from "../support.ts";
@@ -27,12 +27,13 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
   const partition = {
     traffic: noTraffic(),
     isLeader: true,
-    exposedBytes: BATCH.length,
+    committedBytes: BATCH.length,
     maxMessageBytes: 700,
     highWatermark: 1,
     lastStableOffset: 1,
     logStartOffset: 0,
     logEndOffset: 1,
+    notServingError: null,
     rejection: () => null,
     watch: () => true,
     unwatch: () => undefined,
@@ -62,7 +63,7 @@ function setUp(options: { minBytes: number; memory?: MemoryBudget; maxBytes?: nu
       deadlines: new Deadlines({ clock, timers: new TimerQueue(clock) }, { granularityMs: 10 }),
       memory,
       idleRules: { scope: "leader" },
-      find: () => partition as unknown as Partition,
+      find: () => partition as unknown as LeaderPartition,
     },
     fixedPartitions([target]),
     {
@@ -88,7 +89,7 @@ test("releases earlier buffers when it reads again", async () => {
   const { fetch, lent } = setUp({ minBytes: BATCH.length + 5 });
   const response = fetch.run();
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
-  fetch.onExposed(BATCH.length);
+  fetch.onCommitted(BATCH.length);
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
   fetch.expire();
   await response;

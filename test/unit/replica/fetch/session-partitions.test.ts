@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { stampBatch } from "../../../../src/protocol/records/batch.ts";
-import { FollowedPartition } from "../../../../src/replica/partition/followed-partition.ts";
+import { FollowerPartition } from "../../../../src/replica/partition/follower-partition.ts";
 import { fetchHandler } from "../../../../src/server/api/handlers/01-fetch.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { fc } from "../../../support/fast-check.ts";
@@ -52,7 +52,7 @@ class World {
   write(index: number): void {
     const replica = this.replica(index);
     const records = batch();
-    if (replica instanceof FollowedPartition) {
+    if (replica instanceof FollowerPartition) {
       const { leaderEpoch, log } = replica;
       stampBatch(records, 0, log.logEndOffset, leaderEpoch);
       const offsets = { highWatermark: log.logEndOffset + 1, logStartOffset: 0 };

@@ -8,7 +8,7 @@ import {
   type AckWaiter,
   Deadlines,
 } from "../../../../src/replica/partition/delayed.ts";
-import { ExposedBytes } from "../../../../src/replica/partition/exposed-bytes.ts";
+import { CommittedBytes } from "../../../../src/replica/partition/committed-bytes.ts";
 import { SizesByOffset } from "../../../../src/replica/stream/sizes-by-offset.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { stateOf } from "../support.ts";
@@ -199,28 +199,28 @@ describe("Deadlines", () => {
   });
 });
 
-describe("ExposedBytes", () => {
-  test("counts each exposed batch once, and at least one byte per advance", () => {
-    const bytes = new ExposedBytes();
+describe("CommittedBytes", () => {
+  test("counts each committed batch once, and at least one byte per advance", () => {
+    const bytes = new CommittedBytes();
     bytes.addBatch(5, 100);
     bytes.addBatch(6, 10);
     bytes.addBatch(9, 1_000);
-    expect(bytes.exposeUpTo(6)).toBe(110);
-    expect(bytes.exposeUpTo(8)).toBe(1);
-    expect(bytes.exposeUpTo(9)).toBe(1_000);
+    expect(bytes.commitUpTo(6)).toBe(110);
+    expect(bytes.commitUpTo(8)).toBe(1);
+    expect(bytes.commitUpTo(9)).toBe(1_000);
     expect(bytes.totalBytes).toBe(1_111);
   });
 
   test("tracks a stalled high watermark in bounded space without losing bytes", () => {
-    const bytes = new ExposedBytes();
+    const bytes = new CommittedBytes();
     for (let endOffset = 1; endOffset <= 5_000; endOffset += 1) bytes.addBatch(endOffset, 10);
-    expect(bytes.unexposedBytes).toBe(50_000);
-    expect(bytes.exposeUpTo(999)).toBe(9_990);
+    expect(bytes.uncommittedBytes).toBe(50_000);
+    expect(bytes.commitUpTo(999)).toBe(9_990);
     // The batches beyond the limit have been merged into one entry.
-    expect(bytes.exposeUpTo(4_999)).toBe(1);
+    expect(bytes.commitUpTo(4_999)).toBe(1);
     bytes.addBatch(5_001, 7);
-    expect(bytes.exposeUpTo(5_000)).toBe(40_010);
-    expect(bytes.unexposedBytes).toBe(7);
+    expect(bytes.commitUpTo(5_000)).toBe(40_010);
+    expect(bytes.uncommittedBytes).toBe(7);
   });
 });
 

@@ -2,10 +2,13 @@ import { describe, expect, test, vi } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import type { Leadership } from "../../../../src/replica/partition/assignments.ts";
-import { type LeaderContext, Partition } from "../../../../src/replica/partition/partition.ts";
+import {
+  type LeaderContext,
+  LeaderPartition,
+} from "../../../../src/replica/partition/leader-partition.ts";
 import type {
   FollowerSession,
-  LedPartitionWatcher,
+  SessionWatcher,
 } from "../../../../src/replica/stream/replication-ports.ts";
 import {
   assignmentOf,
@@ -28,7 +31,7 @@ function lead(
   minInsyncReplicas = 2,
 ) {
   const log = new FakeLog();
-  const partition = new Partition(
+  const partition = new LeaderPartition(
     log,
     { topic: "t", partitionIndex: 0, topicId: TOPIC_ID },
     assignmentOf({ replicas: [1, 2, 3], isr: [1, 2, 3], ...leadership }),
@@ -38,20 +41,20 @@ function lead(
   return { log, partition };
 }
 
-function follow(partition: Partition, follower = two, position = {}) {
-  const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() } satisfies LedPartitionWatcher;
+function follow(partition: LeaderPartition, follower = two, position = {}) {
+  const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() } satisfies SessionWatcher;
   const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-  const result = partition.follow(follower, { ...at, ...position }, watcher);
+  const result = partition.openSession(follower, { ...at, ...position }, watcher);
   return { watcher, result };
 }
 
-function sessionOf(partition: Partition, follower = two, position = {}) {
+function sessionOf(partition: LeaderPartition, follower = two, position = {}) {
   const { result, watcher } = follow(partition, follower, position);
   if ("kind" in result) throw new Error(`Expected a session, got ${result.kind}`);
   return { session: result satisfies FollowerSession, watcher };
 }
 
-describe("Partition with followers", () => {
+describe("LeaderPartition with followers", () => {
   test("waits for the safe offset of every ISR member with acks=all", async () => {
     const { log, partition } = lead();
     const { session: second } = sessionOf(partition, two);
@@ -242,14 +245,14 @@ describe("Partition with followers", () => {
   });
 });
 
-describe("Partition after a full disk, with followers", () => {
+describe("LeaderPartition after a full disk, with followers", () => {
   test("does not reuse offsets that followers may have received", () => {
     const { log, partition } = lead();
     partition.append(batch(3), ONE);
     log.fail();
     log.batches.splice(0);
     log.recover();
-    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
   test("does not resume with a loss that the controller may not know of", () => {
@@ -257,7 +260,7 @@ describe("Partition after a full disk, with followers", () => {
     log.fail();
     log.hasUnreportedLoss = true;
     log.recover();
-    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 
   test("resumes if no written record was lost", () => {
@@ -266,7 +269,7 @@ describe("Partition after a full disk, with followers", () => {
     log.makeSafe();
     log.fail();
     log.recover();
-    expect(partition.rejection(-1)).toBeNull();
+    expect(partition.isServing).toBe(true);
   });
 });
 
@@ -291,10 +294,10 @@ describe("the leader lease", () => {
     "withholds %s acks without a lease if another replica is electable",
     async (_name, options) => {
       let holdsLease = false;
-      const held: Partition[] = [];
+      const held: LeaderPartition[] = [];
       const context = {
         holdsLease: () => holdsLease,
-        onAcksWithheld: (each: Partition) => void held.push(each),
+        onAcksWithheld: (each: LeaderPartition) => void held.push(each),
       };
       const { log, partition } = lead({ isr: [1, 2], isElectableElsewhere: true }, context);
       const { session } = sessionOf(partition);

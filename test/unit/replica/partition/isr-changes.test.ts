@@ -7,7 +7,7 @@ import {
   type IsrChange,
   IsrChanges,
 } from "../../../../src/replica/partition/isr-changes.ts";
-import { Partition } from "../../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";
 import { assignmentOf, FakeLog, leaderContext, PARTITION_CONFIG, TOPIC_ID } from "../support.ts";
 
@@ -36,8 +36,8 @@ describe("ISR changes", () => {
   });
 
   /** Creates a partition led by broker 1, where broker 2 has caught up but is not in the ISR. */
-  function partitionOf(partitionIndex = 0): Partition {
-    const partition = new Partition(
+  function partitionOf(partitionIndex = 0): LeaderPartition {
+    const partition = new LeaderPartition(
       new FakeLog(),
       { topic: "t", partitionIndex, topicId: TOPIC_ID },
       assignmentOf({ replicas: [1, 2], isr: [1], partitionIndex }),
@@ -46,7 +46,7 @@ describe("ISR changes", () => {
     );
     const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const nothing = { onUpdate: () => undefined, onEnd: () => undefined };
-    const session = partition.follow(two, position, nothing);
+    const session = partition.openSession(two, position, nothing);
     if (!("kind" in session)) session.reportProgress(0, 0);
     return partition;
   }

@@ -213,11 +213,11 @@ class Chaos {
     const log = this.#log(follower, partition);
     const { leaderId, led } = this.#leaderPartitions[partition]!;
     log.leaderEpoch = led.leaderEpoch;
-    this.#followers.get(follower)!.streams.follow(leaderId, log);
+    this.#followers.get(follower)!.receivers.follow(leaderId, log);
   }
 
   #unfollow(follower: number, partition: number): void {
-    this.#followers.get(follower)!.streams.unfollow(this.#log(follower, partition));
+    this.#followers.get(follower)!.receivers.unfollow(this.#log(follower, partition));
   }
 
   #lead(partition: number, leaderId: number, led: TestLeaderPartition): void {

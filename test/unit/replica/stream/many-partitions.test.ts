@@ -13,7 +13,7 @@ async function setUp(count: number, options: Parameters<StreamWorld["leader"]>[2
     led.isCached = true;
     leader.partitions.byTopic.set(topicOf(topic), led);
     const followed = new TestFollowerLog(follower.clock, topicOf(topic));
-    follower.streams.follow(1, followed);
+    follower.receivers.follow(1, followed);
     return { led, followed };
   });
   const runFor = (durationMs: number) => world.nodes.runFor(durationMs);

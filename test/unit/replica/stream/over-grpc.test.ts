@@ -2,8 +2,8 @@ import { afterEach, describe, expect, test } from "vitest";
 import { eventLoopTick, SystemClock } from "../../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
-import { FollowerStreams } from "../../../../src/replica/stream/follower-streams.ts";
-import { LeaderStreams } from "../../../../src/replica/stream/leader-streams.ts";
+import { ReplicationSenders } from "../../../../src/replica/stream/replication-senders.ts";
+import { ReplicationReceivers } from "../../../../src/replica/stream/replication-receivers.ts";
 import { REPLICATION_SERVICE } from "../../../../src/replica/stream/replication-codec.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
 import { GrpcRpc } from "../../../../src/rpc/grpc-rpc.ts";
@@ -36,7 +36,7 @@ describe("replication over gRPC", () => {
     const wire = new Wire();
     const all = Array.from({ length: TOPIC_COUNT }, () => new TestLeaderPartition());
     for (const [topic, led] of all.entries()) leaderPartitions.byTopic.set(topicOf(topic), led);
-    const leader = new FollowerStreams(
+    const leader = new ReplicationSenders(
       { clock, logger: SILENT_LOGGER },
       { hello: () => helloOf(1, 1), partitions: leaderPartitions },
     );
@@ -45,7 +45,7 @@ describe("replication over gRPC", () => {
       new Map([[REPLICATION_SERVICE, wire.tap(leader.service)]]),
     );
     const proxy = await proxySet.breakable(port.port);
-    const follower = new LeaderStreams(
+    const follower = new ReplicationReceivers(
       { rpc, clock, random: new SeededRandom(1), logger: SILENT_LOGGER },
       {
         hello: () => helloOf(2, 7),

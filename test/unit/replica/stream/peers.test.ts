@@ -320,7 +320,7 @@ describe("a follower with a scripted leader", () => {
 
   async function followed(): Promise<TestFollowerLog> {
     const log = new TestFollowerLog(follower.clock, topicOf(0));
-    follower.streams.follow(1, log);
+    follower.receivers.follow(1, log);
     await world.nodes.runFor(20);
     return log;
   }
@@ -401,7 +401,7 @@ describe("a follower with a scripted leader", () => {
     const log = await followed();
     leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
-    follower.streams.follow(1, log);
+    follower.receivers.follow(1, log);
     // Two frames are in flight as the session restarts: one matches the log and one does not.
     leader.send({ frames: [frame(1, 1), frame(1, 0)] });
     await world.nodes.runFor(20);
@@ -423,7 +423,7 @@ describe("a follower with a scripted leader", () => {
       frame(session, 0, { records: bytes.subarray(0, 40), isPartial: true });
     leader.send({ frames: [part(1)] });
     await world.nodes.runFor(20);
-    follower.streams.follow(1, log);
+    follower.receivers.follow(1, log);
     await world.nodes.runFor(20);
     leader.send({ frames: [part(2), frame(2, 0, { records: Buffer.alloc(0) })] });
     await world.nodes.runFor(20);
@@ -435,7 +435,7 @@ describe("a follower with a scripted leader", () => {
 
   test("ignores a session end for an older session or an unknown slot", async () => {
     const log = await followed();
-    follower.streams.follow(1, log);
+    follower.receivers.follow(1, log);
     await world.nodes.runFor(20);
     const rejected = { kind: "rejected", error: "UNKNOWN_TOPIC_ID" } as const;
     leader.send({
@@ -464,7 +464,7 @@ describe("a follower with a scripted leader", () => {
     await world.nodes.runFor(100);
     // Neither a new stream nor a call to `follow` sends the position early.
     leader.streams[0]!.destroy();
-    follower.streams.follow(1, log);
+    follower.receivers.follow(1, log);
     await world.nodes.runFor(300);
     expect(leader.received.flatMap(({ fetchPositions }) => fetchPositions)).toHaveLength(1);
     await world.nodes.runFor(300);
@@ -474,8 +474,8 @@ describe("a follower with a scripted leader", () => {
 
   test("drops the slot of an unfollowed partition and discards its frames", async () => {
     const log = await followed();
-    follower.streams.unfollow(log);
-    follower.streams.unfollow(log);
+    follower.receivers.unfollow(log);
+    follower.receivers.unfollow(log);
     leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
     expect(leader.received.slice(1)).toEqual([
@@ -496,7 +496,7 @@ describe("a follower with a scripted leader", () => {
     leader.send({ frames: [frame(1, 0), frame(1, 1)] });
     await world.nodes.runFor(20);
     expect(leader.received.at(-1)!.consumedBytes).toBe(0);
-    follower.streams.unfollow(log);
+    follower.receivers.unfollow(log);
     await world.nodes.runFor(20);
     expect(leader.received.at(-1)).toEqual({ ...NOTHING, droppedSlots: [0], consumedBytes: 200 });
   });
@@ -536,7 +536,7 @@ describe("a follower with a scripted leader", () => {
     for (let topic = 0; topic < 200; topic += 1) {
       for (let index = 0; index < 15; index += 1) {
         const log = new TestFollowerLog(follower.clock, topicOf(topic));
-        follower.streams.follow(1, Object.assign(log, { partitionIndex: index }));
+        follower.receivers.follow(1, Object.assign(log, { partitionIndex: index }));
       }
     }
     await world.nodes.runFor(100);
@@ -554,7 +554,7 @@ describe("a follower with a scripted leader", () => {
         return Object.assign(log, { partitionIndex });
       }),
     ).flat();
-    for (const log of logs) follower.streams.follow(1, log);
+    for (const log of logs) follower.receivers.follow(1, log);
     await world.nodes.runFor(100);
     leader.received.length = 0;
     for (const log of logs) log.writeAll();

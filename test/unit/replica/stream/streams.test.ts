@@ -36,7 +36,7 @@ describe("replication streams", () => {
     by = follower,
   ): TestFollowerLog {
     const followed = new TestFollowerLog(by.clock, topicOf(topic), 0, options);
-    by.streams.follow(1, followed);
+    by.receivers.follow(1, followed);
     return followed;
   }
 
@@ -410,7 +410,7 @@ describe("replication streams", () => {
         await world.nodes.runFor(5);
         expect(led.unreleasedCount).toBe(1);
       }
-      follower.streams.unfollow(followed);
+      follower.receivers.unfollow(followed);
       await world.nodes.runFor(20);
       if (!isBlocked) resume();
       await eventLoopTick();
@@ -566,7 +566,7 @@ describe("replication streams", () => {
     for (let index = 0; index < 3; index += 1) alone.append({ fill: 3 });
     followed.log.batches = [...alone.log.batches];
     followed.writeAll();
-    follower.streams.follow(1, followed);
+    follower.receivers.follow(1, followed);
     await world.nodes.runFor(100);
     expect(followed.sessionEnds).toMatchObject([{ kind: "diverging", epoch: 0, endOffset: 5 }]);
     expectEqual(led, followed);
@@ -640,7 +640,7 @@ describe("replication streams", () => {
     ]);
     expect(led.fetchPositions).toHaveLength(1);
     lead(0, led);
-    follower.streams.follow(1, followed);
+    follower.receivers.follow(1, followed);
     led.append();
     await world.nodes.runFor(2_000);
     expectEqual(led, followed);
@@ -654,7 +654,7 @@ describe("replication streams", () => {
     // Both sessions end before either is unfollowed, so the stream becomes idle twice.
     for (const led of leaderPartitions) led.endSessions("FENCED_LEADER_EPOCH");
     await world.nodes.runFor(50);
-    for (const followed of all) follower.streams.unfollow(followed);
+    for (const followed of all) follower.receivers.unfollow(followed);
     const again = follow(0);
     await world.nodes.runFor(2_000);
     leaderPartitions[0]!.append();
@@ -671,19 +671,19 @@ describe("replication streams", () => {
     const failing = follow(0, { writeMs: Infinity });
     await world.nodes.runFor(100);
     failing.isFailed = true;
-    follower.streams.unfollow(failing);
+    follower.receivers.unfollow(failing);
     const followed = follow(1);
     await world.nodes.runFor(1_000);
     expectEqual(other, followed);
     expect([led.sessions.size, failing.hasListener]).toEqual([0, false]);
-    follower.streams.follow(1, failing);
+    follower.receivers.follow(1, failing);
     await world.nodes.runFor(1_000);
     // This time the stream stopped because appendFrame returned "failed".
     expect([led.sessions.size, failing.hasListener]).toEqual([0, false]);
     failing.isFailed = false;
     failing.options.writeMs = 1;
     failing.writeAll();
-    follower.streams.follow(1, failing);
+    follower.receivers.follow(1, failing);
     await world.nodes.runFor(1_000);
     expectEqual(led, failing);
   });
@@ -715,7 +715,7 @@ describe("replication streams", () => {
     next.append({ fill: 2 });
     led.append({ fill: 3 });
     followed.leaderEpoch = 1;
-    follower.streams.follow(3, followed);
+    follower.receivers.follow(3, followed);
     await world.nodes.runFor(100);
     expectEqual(next, followed);
     expect(led.sessions.size).toBe(0);
@@ -737,7 +737,7 @@ describe("replication streams", () => {
     await world.nodes.runFor(50);
     expect([first.hasListener, first.log.logEndOffset]).toEqual([false, 1]);
     expectEqual(led, second);
-    follower.streams.unfollow(first);
+    follower.receivers.unfollow(first);
     led.append();
     await world.nodes.runFor(50);
     expectEqual(led, second);
@@ -776,12 +776,12 @@ describe("replication streams", () => {
     expectEqual(led, followed);
     // `retry` applies an address change without waiting for the next attempt.
     world.addresses.delete(1);
-    follower.streams.retry();
+    follower.receivers.retry();
     await world.nodes.runFor(10);
     expect(led.sessions.size).toBe(0);
     world.addresses.set(1, there);
     led.append();
-    follower.streams.retry();
+    follower.receivers.retry();
     await world.nodes.runFor(20);
     expectEqual(led, followed);
   });
@@ -795,7 +795,7 @@ describe("replication streams", () => {
     await world.nodes.runFor(5_000);
     expect(world.nodes.net.openedCount).toBe(0);
     epoch = 8;
-    early.streams.retry();
+    early.receivers.retry();
     await world.nodes.runFor(50);
     expectEqual(led, followed);
     expect(led.sessions.get(5)!.follower).toEqual({ brokerId: 5, brokerEpoch: 8 });
@@ -852,10 +852,10 @@ describe("replication streams", () => {
     led.append();
     const followed = follow(0);
     await world.nodes.runFor(50);
-    follower.streams.close();
-    follower.streams.close();
+    follower.receivers.close();
+    follower.receivers.close();
     led.append();
-    follower.streams.follow(1, followed);
+    follower.receivers.follow(1, followed);
     await world.nodes.runFor(5_000);
     expect([followed.log.logEndOffset, followed.hasListener]).toEqual([1, false]);
     expect(led.sessions.size).toBe(0);
@@ -863,8 +863,8 @@ describe("replication streams", () => {
     const second = follow(0, {}, world.follower(6));
     await world.nodes.runFor(50);
     expectEqual(led, second);
-    leader.streams.close();
-    leader.streams.close();
+    leader.senders.close();
+    leader.senders.close();
     led.append();
     await world.nodes.runFor(5_000);
     expect([led.sessions.size, second.log.logEndOffset]).toEqual([0, 2]);

@@ -7,12 +7,12 @@ import type {
   ReplicaPosition,
 } from "../../../../src/replica/stream/replication-messages.ts";
 import type {
-  FollowedLog,
+  FollowerLog,
   Follower,
   FollowerSession,
-  LedPartition,
-  LedPartitions,
-  LedPartitionWatcher,
+  ReplicationSource,
+  ReplicationSources,
+  SessionWatcher,
 } from "../../../../src/replica/stream/replication-ports.ts";
 import type { LogReadOptions, LogReadResult } from "../../../../src/storage/log/log.ts";
 
@@ -92,11 +92,11 @@ export class TestLog {
 
 interface TestSession extends FollowerSession {
   readonly follower: Follower;
-  readonly watcher: LedPartitionWatcher;
+  readonly watcher: SessionWatcher;
 }
 
 /** A fake leader partition that implements only what the streams need. */
-export class TestLeaderPartition implements LedPartition {
+export class TestLeaderPartition implements ReplicationSource {
   readonly log = new TestLog();
   highWatermark = 0;
   hasSpareReplica = true;
@@ -156,10 +156,10 @@ export class TestLeaderPartition implements LedPartition {
     for (const { watcher } of sessions) watcher.onEnd(error);
   }
 
-  follow(
+  openSession(
     follower: Follower,
     position: ReplicaPosition & { readonly leaderEpoch: number },
-    watcher: LedPartitionWatcher,
+    watcher: SessionWatcher,
   ): FollowerSession | SessionEndReason {
     this.fetchPositions.push(position);
     const { leaderEpoch, fetchOffset, lastFetchedEpoch } = position;
@@ -178,7 +178,7 @@ export class TestLeaderPartition implements LedPartition {
     return this.#session(follower, watcher);
   }
 
-  #session(follower: Follower, watcher: LedPartitionWatcher): FollowerSession {
+  #session(follower: Follower, watcher: SessionWatcher): FollowerSession {
     const { brokerId } = follower;
     const isCurrent = (): boolean => this.sessions.get(brokerId) === session;
     // oxlint-disable-next-line typescript/no-this-alias -- the getters of the object below
@@ -262,10 +262,10 @@ export class TestLeaderPartition implements LedPartition {
 }
 
 /** The fake leader partitions of one broker, one per topic, all with index 0. */
-export class TestLeaderPartitions implements LedPartitions {
+export class TestLeaderPartitions implements ReplicationSources {
   readonly byTopic = new Map<Uuid, TestLeaderPartition | ErrorName>();
 
-  ledPartition(topicId: Uuid, partitionIndex: number): LedPartition | ErrorName {
+  replicationSource(topicId: Uuid, partitionIndex: number): ReplicationSource | ErrorName {
     if (partitionIndex !== 0) return "UNKNOWN_TOPIC_OR_PARTITION";
     return this.byTopic.get(topicId) ?? "UNKNOWN_TOPIC_ID";
   }
@@ -279,7 +279,7 @@ export interface TestFollowerLogOptions {
 }
 
 /** A fake follower replica whose writes and truncations take a configurable time. */
-export class TestFollowerLog implements FollowedLog {
+export class TestFollowerLog implements FollowerLog {
   readonly topicId: Uuid;
   readonly partitionIndex = 0;
   readonly log = new TestLog();

@@ -26,7 +26,7 @@ async function setUp(side: "leader" | "follower", options: { highWatermark?: num
     led.highWatermark = options.highWatermark ?? led.log.logEndOffset;
     leader.partitions.byTopic.set(topicOf(topic), led);
     const followed = new TestFollowerLog(follower.clock, topicOf(topic));
-    follower.streams.follow(1, followed);
+    follower.receivers.follow(1, followed);
     return followed;
   });
   const megabytes = () => partitions.map(({ log }) => (log.batches.length * BATCH_BYTES) / 1e6);

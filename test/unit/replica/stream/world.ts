@@ -3,8 +3,8 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { Listener } from "../../../../src/base/net.ts";
 import type { Rpc, RpcAddress, RpcService, RpcStream } from "../../../../src/base/rpc.ts";
 import type { Hello } from "../../../../src/rpc/hello.ts";
-import { FollowerStreams } from "../../../../src/replica/stream/follower-streams.ts";
-import { LeaderStreams } from "../../../../src/replica/stream/leader-streams.ts";
+import { ReplicationSenders } from "../../../../src/replica/stream/replication-senders.ts";
+import { ReplicationReceivers } from "../../../../src/replica/stream/replication-receivers.ts";
 import { Throttle, type ThrottleOptions } from "../../../../src/replica/stream/throttle.ts";
 import {
   decodeFollowerMessage,
@@ -108,7 +108,7 @@ function consumedOf(bytes: Buffer): number | null {
 export interface TestLeader {
   readonly rpc: SimRpcHost;
   readonly partitions: TestLeaderPartitions;
-  readonly streams: FollowerStreams;
+  readonly senders: ReplicationSenders;
   readonly wire: Wire;
   readonly warnings: string[];
   /** Kills the broker's process. */
@@ -118,7 +118,7 @@ export interface TestLeader {
 export interface TestFollower {
   readonly rpc: SimRpcHost;
   readonly clock: ProcessClock;
-  readonly streams: LeaderStreams;
+  readonly receivers: ReplicationReceivers;
   readonly warnings: string[];
   kill(): void;
 }
@@ -146,7 +146,7 @@ export class StreamWorld {
   ): Promise<TestLeader> {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
-    const streams = new FollowerStreams(
+    const senders = new ReplicationSenders(
       { clock, logger },
       {
         hello: () => helloOf(id, id),
@@ -156,14 +156,14 @@ export class StreamWorld {
       },
     );
     const wire = new Wire();
-    await listen(rpc, id, wire.tap(streams.service));
+    await listen(rpc, id, wire.tap(senders.service));
     const address = { host: `node-${id}`, port: PORT };
     if (!this.addresses.has(id)) this.addresses.set(id, address);
     const kill = (): void => {
       clock.kill();
       rpc.kill();
     };
-    return { rpc, partitions, streams, wire, warnings, kill };
+    return { rpc, partitions, senders, wire, warnings, kill };
   }
 
   follower(
@@ -174,7 +174,7 @@ export class StreamWorld {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
     const random = this.nodes.random.fork(`node ${id}`);
-    const streams = new LeaderStreams(
+    const receivers = new ReplicationReceivers(
       { rpc, clock, random, logger },
       {
         hello: () => helloOf(id, brokerEpoch()),
@@ -186,7 +186,7 @@ export class StreamWorld {
       clock.kill();
       rpc.kill();
     };
-    return { rpc, clock, streams, warnings, kill };
+    return { rpc, clock, receivers, warnings, kill };
   }
 }
 

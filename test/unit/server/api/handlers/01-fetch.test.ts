@@ -135,7 +135,7 @@ describe("Fetch", () => {
     append(node, 3);
     const at = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
     const watcher = { onUpdate: () => undefined, onEnd: () => undefined };
-    const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, at, watcher);
+    const session = partition.openSession({ brokerId: 2, brokerEpoch: 20 }, at, watcher);
     if ("kind" in session) throw new Error("expected a follower session");
     node.log().makeSafe();
     session.reportProgress(2, 2);

@@ -89,7 +89,7 @@ describe("DeleteRecords", () => {
       node.log().makeSafe();
       const watcher = { onUpdate: vi.fn(), onEnd: vi.fn() };
       const position = { fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, leaderEpoch: 3 };
-      const session = partition.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
+      const session = partition.openSession({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
       if ("kind" in session) throw new Error(session.kind);
       return { node, active, partition, session, watcher };
     }

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { errorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { stampBatch } from "../../../../../src/protocol/records/batch.ts";
 import { ReplicaManager, SINGLE_NODE } from "../../../../../src/replica/manager.ts";
-import type { FollowedLog } from "../../../../../src/replica/stream/replication-ports.ts";
+import type { FollowerLog } from "../../../../../src/replica/stream/replication-ports.ts";
 import { fetchHandler } from "../../../../../src/server/api/handlers/01-fetch.ts";
 import { listOffsetsHandler } from "../../../../../src/server/api/handlers/02-list-offsets.ts";
 import { ManualClock, settle } from "../../../../support/manual-clock.ts";
@@ -17,7 +17,7 @@ const EPOCH = 5;
 class FollowerNode {
   readonly clock = new ManualClock();
   readonly logs = new FakeLogStore();
-  readonly followed: FollowedLog[] = [];
+  readonly followed: FollowerLog[] = [];
   readonly replicas: ReplicaManager;
 
   constructor({ servesStaleFetches = false } = {}) {
@@ -25,7 +25,7 @@ class FollowerNode {
       ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
       replication: {
         ...SINGLE_NODE,
-        streams: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
+        receivers: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
       },
       servesStaleFetches,
     });

@@ -1,14 +1,17 @@
 import type { Logger } from "../../base/logger.ts";
 import type { RpcAdmission, RpcOpening, RpcService, RpcStream } from "../../base/rpc.ts";
 import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
-import { FollowerStream, type FollowerStreamDependencies } from "./follower-stream.ts";
+import { ReplicationSender, type ReplicationSenderDependencies } from "./replication-sender.ts";
 import type { Follower } from "./replication-ports.ts";
 
-export interface FollowerStreamsDependencies extends Pick<FollowerStreamDependencies, "clock"> {
+export interface ReplicationSendersDependencies extends Pick<
+  ReplicationSenderDependencies,
+  "clock"
+> {
   readonly logger: Logger;
 }
 
-export interface FollowerStreamsOptions extends Omit<FollowerStreamDependencies, "clock"> {
+export interface ReplicationSendersOptions extends Omit<ReplicationSenderDependencies, "clock"> {
   /** Returns this broker's handshake message. Called for each new stream. */
   readonly hello: () => Hello;
 }
@@ -17,18 +20,18 @@ interface Connection {
   readonly key: string;
   readonly follower: Follower;
   readonly stream: RpcStream;
-  readonly sender: FollowerStream;
+  readonly sender: ReplicationSender;
 }
 
 /**
- * Accepts and owns the replication streams on which this broker sends to its followers, one per
- * follower broker.
+ * The leader's side of replication. It accepts the streams that followers open, and owns one
+ * ReplicationSender per follower broker.
  */
-export class FollowerStreams {
+export class ReplicationSenders {
   /** The RPC handler to register as REPLICATION_SERVICE. */
   readonly service: RpcService = (opening) => this.#admit(opening);
-  readonly #dependencies: FollowerStreamsDependencies;
-  readonly #options: FollowerStreamsOptions;
+  readonly #dependencies: ReplicationSendersDependencies;
+  readonly #options: ReplicationSendersOptions;
   /**
    * The most recent stream from each follower, by broker id and directory id. A process that claims
    * a follower's broker id therefore cannot replace its stream or make its broker epoch look stale.
@@ -37,7 +40,7 @@ export class FollowerStreams {
   #lastRejection = "";
   #isClosed = false;
 
-  constructor(dependencies: FollowerStreamsDependencies, options: FollowerStreamsOptions) {
+  constructor(dependencies: ReplicationSendersDependencies, options: ReplicationSendersOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
   }
@@ -85,7 +88,7 @@ export class FollowerStreams {
 
   #accept(key: string, follower: Follower, stream: RpcStream) {
     const { clock, logger } = this.#dependencies;
-    const sender = new FollowerStream({ clock, ...this.#options }, follower, stream);
+    const sender = new ReplicationSender({ clock, ...this.#options }, follower, stream);
     const connection = { key, follower, stream, sender };
     // Replace any existing stream: the follower has restarted, or lost a connection that still
     // looks open here.

@@ -22,7 +22,7 @@ import {
   leaderLogView,
   validateFetchPosition,
 } from "./reconcile.ts";
-import { ExposedBytes } from "./exposed-bytes.ts";
+import { CommittedBytes } from "./committed-bytes.ts";
 import { FollowerSessions, type SessionHost } from "./follower-sessions.ts";
 import {
   type BrokerIncarnations,
@@ -32,18 +32,19 @@ import {
 } from "./isr-state.ts";
 import { type AppendOptions, ackOffsetOf, PartitionAcks } from "./acks.ts";
 import { lastStableOffsetOf, type PartitionLog } from "./partition-log.ts";
-import { errorWithoutLease } from "./rejection.ts";
-import type {
-  PartitionWatcher,
-  ReadableFollower,
-  ReadablePartition,
+import { errorWithoutLease } from "./errors.ts";
+import {
+  type PartitionWatcher,
+  type ReadableFollower,
+  type ReadablePartition,
+  rejectionOf,
 } from "./readable-partition.ts";
 import type { SessionEndReason, ReplicaPosition } from "../stream/replication-messages.ts";
 import type {
   Follower,
   FollowerSession,
-  LedPartition,
-  LedPartitionWatcher,
+  ReplicationSource,
+  SessionWatcher,
 } from "../stream/replication-ports.ts";
 import { UnknownProducers } from "./unknown-producers.ts";
 import { type Verification, VerificationGuards } from "./verification-guards.ts";
@@ -86,9 +87,9 @@ export interface LeaderContext {
    * Called when acks are withheld for lack of a lease. The owner must call `releaseAcks` once the
    * lease is renewed.
    */
-  readonly onAcksWithheld: (partition: Partition) => void;
+  readonly onAcksWithheld: (partition: LeaderPartition) => void;
   /** Called when the partition's ISR may need to expand. */
-  readonly onIsrMayExpand: (partition: Partition) => void;
+  readonly onIsrMayExpand: (partition: LeaderPartition) => void;
 }
 
 /**
@@ -98,7 +99,9 @@ export interface LeaderContext {
  * All state changes (appends, offset advances, resignation) are synchronous, so no locks are
  * needed. Only the log's I/O is asynchronous.
  */
-export class Partition implements AckSource, LedPartition, ReadablePartition, SessionHost {
+export class LeaderPartition
+  implements AckSource, ReplicationSource, ReadablePartition, SessionHost
+{
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
@@ -128,7 +131,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   #unknownProducers: UnknownProducers | null = null;
   /** Created on first use, because most partitions see no transactions. */
   #guards: VerificationGuards | null = null;
-  readonly #exposed = new ExposedBytes();
+  readonly #committedBytes = new CommittedBytes();
   #onRecovered: () => void = () => undefined;
   readonly #acks = new PartitionAcks();
   readonly #watchers = new Set<PartitionWatcher>();
@@ -187,7 +190,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   /**
    * Whether the log may lack records that followers have, after a reopen or a violated invariant.
    * Their offsets must not be reused in this leader epoch, so the partition serves no requests, and
-   * StuckLeaders resigns for it. A new Partition takes over in the next epoch.
+   * StuckLeaders resigns for it. A new LeaderPartition takes over in the next epoch.
    */
   get hasLostRecords(): boolean {
     return this.#hasLostRecords;
@@ -229,7 +232,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * power loss would remove from it.
    */
   get ackedUnsyncedBytes(): number {
-    return Math.max(0, this.log.unsyncedBytes - this.#exposed.unexposedBytes);
+    return Math.max(0, this.log.unsyncedBytes - this.#committedBytes.uncommittedBytes);
   }
 
   get replicas(): readonly number[] {
@@ -249,8 +252,8 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Approximate bytes that the high watermark has passed since this replica became leader. Never
    * decreases.
    */
-  get exposedBytes(): number {
-    return this.#exposed.totalBytes;
+  get committedBytes(): number {
+    return this.#committedBytes.totalBytes;
   }
 
   get config(): PartitionConfig {
@@ -271,18 +274,22 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   }
 
   /**
-   * Returns the error for a client request with `currentLeaderEpoch` (-1 skips the epoch check), or
-   * null if the request can be served. The error is KAFKA_STORAGE_ERROR, FENCED_LEADER_EPOCH,
-   * UNKNOWN_LEADER_EPOCH or NOT_LEADER_OR_FOLLOWER (KIP-320).
+   * Whether the partition accepts requests. False once this replica has resigned or lost records,
+   * and while its log has failed.
    */
-  rejection(currentLeaderEpoch: number): ErrorName | null {
+  get isServing(): boolean {
+    return this.notServingError === null;
+  }
+
+  /** The error for every request while the partition is not serving, or null while it is. */
+  get notServingError(): ErrorName | null {
     if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
-    if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.#leadership.leaderEpoch) {
-      return currentLeaderEpoch < this.#leadership.leaderEpoch
-        ? "FENCED_LEADER_EPOCH"
-        : "UNKNOWN_LEADER_EPOCH";
-    }
     return this.#isLeader && !this.#hasLostRecords ? null : "NOT_LEADER_OR_FOLLOWER";
+  }
+
+  /** See `ReadablePartition.rejection`. */
+  rejection(currentLeaderEpoch: number): ErrorName | null {
+    return rejectionOf(this, currentLeaderEpoch);
   }
 
   /**
@@ -291,7 +298,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * returns "duplicate" with its original offsets, and must wait for its ack like the original
    * (invariant `retry-returns-same-offset`).
    *
-   * Throws KafkaError and appends nothing on any error from `rejection`, the guard or Log.append, with
+   * Throws KafkaError and appends nothing on `notServingError`, on an error from the guard or Log.append, with
    * KAFKA_STORAGE_ERROR if the disk is full, or with NOT_ENOUGH_REPLICAS (rules `strict-min-isr` and `first-batch-first`).
    */
   append(batch: Buffer, options: AppendOptions): LogAppendResult {
@@ -304,7 +311,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
       assert(result.baseOffset >= this.#highWatermark, "an append reuses no committed offset");
-      this.#exposed.addBatch(result.lastOffset + 1, batch.length);
+      this.#committedBytes.addBatch(result.lastOffset + 1, batch.length);
       this.traffic.messagesIn += result.lastOffset - result.baseOffset + 1;
       this.traffic.bytesIn += batch.length;
       if (isControl(batch)) this.#guards?.onMarker(batch, options.transactionVersion ?? 0);
@@ -314,7 +321,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   /**
    * Begins the verification of a transactional write (KIP-890). Call it before asking the
-   * transaction coordinator. Throws KafkaError INVALID_PRODUCER_EPOCH or an error from `rejection`.
+   * transaction coordinator. Throws KafkaError INVALID_PRODUCER_EPOCH or `notServingError`.
    */
   beginVerification(write: {
     readonly producerId: number;
@@ -325,7 +332,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     const checkIsCurrent = (): void => {
       // A leader of another epoch may have appended the marker.
       const rejection =
-        this.leaderEpoch === leaderEpoch ? this.rejection(-1) : "NOT_LEADER_OR_FOLLOWER";
+        this.leaderEpoch === leaderEpoch ? this.notServingError : "NOT_LEADER_OR_FOLLOWER";
       if (rejection !== null) throw new KafkaError(rejection);
       const { epoch = producerEpoch } = this.log.producerStatus(producerId) ?? {};
       if (producerEpoch < epoch) throw new KafkaError("INVALID_PRODUCER_EPOCH");
@@ -396,7 +403,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * already been reached.
    */
   awaitAck(waiter: AckWaiter, kind: AckKind): void {
-    const rejection = this.rejection(-1);
+    const rejection = this.notServingError;
     if (rejection !== null) {
       waiter.settle(new KafkaError(rejection));
       return;
@@ -426,7 +433,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   async confirmLeadership(): Promise<boolean> {
     if (this.#isOnlyElectable()) return true;
     const isCaughtUp = this.mayAck && (await this.#context.catchUpWithMetadata());
-    return isCaughtUp && this.rejection(-1) === null;
+    return isCaughtUp && this.isServing;
   }
 
   /**
@@ -443,7 +450,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * down, which may raise the low watermark.
    */
   releaseAcks(): void {
-    if (this.rejection(-1) === null) this.#releaseDueAcks();
+    if (this.isServing) this.#releaseDueAcks();
   }
 
   awaitWrite(waiter: AckWaiter): void {
@@ -455,7 +462,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * partition is no longer served.
    */
   watch(watcher: PartitionWatcher): boolean {
-    if (this.rejection(-1) !== null) return false;
+    if (!this.isServing) return false;
     this.#watchers.add(watcher);
     return true;
   }
@@ -468,10 +475,10 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Starts a replication session if the follower's log matches this one. Otherwise returns the
    * reason it cannot.
    */
-  follow(
+  openSession(
     follower: Follower,
     position: ReplicaPosition & { readonly leaderEpoch: number },
-    watcher: LedPartitionWatcher,
+    watcher: SessionWatcher,
   ): FollowerSession | SessionEndReason {
     const error =
       this.rejection(position.leaderEpoch) ??
@@ -499,7 +506,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
   get isBlockedByCorruption(): boolean {
     const { nodeId, brokers } = this.#context;
     const others = this.replicas.filter((id) => id !== nodeId);
-    if (this.rejection(-1) !== null || !others.every((id) => brokers.isActive(id))) return false;
+    if (!this.isServing || !others.every((id) => brokers.isActive(id))) return false;
     return this.#sessions.isBlockedByCorruption(others);
   }
 
@@ -513,7 +520,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * Returns the ISR to propose to the controller, or null if there is none. See `IsrState.propose`.
    */
   proposeIsr(lagMaxMs: number, brokers: BrokerIncarnations): IsrProposal | null {
-    if (this.rejection(-1) !== null) return null;
+    if (!this.isServing) return null;
     return this.#isr.propose(this.#offsets(), { nowMs: this.#context.nowMs(), lagMaxMs }, brokers);
   }
 
@@ -631,7 +638,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    * `log-offsets-ordered` and `delete-only-committed`).
    */
   #verifyOffsets(): void {
-    if (this.rejection(-1) !== null) return;
+    if (!this.isServing) return;
     const { logStartOffset, logEndOffset } = this.log;
     this.#verify(this.#highWatermark <= logEndOffset, "the log reaches the high watermark");
     // An only replica carries on after the first segments that it has lost (decision 0020).
@@ -737,7 +744,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
 
   #checkAppendable({ requiredAcks }: AppendOptions): void {
     this.#verifyOffsets();
-    const rejection = this.rejection(-1) ?? (this.log.isDiskFull ? "KAFKA_STORAGE_ERROR" : null);
+    const rejection = this.notServingError ?? (this.log.isDiskFull ? "KAFKA_STORAGE_ERROR" : null);
     if (rejection !== null || (requiredAcks === -1 && !hasEnoughInsyncReplicas(this.#isrSizes))) {
       // The rejected batch may be the one that an unknown producer's later batch is waiting for.
       this.#unknownProducers = null;
@@ -761,7 +768,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
    */
   #advance(): void {
     this.#verifyOffsets();
-    if (this.rejection(-1) !== null) return;
+    if (!this.isServing) return;
     const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
     const highWatermark = nextHighWatermark(
       Math.max(this.#highWatermark, logStartOffset),
@@ -773,11 +780,11 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
     this.#releaseDueAcks();
     this.#sessions.notifyAll();
     if (bytes === null) return;
-    for (const watcher of this.#watchers) watcher.onExposed(bytes);
+    for (const watcher of this.#watchers) watcher.onCommitted(bytes);
   }
 
   /**
-   * Sets the high watermark. Returns the approximate number of bytes it exposed, or null if it did
+   * Sets the high watermark. Returns the approximate number of bytes it passed, or null if it did
    * not move.
    */
   #setHighWatermark(highWatermark: number, logEndOffset: number): number | null {
@@ -794,7 +801,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       }),
     );
     this.#highWatermark = highWatermark;
-    return this.#exposed.exposeUpTo(highWatermark);
+    return this.#committedBytes.commitUpTo(highWatermark);
   }
 
   /**
@@ -850,7 +857,7 @@ export class Partition implements AckSource, LedPartition, ReadablePartition, Se
       }),
     );
     this.#leaderEpochStartOffset = Math.min(this.#leaderEpochStartOffset, logEndOffset);
-    this.#exposed.truncateTo(logEndOffset);
+    this.#committedBytes.truncateTo(logEndOffset);
     this.#advance();
     this.#onRecovered();
   }

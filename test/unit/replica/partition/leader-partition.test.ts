@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import { InvariantError } from "../../../../src/base/assert.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { batchLeaderEpoch } from "../../../../src/protocol/records/batch.ts";
-import { Partition } from "../../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import type { PartitionWatcher } from "../../../../src/replica/partition/readable-partition.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import {
@@ -27,10 +27,10 @@ function lead(
     minInsyncReplicas?: number;
     highWatermark?: number;
   } = {},
-): { log: FakeLog; partition: Partition } {
+): { log: FakeLog; partition: LeaderPartition } {
   const log = options.log ?? new FakeLog();
   const { isr = [1], replicas = [1], minInsyncReplicas = 1 } = options;
-  const partition = new Partition(
+  const partition = new LeaderPartition(
     log,
     { topic: "t", partitionIndex: 0, topicId: TOPIC_ID },
     assignmentOf({ isr, replicas }),
@@ -44,12 +44,12 @@ function watcher(): PartitionWatcher & { events: (number | "end")[] } {
   const events: (number | "end")[] = [];
   return {
     events,
-    onExposed: (bytes) => void events.push(bytes),
+    onCommitted: (bytes) => void events.push(bytes),
     onEnd: () => void events.push("end"),
   };
 }
 
-describe("Partition acks", () => {
+describe("LeaderPartition acks", () => {
   test.each([
     ["acks=1", CLIENT_ONE],
     ["acks=all", CLIENT_ALL],
@@ -159,7 +159,7 @@ describe("min.insync.replicas", () => {
   });
 });
 
-describe("Partition high watermark", () => {
+describe("LeaderPartition high watermark", () => {
   test("starts at the log's safe end offset and never passes it", () => {
     const log = new FakeLog();
     log.append(batch(5), { leaderEpoch: 0, origin: "client" });
@@ -191,7 +191,7 @@ describe("Partition high watermark", () => {
     expect(partition.isHighWatermarkKnown).toBe(true);
   });
 
-  test("notifies each watcher once per advance, with the bytes exposed", () => {
+  test("notifies each watcher once per advance, with the bytes committed", () => {
     const { log, partition } = lead();
     const [first, second] = [watcher(), watcher()];
     partition.watch(first);
@@ -206,7 +206,7 @@ describe("Partition high watermark", () => {
     log.makeSafe();
     expect(first.events).toEqual([bytes, batch(1).length]);
     expect(second.events).toEqual([bytes]);
-    expect(partition.exposedBytes).toBe(bytes + batch(1).length);
+    expect(partition.committedBytes).toBe(bytes + batch(1).length);
   });
 
   test("notifies watchers once on resignation and accepts no new ones", () => {
@@ -220,7 +220,7 @@ describe("Partition high watermark", () => {
   });
 });
 
-describe("Partition leader epochs", () => {
+describe("LeaderPartition leader epochs", () => {
   test("fences an older epoch, reports a newer one as unknown, and skips the check for -1 (KIP-320)", () => {
     const { partition } = lead();
     expect(partition.rejection(2)).toBe("FENCED_LEADER_EPOCH");
@@ -248,7 +248,7 @@ describe("Partition leader epochs", () => {
   });
 });
 
-describe("Partition.appendPrepared", () => {
+describe("LeaderPartition.appendPrepared", () => {
   /** Returns a `prepare` callback whose batch becomes ready when the test calls `ready`. */
   function later(): { prepare: () => Promise<Buffer>; ready: (bytes: Buffer) => void } {
     const { promise, resolve } = deferred<Buffer>();
@@ -343,7 +343,7 @@ describe("Partition.appendPrepared", () => {
   });
 });
 
-describe("Partition after a full disk", () => {
+describe("LeaderPartition after a full disk", () => {
   test("resumes in the same epoch and reuses the offsets of rejected batches", async () => {
     const { log, partition } = lead();
     const written = partition.appendAsLeader(batch(2), CLIENT_ALL);
@@ -392,7 +392,7 @@ describe("Partition after a full disk", () => {
     const { partition } = lead({ log, ...underMin, highWatermark: 4 });
     log.recover();
     expect(partition).toMatchObject({ highWatermark: 2, logEndOffset: 2 });
-    expect(partition.rejection(-1)).toBeNull();
+    expect(partition.isServing).toBe(true);
   });
 
   test("does not reuse the offsets of an earlier leader's records that a follower has reported", () => {
@@ -401,7 +401,7 @@ describe("Partition after a full disk", () => {
     log.append(batch(2), { leaderEpoch: 0, origin: "client" });
     log.writeLimit = 0;
     const { partition } = lead({ log, isr: [1, 2, 3], replicas: [1, 2, 3] });
-    const session = partition.follow(
+    const session = partition.openSession(
       { brokerId: 2, brokerEpoch: 20 },
       { fetchOffset: 2, lastFetchedEpoch: 0, logStartOffset: 0, leaderEpoch: 3 },
       { onUpdate: vi.fn(), onEnd: vi.fn() },
@@ -433,7 +433,7 @@ describe("Partition after a full disk", () => {
     partition.setRecoveryListener(onRecovered);
     log.recover();
     expect(onRecovered).not.toHaveBeenCalled();
-    expect(partition.rejection(-1)).toBe("NOT_LEADER_OR_FOLLOWER");
+    expect(partition.notServingError).toBe("NOT_LEADER_OR_FOLLOWER");
   });
 });
 
@@ -457,7 +457,7 @@ test("rejects appends but serves reads if the log has a newer leader epoch", () 
   expect(() => partition.append(batch(), CLIENT_ONE)).toThrow(
     /contains leader epoch 7, .* leader epoch 3/,
   );
-  expect(partition.rejection(-1)).toBeNull();
+  expect(partition.isServing).toBe(true);
 });
 
 function deferred<T>(): { promise: Promise<T>; resolve: (value: T) => void } {

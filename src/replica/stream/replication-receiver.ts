@@ -20,11 +20,11 @@ import {
   type Progress,
   type FetchPosition,
 } from "./replication-messages.ts";
-import type { FollowedLog } from "./replication-ports.ts";
+import type { FollowerLog } from "./replication-ports.ts";
 import { SizesByOffset } from "./sizes-by-offset.ts";
 
-/** Identifies the leader of a LeaderStream and supplies the state shared with other streams. */
-export interface LeaderStreamOptions {
+/** Identifies the leader of a ReplicationReceiver and supplies the state shared with other streams. */
+export interface ReplicationReceiverOptions {
   readonly leaderId: number;
   /** Returns this broker's handshake message. Called for each connection attempt. */
   readonly hello: () => Hello;
@@ -36,14 +36,14 @@ export interface LeaderStreamOptions {
    * Logs that are being truncated to match a leader, shared by all streams. No stream sends a log's
    * fetch position until its promise settles.
    */
-  readonly reconciling: Map<FollowedLog, Promise<unknown>>;
+  readonly reconciling: Map<FollowerLog, Promise<unknown>>;
   readonly throttle?: Throttle | undefined;
 }
 
 /** The replication state of one partition on this stream. */
 interface Followed {
   readonly slot: number;
-  readonly log: FollowedLog;
+  readonly log: FollowerLog;
   /**
    * The session state:
    * - `pending`: the fetch position will be sent as soon as the stream is open.
@@ -95,11 +95,11 @@ const MAX_BATCH_BYTES = 2 ** 31 - 1;
  * The follower's end of the replication stream to one leader (decision 0012). It connects on
  * construction and reconnects whenever the stream is lost.
  */
-export class LeaderStream {
+export class ReplicationReceiver {
   readonly #dependencies: PeerLinkDependencies;
-  readonly #options: LeaderStreamOptions;
+  readonly #options: ReplicationReceiverOptions;
   readonly #bySlot = new Map<number, Followed>();
-  readonly #byLog = new Map<FollowedLog, Followed>();
+  readonly #byLog = new Map<FollowerLog, Followed>();
   readonly #pending = new Set<Followed>();
   /** Partitions that may have new progress to report. */
   readonly #progressed = new Set<Followed>();
@@ -126,7 +126,7 @@ export class LeaderStream {
   #isFlushDue = false;
   #isClosed = false;
 
-  constructor(dependencies: PeerLinkDependencies, options: LeaderStreamOptions) {
+  constructor(dependencies: PeerLinkDependencies, options: ReplicationReceiverOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
     this.#pausedLogs = new PausedLogs(dependencies.clock, options.throttle, (log) => {
@@ -144,7 +144,7 @@ export class LeaderStream {
    * Starts replicating a log from its current position. If the log is already followed, restarts
    * its session.
    */
-  follow(log: FollowedLog): void {
+  follow(log: FollowerLog): void {
     const known = this.#byLog.get(log);
     if (known !== undefined) {
       // A log that is being truncated sends its fetch position afterwards anyway.
@@ -175,7 +175,7 @@ export class LeaderStream {
   }
 
   /** Stops replicating a log. Idempotent. */
-  unfollow(log: FollowedLog): void {
+  unfollow(log: FollowerLog): void {
     const followed = this.#byLog.get(log);
     if (followed === undefined) return;
     log.setProgressListener(null);

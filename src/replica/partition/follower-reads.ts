@@ -1,15 +1,16 @@
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import { ExposedBytes } from "./exposed-bytes.ts";
+import { CommittedBytes } from "./committed-bytes.ts";
 import { lastStableOffsetOf, type PartitionLog } from "./partition-log.ts";
-import type {
-  PartitionWatcher,
-  ReadableFollower,
-  ReadablePartition,
+import {
+  type PartitionWatcher,
+  type ReadableFollower,
+  type ReadablePartition,
+  rejectionOf,
 } from "./readable-partition.ts";
 import { noTraffic, type Traffic } from "./traffic.ts";
 
-/** The follower replica that a FollowedReads serves reads from. */
-export interface FollowedReplica {
+/** The follower replica that a FollowerReads serves reads from. */
+export interface FollowerReplica {
   readonly log: PartitionLog;
   readonly leaderEpoch: number;
   /** The high watermark last received from the leader. */
@@ -20,24 +21,24 @@ export interface FollowedReplica {
 const NO_FOLLOWERS: readonly ReadableFollower[] = [];
 
 /**
- * The consumer's view of a follower replica (KIP-392). It exposes the records that the leader has
+ * The consumer's view of a follower replica (KIP-392). It serves the records that the leader has
  * reported as committed and that are written locally (invariant `follower-high-watermark-bounded`).
  * Waiting fetches are woken as on a leader.
  */
-export class FollowedReads implements ReadablePartition {
+export class FollowerReads implements ReadablePartition {
   readonly traffic: Traffic = noTraffic();
   readonly isHighWatermarkKnown = true;
   readonly beyondEndError: ErrorName;
   maxMessageBytes = Infinity;
-  readonly #replica: FollowedReplica;
+  readonly #replica: FollowerReplica;
   readonly #watchers = new Set<PartitionWatcher>();
-  readonly #exposed = new ExposedBytes();
-  #exposedOffset: number;
+  readonly #committedBytes = new CommittedBytes();
+  #committedOffset: number;
 
-  constructor(replica: FollowedReplica, beyondEndError: ErrorName) {
+  constructor(replica: FollowerReplica, beyondEndError: ErrorName) {
     this.beyondEndError = beyondEndError;
     this.#replica = replica;
-    this.#exposedOffset = this.highWatermark;
+    this.#committedOffset = this.highWatermark;
   }
 
   get log(): PartitionLog {
@@ -64,16 +65,17 @@ export class FollowedReads implements ReadablePartition {
     return lastStableOffsetOf(this.log, this.highWatermark);
   }
 
-  get exposedBytes(): number {
-    return this.#exposed.totalBytes;
+  get committedBytes(): number {
+    return this.#committedBytes.totalBytes;
+  }
+
+  get notServingError(): ErrorName | null {
+    if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
+    return this.#replica.isClosed ? "NOT_LEADER_OR_FOLLOWER" : null;
   }
 
   rejection(currentLeaderEpoch: number): ErrorName | null {
-    if (this.log.failure !== null) return "KAFKA_STORAGE_ERROR";
-    if (currentLeaderEpoch !== -1 && currentLeaderEpoch !== this.leaderEpoch) {
-      return currentLeaderEpoch < this.leaderEpoch ? "FENCED_LEADER_EPOCH" : "UNKNOWN_LEADER_EPOCH";
-    }
-    return this.#replica.isClosed ? "NOT_LEADER_OR_FOLLOWER" : null;
+    return rejectionOf(this, currentLeaderEpoch);
   }
 
   followersWith(): readonly ReadableFollower[] {
@@ -81,7 +83,7 @@ export class FollowedReads implements ReadablePartition {
   }
 
   watch(watcher: PartitionWatcher): boolean {
-    if (this.rejection(-1) !== null) return false;
+    if (this.notServingError !== null) return false;
     this.#watchers.add(watcher);
     return true;
   }
@@ -92,24 +94,24 @@ export class FollowedReads implements ReadablePartition {
 
   /** Records an appended batch that ends at `endOffset`. */
   addBatch(endOffset: number, sizeBytes: number): void {
-    this.#exposed.addBatch(endOffset, sizeBytes);
+    this.#committedBytes.addBatch(endOffset, sizeBytes);
   }
 
   /**
-   * Wakes waiting fetches if the high watermark or the written end offset has exposed more records.
+   * Wakes waiting fetches if the high watermark or the written end offset has made more records readable.
    */
   advance(): void {
     const { highWatermark } = this;
-    if (highWatermark <= this.#exposedOffset) return;
-    this.#exposedOffset = highWatermark;
-    const bytes = this.#exposed.exposeUpTo(highWatermark);
-    for (const watcher of this.#watchers) watcher.onExposed(bytes);
+    if (highWatermark <= this.#committedOffset) return;
+    this.#committedOffset = highWatermark;
+    const bytes = this.#committedBytes.commitUpTo(highWatermark);
+    for (const watcher of this.#watchers) watcher.onCommitted(bytes);
   }
 
   /** Resets the byte accounting after the log was truncated or lost its unwritten records. */
   onTruncated(): void {
-    this.#exposed.truncateTo(this.logEndOffset);
-    this.#exposedOffset = this.highWatermark;
+    this.#committedBytes.truncateTo(this.logEndOffset);
+    this.#committedOffset = this.highWatermark;
     this.notifyChange();
   }
 

@@ -8,24 +8,24 @@ import { parentDirectory } from "../../storage/format/file-names.ts";
 import type { LogConfig } from "../../storage/log/log.ts";
 import { isMissingRange } from "../../storage/segment/corruption.ts";
 import type { FollowerAssignment } from "./assignments.ts";
-import { FollowedReads } from "./followed-reads.ts";
+import { FollowerReads } from "./follower-reads.ts";
 import type { LogStarts } from "./log-starts.ts";
 import type { PartitionLog } from "./partition-log.ts";
 import { truncationOffset } from "./reconcile.ts";
 import { parseReplicatedBatches, type ReplicatedBatch } from "./replicated-batches.ts";
 import type { SessionEndReason, Frame, ReplicaPosition } from "../stream/replication-messages.ts";
-import type { FollowedLog } from "../stream/replication-ports.ts";
+import type { FollowerLog } from "../stream/replication-ports.ts";
 
 /** The broker services and callbacks that a follower replica uses. */
-export interface FollowedPartitionDependencies {
+export interface FollowerPartitionDependencies {
   readonly logger: Logger;
   /** Durably checkpoints the log's recovery point. Throws KafkaError. */
   readonly checkpointRecoveryPoint: (log: PartitionLog) => Promise<void>;
   readonly logStarts: Pick<LogStarts, "advance" | "durableStartOf">;
   /** Called when the partition's log has failed and cannot accept records. */
-  readonly onFailed: (partition: FollowedPartition) => void;
+  readonly onFailed: (partition: FollowerPartition) => void;
   /** Called when the log has recovered, has disk space again or has moved, so replication can resume. */
-  readonly onReady: (partition: FollowedPartition) => void;
+  readonly onReady: (partition: FollowerPartition) => void;
   /**
    * Whether the replica serves consumers while it is out of sync, and declares an offset beyond its
    * log end out of range, as in Kafka. By default, both get a retriable error, because the leader
@@ -41,17 +41,17 @@ export interface FollowedPartitionDependencies {
  * All changes are synchronous except truncation, during which no frames are appended. A follower
  * never acknowledges produce requests, but consumers may read from it through `reads`.
  */
-export class FollowedPartition implements FollowedLog {
+export class FollowerPartition implements FollowerLog {
   readonly topic: string;
   readonly partitionIndex: number;
   readonly topicId: Uuid;
   readonly leaderEpoch: number;
   /** The leader's broker id, or -1 if the partition has no leader. */
   readonly leaderId: number;
-  readonly reads: FollowedReads;
+  readonly reads: FollowerReads;
   /** Whether this replica is in the ISR, according to the cluster metadata. */
   #isInSync = false;
-  readonly #dependencies: FollowedPartitionDependencies;
+  readonly #dependencies: FollowerPartitionDependencies;
   #log: PartitionLog;
   #highWatermark: number;
   #onProgress: (() => void) | null = null;
@@ -78,7 +78,7 @@ export class FollowedPartition implements FollowedLog {
       readonly leaderEpoch: number;
     },
     highWatermark: number,
-    dependencies: FollowedPartitionDependencies,
+    dependencies: FollowerPartitionDependencies,
   ) {
     this.topic = identity.topic;
     this.partitionIndex = identity.partitionIndex;
@@ -89,7 +89,7 @@ export class FollowedPartition implements FollowedLog {
     this.#log = log;
     this.#highWatermark = highWatermark;
     this.#highWatermark = this.#clampToLog(highWatermark);
-    this.reads = new FollowedReads(
+    this.reads = new FollowerReads(
       this,
       dependencies.servesStaleFetches === true ? "OFFSET_OUT_OF_RANGE" : "OFFSET_NOT_AVAILABLE",
     );
@@ -214,7 +214,7 @@ export class FollowedPartition implements FollowedLog {
    * Returns the read view for a client, or an error that sends a consumer back to the leader if
    * this replica is out of sync and may be far behind.
    */
-  readsIn(scope: "in-sync" | "any"): FollowedReads | "OFFSET_NOT_AVAILABLE" {
+  readsIn(scope: "in-sync" | "any"): FollowerReads | "OFFSET_NOT_AVAILABLE" {
     const allowsStale = scope === "any" || this.#dependencies.servesStaleFetches === true;
     return this.#isInSync || allowsStale ? this.reads : "OFFSET_NOT_AVAILABLE";
   }

@@ -14,14 +14,14 @@ import {
   type Progress,
   type FetchPosition,
 } from "./replication-messages.ts";
-import type { Follower, FollowerSession, LedPartitions } from "./replication-ports.ts";
+import type { Follower, FollowerSession, ReplicationSources } from "./replication-ports.ts";
 import { OutboundSession } from "./outbound-session.ts";
 import type { Throttle } from "./throttle.ts";
 
-/** The broker services and options that a FollowerStream uses. */
-export interface FollowerStreamDependencies {
+/** The broker services and options that a ReplicationSender uses. */
+export interface ReplicationSenderDependencies {
   readonly clock: Pick<Clock, "after" | "afterPoll">;
-  readonly partitions: LedPartitions;
+  readonly partitions: ReplicationSources;
   /** The leader-side replication throttle. By default, followers catch up at full speed. */
   readonly throttle?: Throttle | undefined;
   /** Max time a high watermark update waits to be sent along with records. Defaults to 0. */
@@ -66,8 +66,8 @@ const MAX_WINDOWS = 64;
  * There is no polling. Work is triggered by partition updates, follower messages, completed reads
  * and the network draining.
  */
-export class FollowerStream {
-  readonly #dependencies: FollowerStreamDependencies;
+export class ReplicationSender {
+  readonly #dependencies: ReplicationSenderDependencies;
   readonly #follower: Follower;
   readonly #stream: RpcStream;
   readonly #slots = new Map<number, OutboundSession>();
@@ -111,7 +111,7 @@ export class FollowerStream {
   #throttleTimer: Timer | null = null;
   #isEnded = false;
 
-  constructor(dependencies: FollowerStreamDependencies, follower: Follower, stream: RpcStream) {
+  constructor(dependencies: ReplicationSenderDependencies, follower: Follower, stream: RpcStream) {
     this.#dependencies = dependencies;
     this.#follower = follower;
     this.#stream = stream;
@@ -182,7 +182,7 @@ export class FollowerStream {
       this.#windowOf(position.directory % MAX_WINDOWS),
     );
     this.#slots.set(slot, outbound);
-    const outcome = this.#follow(outbound, position);
+    const outcome = this.#openAtPartition(outbound, position);
     if ("kind" in outcome) {
       this.#endSession(outbound, outcome);
       return null;
@@ -198,11 +198,14 @@ export class FollowerStream {
     return window;
   }
 
-  #follow(outbound: OutboundSession, position: FetchPosition): FollowerSession | SessionEndReason {
+  #openAtPartition(
+    outbound: OutboundSession,
+    position: FetchPosition,
+  ): FollowerSession | SessionEndReason {
     const { topicId, partitionIndex } = position;
-    const partition = this.#dependencies.partitions.ledPartition(topicId, partitionIndex);
+    const partition = this.#dependencies.partitions.replicationSource(topicId, partitionIndex);
     if (typeof partition === "string") return { kind: "rejected", error: partition };
-    return partition.follow(this.#follower, position, {
+    return partition.openSession(this.#follower, position, {
       onUpdate: () => this.#onUpdate(outbound),
       onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "rejected", error }),
     });

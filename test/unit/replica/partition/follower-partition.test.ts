@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { stampBatch } from "../../../../src/protocol/records/batch.ts";
-import { FollowedPartition } from "../../../../src/replica/partition/followed-partition.ts";
+import { FollowerPartition } from "../../../../src/replica/partition/follower-partition.ts";
 import { LogStarts } from "../../../../src/replica/partition/log-starts.ts";
-import { Partition } from "../../../../src/replica/partition/partition.ts";
+import { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import type { PartitionLog } from "../../../../src/replica/partition/partition-log.ts";
 import type { Frame } from "../../../../src/replica/stream/replication-messages.ts";
 import { logWorld } from "../../storage/support/log-world.ts";
@@ -34,11 +34,11 @@ function frame(records: Buffer, fields: Partial<Frame> = {}): Frame {
   return { slot: 1, session: 1, leaderEpoch: 5, ...watermarks, records, ...fields };
 }
 
-function append(partition: FollowedPartition, each: Frame): void {
+function append(partition: FollowerPartition, each: Frame): void {
   expect(partition.appendFrame(each)).toBe("appended");
 }
 
-describe("FollowedPartition", () => {
+describe("FollowerPartition", () => {
   let log: FakeLog;
   let logs: FakeLogStore;
   let logStarts: LogStarts;
@@ -52,7 +52,7 @@ describe("FollowedPartition", () => {
   });
 
   function followed(highWatermark = 0, replicaLog: PartitionLog = log) {
-    return new FollowedPartition(replicaLog, IDENTITY, highWatermark, {
+    return new FollowerPartition(replicaLog, IDENTITY, highWatermark, {
       logger: SILENT_LOGGER,
       logStarts,
       checkpointRecoveryPoint: () => checkpoint(),
@@ -163,7 +163,7 @@ describe("FollowedPartition", () => {
       const led = new FakeLog();
       const leadership = assignmentOf({ leaderEpoch: 5, replicas: [1, 2] });
       const start = { ...PARTITION_CONFIG, highWatermark: 0 };
-      const leader = new Partition(led, IDENTITY, leadership, start, leaderContext());
+      const leader = new LeaderPartition(led, IDENTITY, leadership, start, leaderContext());
       for (const count of [38, 4])
         leader.append(batch(count), { requiredAcks: 1, origin: "client" });
       led.makeSafe();
@@ -174,7 +174,7 @@ describe("FollowedPartition", () => {
       // Three rounds: it is told it is out of range, appends the batch, and continues after it.
       for (let round = 0; round < 3; round += 1) {
         const position = { ...partition.position, leaderEpoch: 5 };
-        const session = leader.follow({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
+        const session = leader.openSession({ brokerId: 2, brokerEpoch: 20 }, position, watcher);
         if ("kind" in session) {
           expect(await partition.reconcile(session)).toBe("now");
           continue;
