@@ -7,7 +7,7 @@
 #
 # Run `npm run build` and test/support/kafka/setup.sh first. RUNS (default 3) is the number of rounds per part, and NODE the
 # Node binary for Holdfast. Appends one JSON line per measurement to $OUT (default: a temporary file), then prints the table
-# for docs/reference/benchmarks.md and the CPU use of other processes. Unless a part says otherwise, both brokers use their
+# for docs/studies/benchmarks.md and the CPU use of other processes. Unless a part says otherwise, both brokers use their
 # default config and one topic with one partition.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)

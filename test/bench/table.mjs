@@ -1,6 +1,6 @@
 // Usage: node test/bench/table.mjs FILE.jsonl
 //
-// Prints the measurements of run.sh as a table for docs/reference/benchmarks.md: medians, and the
+// Prints the measurements of run.sh as a table for docs/studies/benchmarks.md: medians, and the
 // ratio Holdfast ÷ Kafka.
 import { median, readRows } from "./measurements.mjs";
 

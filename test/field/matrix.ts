@@ -1,11 +1,11 @@
-// Generates docs/reference/scenario-matrix.md: `npm run study:matrix -- DIRECTORY`. The directory has the report.json of
+// Generates docs/studies/scenario-matrix.md: `npm run study:matrix -- DIRECTORY`. The directory has the report.json of
 // one default run of each faulty application, as NAME.json.
 import { readdirSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { FindingKind, RunReport } from "../../src/index.ts";
 import { markdownTable, readJson } from "./support/study.ts";
 
-const PAGE = "docs/reference/scenario-matrix.md";
+const PAGE = "docs/studies/scenario-matrix.md";
 
 /** The scenarios on the input inject no fault, so their findings name none. */
 const INPUT_SCENARIOS: Partial<Record<FindingKind, string>> = {

@@ -69,6 +69,13 @@ describe("documents", () => {
     expect(links.filter(({ isBroken }) => isBroken)).toEqual([]);
   });
 
+  test("no page of the npm package links to a study, which the package lacks", () => {
+    const isShipped = /^(README|CHANGELOG|SECURITY)\.md$|^(config|examples|docs(?!\/studies))\//;
+    const links = linksOf(pages.filter((page) => isShipped.test(page)));
+    expect(links.length).toBeGreaterThan(20);
+    expect(links.filter(({ link }) => /\bstudies\b/.test(link))).toEqual([]);
+  });
+
   test("the README shows the broker first, then holdfast run, then the packages", () => {
     const readme = readFileSync("README.md", "utf8");
     const landmarks = [
@@ -77,7 +84,7 @@ describe("documents", () => {
       "npm ci && npm test",
       "examples/durability/kill-9.mjs",
       "examples/durability/power-loss.mjs",
-      "docs/reference/fidelity.md",
+      "docs/studies/fidelity.md",
       "docs/images/console.png",
       "holdfast run",
       "holdfast-kafka",

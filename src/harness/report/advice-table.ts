@@ -3,7 +3,7 @@ import type { FindingKind } from "../checks/types.ts";
 
 // The words for each change. A change is listed only if it has repaired an application of the corpus, which
 // test/unit/harness/report/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
-// docs/reference/clients.md shows which faults these settings have survived.
+// docs/studies/clients.md shows which faults these settings have survived.
 
 /** How one library makes a change. */
 export interface Recipe {

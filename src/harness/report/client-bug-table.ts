@@ -19,8 +19,8 @@ export interface ClientBug {
   readonly fixedIn?: readonly [number, number];
   /** The affected versions, in words. */
   readonly versions: string;
-  /** Its public report, or else ours in the package. */
-  readonly url: string;
+  /** Where it is described: the URL of its public report, or else the place in our study. */
+  readonly source: string;
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;
   /** Replaces the fix of the finding. Empty if no workaround has been tested, and absent if that fix works despite the bug. */
@@ -38,7 +38,7 @@ const TRANSACTION_APIS = new Set([
   "TxnOffsetCommit",
   "EndTxn",
 ]);
-const STUDY = "holdfast-kafka/docs/reference/found.md";
+const STUDY = "see Holdfast's repository, at docs/studies/found.md";
 const FOLLOW_UP_MS = 2_000;
 const NODE_FAULTS = new Set(["kill", "power-off", "stop"]);
 
@@ -46,7 +46,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "librdkafka",
     versions: "seen in 2.16",
-    url: "https://github.com/confluentinc/librdkafka/issues/5586",
+    source: "https://github.com/confluentinc/librdkafka/issues/5586",
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer does not retry it, and never fetches those partitions.",
     exposedBy: { step: "starting/coordinator-move", role: "group-member" },
@@ -62,7 +62,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "librdkafka",
     since: [2, 10],
     versions: "2.10 and later",
-    url: "https://github.com/confluentinc/librdkafka/issues/5511",
+    source: "https://github.com/confluentinc/librdkafka/issues/5511",
     symptom:
       "After brokers were down, send_offsets_to_transaction() can wait forever for a group coordinator that the client has discarded.",
     workaround: ["no-rebootstrap"],
@@ -76,7 +76,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "aiokafka",
     fixedIn: [0, 11],
     versions: "before 0.11",
-    url: "https://github.com/aio-libs/aiokafka/issues/983",
+    source: "https://github.com/aio-libs/aiokafka/issues/983",
     symptom:
       "If the group rebalances just after a Fetch request has failed, the consumer stays in the group but never fetches again.",
     workaround: ["upgrade"],
@@ -91,7 +91,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "aiokafka",
     versions: "seen in 0.14",
-    url: `${STUDY}#faststream-list-offsets-at-old-leader`,
+    source: `${STUDY}#faststream-list-offsets-at-old-leader`,
     symptom:
       "If a leader moves before the consumer has looked up its first offset, it asks the former leader until its next periodic refresh of the metadata.",
     workaround: [],
@@ -107,7 +107,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "aiokafka",
     versions: "seen in 0.14",
-    url: `${STUDY}#faststream-heartbeat-error-repeats`,
+    source: `${STUDY}#faststream-heartbeat-error-repeats`,
     symptom:
       "After one Heartbeat has failed with GROUP_AUTHORIZATION_FAILED, the consumer sends no other, and raises that error at every poll.",
     matches(finding, requests) {
@@ -121,7 +121,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "aiokafka",
     since: [0, 13],
     versions: "0.13 and later",
-    url: `${STUDY}#faust-offset-fetch-error`,
+    source: `${STUDY}#faust-offset-fetch-error`,
     symptom:
       "If an OffsetFetch request fails because the coordinator has moved, the consumer takes that to mean that the group has no committed offsets.",
     workaround: [],
@@ -134,7 +134,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "kafka-go",
     versions: "seen in 0.4.51",
-    url: "https://github.com/segmentio/kafka-go/issues/1332",
+    source: "https://github.com/segmentio/kafka-go/issues/1332",
     symptom: "The Reader delivers aborted records at any IsolationLevel.",
     workaround: [],
     matches: ({ kind }) => kind === "aborted-read",
@@ -142,7 +142,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "kafkajs",
     versions: "seen in 2.2.4",
-    url: `${STUDY}#nestjs-overlapping-aborted-transactions`,
+    source: `${STUDY}#nestjs-overlapping-aborted-transactions`,
     symptom:
       "If two transactions overlap in a partition, and the later one is aborted first, the consumer delivers the records of the earlier one.",
     workaround: [],
@@ -152,7 +152,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
   {
     library: "kafkajs",
     versions: "seen in 2.2.4",
-    url: "https://github.com/tulios/kafkajs/issues/1798",
+    source: "https://github.com/tulios/kafkajs/issues/1798",
     symptom:
       "If a leader moves during a send() to several partitions, the retry can leave out the partition that has failed, and the send() resolves.",
     workaround: ["one-partition-per-send", "check-results"],
@@ -163,7 +163,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "aiokafka",
     framework: "faust",
     versions: "seen in 0.15.3",
-    url: "https://github.com/faust-streaming/faust/issues/177",
+    source: "https://github.com/faust-streaming/faust/issues/177",
     symptom:
       "With exactly_once, only the offsets are in the transaction, so a crash loses or duplicates output.",
     workaround: [],
@@ -177,7 +177,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "aiokafka",
     framework: "faust",
     versions: "seen in 0.15.3",
-    url: "https://github.com/faust-streaming/faust/issues/502",
+    source: "https://github.com/faust-streaming/faust/issues/502",
     symptom: "A rebalance discards the acknowledgements since the last commit.",
     workaround: [],
     matches: ({ cause }) =>
@@ -187,7 +187,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "aiokafka",
     framework: "faust",
     versions: "seen in 0.15.3",
-    url: `${STUDY}#faust-commit-past-failed-send`,
+    source: `${STUDY}#faust-commit-past-failed-send`,
     symptom:
       "After the broker has rejected one batch, each later one for that partition is out of sequence. The worker only logs that, and commits the input.",
     workaround: [],
@@ -205,7 +205,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "librdkafka",
     framework: "celery",
     versions: "seen with kombu 5.7.0",
-    url: `${STUDY}#celery-commit-past-running-task`,
+    source: `${STUDY}#celery-commit-past-running-task`,
     symptom:
       "Even with task_acks_late, the commit of one task passes those that are still running.",
     matches: ({ cause }) => cause.code === "exited-after-commit",
@@ -214,7 +214,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "librdkafka",
     framework: "quix",
     versions: "seen in 3.28.1",
-    url: `${STUDY}#quix-lost-partitions-committed`,
+    source: `${STUDY}#quix-lost-partitions-committed`,
     symptom:
       "An instance that has lost its partitions still commits their output after it has rejoined.",
     workaround: [],
@@ -227,7 +227,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "java",
     framework: "spring",
     versions: "seen in Spring Kafka 4.2.1",
-    url: `${STUDY}#spring-kafka-commit-timeout`,
+    source: `${STUDY}#spring-kafka-commit-timeout`,
     symptom: "The listener container takes a commit that times out for a rollback.",
     matches: ({ cause }) => cause.code === "repeated-after-error" && cause.api === "EndTxn",
   },
@@ -235,7 +235,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "franz-go",
     framework: "otel-collector",
     versions: "seen in 0.165",
-    url: `${STUDY}#otel-collector-paused-after-rebalance`,
+    source: `${STUDY}#otel-collector-paused-after-rebalance`,
     symptom:
       "A partition that the receiver has paused after a permanent error stays paused after a rebalance, until a restart.",
     matches({ cause }, requests, { activity }) {
@@ -250,7 +250,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     library: "franz-go",
     framework: "otel-collector",
     versions: "seen in 0.165",
-    url: `${STUDY}#otel-collector-next-batch-dropped`,
+    source: `${STUDY}#otel-collector-next-batch-dropped`,
     symptom:
       "When the broker rejects a batch as too large, the exporter also drops the valid batches behind it.",
     workaround: [],

@@ -32,10 +32,10 @@ export function describeClientBug({
   library,
   framework,
   versions,
-  url,
+  source,
   symptom,
 }: ClientBug): string {
-  return `The requests match a reported bug of ${framework ?? library} (${versions}), which may be the cause: ${url}. ${symptom}`;
+  return `The requests match a reported bug of ${framework ?? library} (${versions}), which may be the cause: ${source}. ${symptom}`;
 }
 
 /** Returns a line for each bug of the application's clients that a run has avoided by leaving out its step. */
@@ -47,14 +47,14 @@ export function describeAvoidedBugs({
 }: Report): string[] {
   if (run === undefined || exploration !== undefined) return [];
   return CLIENT_BUGS.flatMap((bug) => {
-    const { library, exposedBy, url } = bug;
+    const { library, exposedBy, source } = bug;
     if (exposedBy === undefined || coverage?.hit.includes(exposedBy.step) === true) return [];
     const isAffected = clients.some(
       (each) =>
         each.library === library && each.role === exposedBy.role && mayAffect(bug, each.version),
     );
     return isAffected
-      ? `Not played: ${exposedBy.step}, which stalls ${library} through a reported bug (${url}).`
+      ? `Not played: ${exposedBy.step}, which stalls ${library} through a reported bug (${source}).`
       : [];
   });
 }

@@ -12,7 +12,7 @@ import { type ClusterName, CLUSTERS, problemsOf, type Run } from "./comparison.t
 import { runExample } from "./example.ts";
 import { pageOf } from "./page.ts";
 
-const PAGE = "docs/reference/fidelity.md";
+const PAGE = "docs/studies/fidelity.md";
 
 const { values } = parseArgs({
   options: {

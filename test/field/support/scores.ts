@@ -6,7 +6,7 @@ import { FIELD_FOLDER, type Variant } from "./cases.ts";
 import { isRight, type Outcome, type Result } from "./grade.ts";
 import { markdownTable, readJson, writeJson } from "./study.ts";
 
-export const SCORE_PAGE = join(FIELD_FOLDER, "../../docs/reference/score.md");
+export const SCORE_PAGE = join(FIELD_FOLDER, "../../docs/studies/score.md");
 const LATEST_FILE = join(FIELD_FOLDER, "results/latest.json");
 const FIRST_FILE = join(FIELD_FOLDER, "results/first.json");
 

@@ -1,4 +1,4 @@
-// Generates docs/reference/clients.md from the results.
+// Generates docs/studies/clients.md from the results.
 import { join } from "node:path";
 import {
   describeReplay,
@@ -11,7 +11,7 @@ import { markdownTable, readJson } from "../../support/study.ts";
 import { type Failure, readResult, type Result } from "./results.ts";
 import { CLIENTS, STUDY_FOLDER, subjectsOf } from "./subjects.ts";
 
-export const CLIENTS_PAGE = join(STUDY_FOLDER, "../../../docs/reference/clients.md");
+export const CLIENTS_PAGE = join(STUDY_FOLDER, "../../../docs/studies/clients.md");
 
 /** The content of reports.json: by client, and then by `ROLE: POINT`. */
 export type Reports = Readonly<

@@ -1,10 +1,10 @@
-// Generates docs/reference/kafka-replays.md from the results.
+// Generates docs/studies/kafka-replays.md from the results.
 import { join } from "node:path";
 import { describeReplay, type Replay, showsHarm } from "../../support/replay.ts";
 import { markdownTable, readJson } from "../../support/study.ts";
 import { allSubjects, readResult, REPLAYS_FOLDER, type Result, type Subject } from "./subjects.ts";
 
-export const REPLAYS_PAGE = join(REPLAYS_FOLDER, "../../../docs/reference/kafka-replays.md");
+export const REPLAYS_PAGE = join(REPLAYS_FOLDER, "../../../docs/studies/kafka-replays.md");
 
 export interface Row extends Pick<Subject, "name" | "group" | "link">, Omit<Result, "plan"> {
   readonly explanation?: string | undefined;

@@ -25,7 +25,7 @@ interface PlayOptions {
 export interface Subject {
   readonly name: string;
   readonly group: "pitfall" | "reported bug";
-  /** The example's folder relative to docs/reference, or the public report. */
+  /** The example's folder relative to docs/studies, or the public report. */
   readonly link: string;
   readonly plan: Plan;
   /** Plays the plan once. */

@@ -1,4 +1,4 @@
-// Generates docs/reference/found.md from the findings and the results.
+// Generates docs/studies/found.md from the findings and the results.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Result } from "../../support/grade.ts";
@@ -14,7 +14,7 @@ import { markdownTable } from "../../support/study.ts";
 import { type Finding, loadProgram, type Program, programNames, STUDY_FOLDER } from "./programs.ts";
 import { readResult } from "./results.ts";
 
-export const FOUND_PAGE = join(STUDY_FOLDER, "../../../docs/reference/found.md");
+export const FOUND_PAGE = join(STUDY_FOLDER, "../../../docs/studies/found.md");
 const BUGS_FOLDER = join(STUDY_FOLDER, "../bugs");
 
 /** A finding with its program, and the replays of its plan. */

@@ -34,7 +34,7 @@ function issueAfter(
     fault: { kind },
     endMs,
   } as unknown as CodedFinding;
-  return clientBugOf(evidence, finding)?.url.split("/").at(-1);
+  return clientBugOf(evidence, finding)?.source.split("/").at(-1);
 }
 
 /** A step is "restart", or an API with its error. */
