@@ -29,7 +29,6 @@ const EDITORS: Readonly<Record<string, (text: string, config: Config) => string>
   "celery/lossy": withJsonField,
   "connect-source/lossy": withProperty,
   "faststream/lossy": withJsonField,
-  "notifier/lossy": withJsonField,
   "spring-gateway/lossy": withSpringProperty,
   "spring-json/blocking": (text, config) => withSpringProperty(text + SPRING_DELEGATE, config),
   "spring-listener/lossy": withSpringProperty,

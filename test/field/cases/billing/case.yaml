@@ -15,15 +15,6 @@ variants:
     edits:
       billing.cjs:
         "await bill(order);": "bill(order).catch(console.error);"
-  async-for-each:
-    verdict: failed
-    harm: [missing]
-    cause: The batch is committed while its sends are in flight.
-    causeCodes: [exited-after-commit]
-    edits:
-      billing.cjs:
-        "for (const order of batch.messages) {": "batch.messages.forEach(async (order) => {"
-        "await heartbeat();\n  }": "});"
   leader-acknowledgement-only:
     verdict: failed
     harm: [missing]

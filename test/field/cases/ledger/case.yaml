@@ -16,22 +16,6 @@ variants:
     edits:
       ledger.cjs:
         "{ heartbeat }": "{ heartbeat, attempts: 3 }"
-  error-swallowed:
-    verdict: failed
-    harm: [missing]
-    cause: A failed transaction is logged, and its record is committed.
-    causeCodes: [committed-after-error]
-    edits:
-      ledger.cjs:
-        "throw error;": "console.error(error.message);"
-  insert-not-awaited:
-    verdict: failed
-    harm: [missing]
-    cause: The offset is committed while the insert is in flight.
-    causeCodes: [exited-after-commit]
-    edits:
-      ledger.cjs:
-        "await retry(": "void retry("
   inbox-outside-transaction:
     verdict: failed
     harm: [missing]

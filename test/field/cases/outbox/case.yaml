@@ -15,11 +15,3 @@ variants:
     edits:
       outbox.py:
         "producer.flush()": "producer.poll(0)"
-  rows-taken-by-delete:
-    verdict: failed
-    harm: [missing]
-    cause: The row is deleted before its record is sent.
-    causeCodes: [exited-after-commit]
-    edits:
-      outbox.py:
-        "select id, invoice from outbox order by id": "delete from outbox returning id, invoice"

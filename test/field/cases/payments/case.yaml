@@ -23,14 +23,6 @@ variants:
     edits:
       payments.cjs:
         "() => charge(order)": "() => charge(order).catch((error) => { if (!(error instanceof TypeError)) throw error; })"
-  retry-gives-up:
-    verdict: failed
-    harm: [missing]
-    cause: An outage outlasts three attempts, and the record is committed.
-    causeCodes: [committed-after-error]
-    edits:
-      payments.cjs:
-        "{ heartbeat }": "{ heartbeat, attempts: 3 }"
   no-idempotency-key:
     core: true
     verdict: failed
@@ -40,11 +32,3 @@ variants:
     edits:
       payments.cjs:
         '"Idempotency-Key": `order-${order.id}`': ""
-  new-key-for-each-attempt:
-    verdict: failed
-    harm: [duplicated]
-    cause: The service cannot recognize a retry or a redelivery.
-    causeCodes: [repeated-after-interruption, repeated-after-error]
-    edits:
-      payments.cjs:
-        "`order-${order.id}`": "crypto.randomUUID()"

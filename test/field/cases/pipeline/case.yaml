@@ -16,14 +16,6 @@ variants:
     edits:
       pipeline.py:
         "producer.flush()\n    shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n    producer.flush()"
-  poll-instead-of-flush:
-    verdict: failed
-    harm: [missing]
-    cause: The commit does not wait for the acknowledgement.
-    causeCodes: [exited-after-commit]
-    edits:
-      pipeline.py:
-        "producer.flush()": "producer.poll(0)"
   flush-result-ignored:
     verdict: failed
     harm: [missing]

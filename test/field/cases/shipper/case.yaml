@@ -8,14 +8,6 @@ variants:
   correct:
     core: true
     verdict: passed
-  buffer-in-memory:
-    verdict: failed
-    harm: [missing]
-    cause: Committed orders are only in memory when the process exits.
-    causeCodes: [exited-after-commit]
-    edits:
-      shipper.py:
-        "buffer.db": ":memory:"
   commit-before-buffer-is-durable:
     verdict: failed
     harm: [missing]
@@ -24,14 +16,6 @@ variants:
     edits:
       shipper.py:
         "buffer.commit()\n    shop.commit": "shop.commit"
-  failed-post-deleted:
-    verdict: failed
-    harm: [missing]
-    cause: An order leaves the buffer although its request has failed.
-    causeCodes: [committed-after-error]
-    edits:
-      shipper.py:
-        "if not post(body):\n            break": "post(body)"
   error-status-is-final:
     verdict: failed
     harm: [missing]

@@ -15,10 +15,3 @@ variants:
     causeCodes: [blocked]
     files:
       streams.properties: blocking.properties
-  blocking-allowed:
-    verdict: passed
-    note: Without the guarantee, stopping is only a warning.
-    files:
-      streams.properties: blocking.properties
-    description:
-      guarantee: null

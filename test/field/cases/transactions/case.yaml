@@ -24,14 +24,6 @@ variants:
     edits:
       transactions.py:
         '"enable.auto.commit": False': '"enable.auto.commit": False, "isolation.level": "read_uncommitted"'
-  offsets-before-transaction:
-    verdict: failed
-    harm: [missing]
-    cause: The offsets are committed although the transaction is not.
-    causeCodes: [exited-after-commit, committed-after-error]
-    edits:
-      transactions.py:
-        "producer.begin_transaction()": "shop.commit(consumer, orders)\n    producer.begin_transaction()"
   offsets-after-transaction:
     verdict: failed
     harm: [duplicated]

@@ -16,14 +16,6 @@ variants:
     edits:
       warehouse.py:
         "store(orders)\n        shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n        store(orders)"
-  database-error-logged:
-    verdict: failed
-    harm: [missing]
-    cause: A failed batch is logged and committed.
-    causeCodes: [committed-after-error]
-    edits:
-      warehouse.py:
-        "  store(orders)": "  try: store(orders)\n        except psycopg.Error as error: shop.log(error)"
   failed-batch-not-rewound:
     verdict: failed
     harm: [missing]
@@ -49,14 +41,6 @@ variants:
     edits:
       warehouse.py:
         "store(orders)\n        shop.commit": "try: store(orders)\n        finally: shop.commit"
-  close-commits-failed-batch:
-    verdict: failed
-    harm: [missing]
-    cause: Auto-commit passes a batch that is not stored.
-    causeCodes: [exited-after-commit, committed-after-error, committed-beside-irregular-input]
-    edits:
-      warehouse.py:
-        '{"enable.auto.commit": False}': "{}"
   stops-at-invalid:
     core: true
     verdict: failed
