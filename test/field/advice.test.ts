@@ -31,7 +31,6 @@ const EDITORS: Readonly<Record<string, (text: string, config: Config) => string>
   "faststream/lossy": withJsonField,
   "spring-gateway/lossy": withSpringProperty,
   "spring-json/blocking": (text, config) => withSpringProperty(text + SPRING_DELEGATE, config),
-  "spring-listener/lossy": withSpringProperty,
   "streams/lossy": withProperty,
   "streams-json/blocking": withProperty,
   "watermill/lossy": withJsonField,

@@ -2,8 +2,12 @@ package shop;
 
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
+import org.springframework.context.annotation.Bean;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.listener.DefaultErrorHandler;
+import org.springframework.util.backoff.FixedBackOff;
 
 /** Writes an invoice for each order. The container commits after the listener has returned. */
 @SpringBootApplication
@@ -17,6 +21,13 @@ public class Billing {
   @KafkaListener(topics = "orders", groupId = "billing")
   void bill(String order) {
     kafka.send("invoices", "{\"order\":" + order + "}").join();
+  }
+
+  /** Spring Boot has no property for the error handler. */
+  @Bean
+  @ConditionalOnProperty("shop.retry-forever")
+  DefaultErrorHandler errorHandler() {
+    return new DefaultErrorHandler(new FixedBackOff(1000, FixedBackOff.UNLIMITED_ATTEMPTS));
   }
 
   public static void main(String[] args) {

@@ -10,7 +10,7 @@ variants:
   lossy:
     verdict: failed
     harm: [missing]
-    cause: With acks=1, the leader fails before a follower has the record.
-    causeCodes: [unreplicated-tail, deposed-leader, leader-lost-power, only-copy-failed]
+    cause: The broker rejects the output ten times in a row, and the default error handler commits the input.
+    causeCodes: [committed-after-error]
     files:
       application.properties: lossy.properties
