@@ -7,7 +7,7 @@ import { parseArgs } from "node:util";
 import { outputOf } from "../support/programs.ts";
 import { saveFixture } from "../timelines/save.ts";
 import { FIELD_FOLDER, type Variant, variantsOf } from "./support/cases.ts";
-import { flawOf, regressionOf, type Result } from "./support/grade.ts";
+import { flawOf, needsWholePlan, regressionOf, type Result } from "./support/grade.ts";
 import { BUILD } from "./support/library.ts";
 import {
   queueOf,
@@ -15,6 +15,7 @@ import {
   SCORE_PAGE,
   scorePage,
   summaryOf,
+  unplayedOf,
   withResult,
   writeScores,
 } from "./support/scores.ts";
@@ -26,23 +27,29 @@ const { values, positionals } = parseArgs({
     out: { type: "string", default: "test-results/score" },
     parallel: { type: "string", default: "3" },
     shard: { type: "string", default: "1/1" },
+    unplayed: { type: "boolean", default: false },
+    bail: { type: "boolean", default: false },
     resume: { type: "boolean", default: false },
+    collect: { type: "boolean", default: false },
     timelines: { type: "boolean", default: false },
     record: { type: "boolean", default: false },
   },
 });
 const recorded = readScores();
-const chosen = (positionals.length > 0 ? positionals : ["core"]).flatMap(variantsOf);
-const queue = queueOf(chosen, values.shard, recorded.latest);
+const words = positionals.length > 0 ? positionals : [values.unplayed ? "all" : "core"];
+const shard = queueOf(words.flatMap(variantsOf), values.shard, recorded.latest);
+const queue = values.unplayed ? unplayedOf(shard, recorded.latest) : shard;
 const workerCount = countOption("parallel", values.parallel);
 const variants = queue.toSorted((a, b) => a.name.localeCompare(b.name));
 const describe = ["describe", "--always", "--dirty", "--abbrev=8", "--exclude=*"];
 const commit = (await outputOf("git", ["-C", BUILD, ...describe])).trim();
 const study = new Study(resolve(values.out));
 
-// An interrupted score must not leave older results for --resume.
-if (!values.resume) for (const variant of variants) rmSync(resultFileOf(variant), { force: true });
-await Promise.all(Array.from({ length: workerCount }, work));
+if (!values.collect) {
+  // An interrupted score must not leave older results for --resume.
+  if (!values.resume) for (const each of variants) rmSync(resultFileOf(each), { force: true });
+  await Promise.all(Array.from({ length: workerCount }, work));
+}
 
 // Another shard may have recorded its results in the meantime.
 const current = readScores();
@@ -74,15 +81,26 @@ async function work(): Promise<void> {
 }
 
 async function play(variant: Variant): Promise<void> {
-  const folder = join(study.directory, variant.name);
-  const script = join(FIELD_FOLDER, "support/score-one.ts");
-  await once(fork(script, [variant.name, folder, commit], { signal: study.signal }), "exit");
-  const result = resultOf(variant);
-  if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);
+  let result = await runOnce(variant, values.bail && variant.verdict === "failed");
+  if (needsWholePlan(result)) {
+    study.log(`${variant.name}: ${result.outcome} with --bail, so it now gets the whole plan`);
+    rmSync(resultFileOf(variant));
+    result = await runOnce(variant, false);
+  }
   if (variant.blind) keepFirst(variant, result);
   study.log(
     [`${variant.name}: ${result.outcome} in ${result.seconds} s`, ...result.errors].join("; "),
   );
+}
+
+async function runOnce(variant: Variant, bail: boolean): Promise<Result> {
+  const folder = join(study.directory, variant.name);
+  const script = join(FIELD_FOLDER, "support/score-one.ts");
+  const args = [variant.name, folder, commit, ...(bail ? ["--bail"] : [])];
+  await once(fork(script, args, { signal: study.signal }), "exit");
+  const result = resultOf(variant);
+  if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);
+  return result;
 }
 
 /** This does not wait for --record, because a later run would then pass for the blind one. */

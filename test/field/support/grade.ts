@@ -35,6 +35,8 @@ export interface Grade {
   /** Whether the report counts what the truth does. Null if they cannot be compared. */
   readonly hasTrueCounts: boolean | null;
   readonly truth: Truth;
+  /** Present if the run had `--bail`, and so ended at its first failure. */
+  readonly bail?: true;
 }
 
 export interface Result extends Grade {
@@ -51,7 +53,7 @@ export interface Result extends Grade {
 export function gradeOf(
   variant: Variant,
   run: CheckedRun,
-  { guarantee = [] }: Pick<RunOptions, "guarantee">,
+  { guarantee = [], bail = false }: Pick<RunOptions, "guarantee" | "bail">,
 ): Grade {
   const { report, truth } = run;
   if (report.run.isInterrupted) throw new Error("The run was interrupted.");
@@ -65,7 +67,10 @@ export function gradeOf(
   const isHarmed = ruledOut.some((harm) => hasHarm(truth, harm) && !isKnown(harm, run));
   const outcome = outcomeOf(variant, run, isHarmed);
   const errors = report.findings.filter(({ severity }) => severity === "error");
-  const isComparable = variant.truth.countsDiffer === undefined && report.scope !== "aggregate";
+  // A run that bails may leave out the last wait, without which the truth takes input in flight for missing.
+  const hasBailed = bail && report.verdict !== "passed";
+  const isComparable =
+    variant.truth.countsDiffer === undefined && report.scope !== "aggregate" && !hasBailed;
   return {
     outcome,
     verdict: report.verdict,
@@ -78,7 +83,13 @@ export function gradeOf(
         : null,
     hasTrueCounts: isComparable ? hasTrueCounts(run, truth, variant.truth.outputs) : null,
     truth,
+    ...(bail && { bail }),
   };
+}
+
+/** Whether `--bail` may have ended the run before the step that provokes the variant's own mistake. */
+export function needsWholePlan({ bail, outcome }: Grade): boolean {
+  return bail === true && (outcome === "other failure" || outcome === "inconclusive");
 }
 
 export function isRight(outcome: Outcome): boolean {
@@ -108,11 +119,16 @@ export function regressionOf(
   }
   if (RANKS[now.outcome] < RANKS[recorded.outcome])
     return `${now.outcome}, was ${recorded.outcome}`;
-  if (recorded.hasRightCause === true && now.hasRightCause === false)
-    return `the cause is no longer right: ${now.errors.join(", ")}`;
+  if (hasLostCause(recorded, now)) return `the cause is no longer right: ${now.errors.join(", ")}`;
   if (recorded.hasTrueCounts === true && now.hasTrueCounts === false)
     return "the counts no longer equal the truth";
   return null;
+}
+
+/** A run with `--bail` shows the cause of its first failure only, so a whole run is not held to its grade. */
+function hasLostCause(recorded: Grade, now: Grade): boolean {
+  const isComparable = recorded.bail !== true || now.bail === true;
+  return isComparable && recorded.hasRightCause === true && now.hasRightCause === false;
 }
 
 /** Whether known findings account for every record that the truth has with this harm. */

@@ -1,4 +1,4 @@
-// Usage: score-one.ts CASE/VARIANT FOLDER COMMIT
+// Usage: score-one.ts CASE/VARIANT FOLDER COMMIT [--bail]
 // Plays one variant for score.ts, and writes FOLDER/result.json. It is a process of its own, because a run takes the
 // working directory and the variables of its process, and because CPU time is counted by process.
 import { readFileSync } from "node:fs";
@@ -11,15 +11,16 @@ import { inWorkspace } from "./workspace.ts";
 const TICKS_PER_SECOND = 100;
 
 const [name, folder, commit] = process.argv.slice(2) as [string, string, string];
+const bail = process.argv.includes("--bail");
 const [variant] = variantsOf(name);
 const signal = interruptSignal();
 
 await inWorkspace(variant, folder, async (description) => {
   const [startMs, startTicks] = [performance.now(), cpuTicks()];
-  const options = { ...description, report: "holdfast-report", signal };
+  const options = { ...description, bail, report: "holdfast-report", signal };
   const run = await runChecked(variant.truth, "run.log", options);
   writeJson("result.json", {
-    ...gradeOf(variant, run, description),
+    ...gradeOf(variant, run, options),
     seconds: Math.round((performance.now() - startMs) / 1000),
     cpuSeconds: Math.round((cpuTicks() - startTicks) / TICKS_PER_SECOND),
     steps: run.report.steps?.map(

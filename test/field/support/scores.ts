@@ -1,8 +1,9 @@
 // The recorded results of the corpus, the order in which it is played, and its page.
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { groupBy } from "../../../src/base/group-by.ts";
 import { partOf } from "../../support/parts.ts";
-import { FIELD_FOLDER, type Variant } from "./cases.ts";
+import { FIELD_FOLDER, type Variant, variantsOf } from "./cases.ts";
 import { isRight, type Outcome, type Result } from "./grade.ts";
 import { markdownTable, readJson, writeJson } from "./study.ts";
 
@@ -60,6 +61,35 @@ export function queueOf(variants: readonly Variant[], shard: string, recorded: R
   return partOf([...distinct.values()], shard).toSorted((a, b) => secondsOf(b) - secondsOf(a));
 }
 
+/** Returns the variants without a result, the quickest first, as far as the results of similar variants tell. */
+export function unplayedOf(variants: readonly Variant[], recorded: Results): Variant[] {
+  const playedByKind = groupBy(
+    variantsOf("all").filter(({ name }) => name in recorded),
+    kindOf,
+  );
+  const expectedSecondsOf = (variant: Variant): number => {
+    const similar = playedByKind.get(kindOf(variant)) ?? [];
+    const seconds = similar.map(({ name }) => recorded[name]!.seconds);
+    return medianOf(seconds) ?? Number.MAX_SAFE_INTEGER;
+  };
+  return variants
+    .filter(({ name }) => !(name in recorded))
+    .map((variant) => ({ variant, seconds: expectedSecondsOf(variant) }))
+    .toSorted((a, b) => a.seconds - b.seconds)
+    .map(({ variant }) => variant);
+}
+
+/** What decides how long a run takes: a consumer and a dependency each add steps, and a JVM restarts slowly. */
+function kindOf({ truth, needs, folder, include }: Variant): string {
+  const files = [...include, "."].flatMap((each) => readdirSync(join(folder, each)));
+  const hasJvm = files.some((file) => /\.(java|properties)$/.test(file));
+  return [truth.inputs.startsWith("topic:"), needs.length > 0, hasJvm].join();
+}
+
+function medianOf(values: readonly number[]): number | undefined {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)];
+}
+
 export function scorePage(variants: readonly Variant[], scores: Scores): string {
   const [core, others] = [
     variants.filter((each) => each.core),
@@ -69,6 +99,7 @@ export function scorePage(variants: readonly Variant[], scores: Scores): string 
     INTRODUCTION,
     ...sectionOf("The core", core, scores),
     ...sectionOf("The other cases", others, scores),
+    ...unplayedSectionOf(variants, scores.latest),
     ...stepSectionOf(variants, scores.latest),
   ];
   return `${sections.join("\n\n")}\n`;
@@ -113,7 +144,7 @@ function sectionOf(
   const rows = variants.flatMap(({ name }) => {
     const [now, then] = [latest[name], first[name]];
     if (now === undefined || then === undefined) return [];
-    const cost = [now.seconds, now.cpuSeconds].map(String);
+    const cost = [`${now.seconds}${now.bail ? " with `--bail`" : ""}`, String(now.cpuSeconds)];
     const earliest = `${then.outcome} at ${then.commit}${then.isBlind ? ", blind" : ""}`;
     return [
       [
@@ -140,6 +171,16 @@ function sectionOf(
   return [`## ${title}`, summaryOf(variants, latest), markdownTable(head, rows)];
 }
 
+function unplayedSectionOf(variants: readonly Variant[], results: Results): string[] {
+  const names = variants.map(({ name }) => name).filter((name) => !(name in results));
+  if (names.length === 0) return [];
+  return [
+    "## Unplayed",
+    `${names.length} of ${variants.length} variants remain unplayed, so the tables above say nothing about them:`,
+    `${names.join(", ")}.`,
+  ];
+}
+
 /** One row for each kind of step, the most costly first. */
 function stepSectionOf(variants: readonly Variant[], results: Results): string[] {
   const plays = variants.flatMap(({ name: variant }) =>
@@ -152,14 +193,14 @@ function stepSectionOf(variants: readonly Variant[], results: Results): string[]
   const rows = Array.from(
     groupBy(plays, ({ name }) => name),
     ([name, own]) => {
-      const seconds = own.map((each) => each.seconds).toSorted((a, b) => a - b);
+      const seconds = own.map((each) => each.seconds);
       const count = (...wanted: string[]) => own.filter(({ result }) => wanted.includes(result!));
       const total = seconds.reduce((sum, each) => sum + each);
       const cells = [
         own.length,
         count("failed", "known").length,
         count("missed", "skipped").length,
-        seconds[Math.floor(seconds.length / 2)]!.toFixed(1),
+        medianOf(seconds)!.toFixed(1),
         Math.round(total),
       ];
       return { total, cells: [name, ...cells.map(String)] };

@@ -8,12 +8,13 @@ import { CODES } from "../../../src/harness/checks/repetition.ts";
 import { ABSENCE_TERMS } from "../../../src/harness/checks/types.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
-import { gradeOf, regressionOf, type Result } from "../../field/support/grade.ts";
+import { gradeOf, needsWholePlan, regressionOf, type Result } from "../../field/support/grade.ts";
 import {
   queueOf,
   readScores,
   SCORE_PAGE,
   scorePage,
+  unplayedOf,
   withResult,
 } from "../../field/support/scores.ts";
 import { checkReport } from "../../field/support/truth-reporter.ts";
@@ -172,6 +173,20 @@ describe("a grade", () => {
     expect(gradeOf(FAULTY, run, {})).toMatchObject({ hasRightCause: false, hasTrueCounts: false });
   });
 
+  test("with --bail says so, and has counts only if the run has played its whole plan", () => {
+    const found = gradeOf(FAULTY, runOf("failed", [LOSS], { missing: 5 }), { bail: true });
+    expect(found).toMatchObject({ outcome: "found", bail: true, hasTrueCounts: null });
+    const missed = gradeOf(FAULTY, runOf("passed", [], { arrived: 9 }), { bail: true });
+    expect(missed).toMatchObject({ outcome: "missed", bail: true, hasTrueCounts: false });
+  });
+
+  test("needs the whole plan if --bail has ended the run at another harm", () => {
+    const run = runOf("failed", ["stalled stall"], { isStalled: true });
+    expect(needsWholePlan(gradeOf(FAULTY, run, { bail: true }))).toBe(true);
+    expect(needsWholePlan(gradeOf(FAULTY, run, {}))).toBe(false);
+    expect(needsWholePlan({ ...FOUND, bail: true })).toBe(false);
+  });
+
   test("does not exist for an interrupted run, or one without input", () => {
     expect(() => gradeOf(CORRECT, runOf("passed", [], {}, true), {})).toThrow("interrupted");
     expect(() => gradeOf(CORRECT, runOf("passed", [], { accepted: 0 }), {})).toThrow("no input");
@@ -185,6 +200,8 @@ describe("a grade", () => {
     [MISSED, { ...MISSED, outcome: "false pass" }, true],
     [undefined, MISSED, true],
     [undefined, { ...FOUND, hasTrueCounts: false }, true],
+    [{ ...FOUND, bail: true }, { ...FOUND, hasRightCause: false, bail: true }, true],
+    [{ ...FOUND, bail: true }, { ...FOUND, hasRightCause: false }, false],
     [undefined, FOUND, false],
     [MISSED, MISSED, false],
     [MISSED, { ...FOUND, hasRightCause: false }, false],
@@ -208,6 +225,19 @@ test.each([
   expect(scorePage([variant], withResult(scores, variant, FOUND))).toContain(
     `| found | right | right | 1 | 1 | new ${cell}`,
   );
+});
+
+test("the page shows which run had --bail, and how many variants remain unplayed", () => {
+  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, bail: true });
+  const page = scorePage([CORRECT, FAULTY], scores);
+  expect(page).toContain("| 1 with `--bail` |");
+  expect(page).toContain("1 of 2 variants remain unplayed");
+});
+
+test("of the unplayed variants, one whose kind has been quick comes first", () => {
+  const [correct, faulty] = variantsOf("batch-job");
+  const recorded = { [CORRECT.name]: { ...FOUND, seconds: 9 }, [correct.name]: FOUND };
+  expect(unplayedOf([CORRECT, FAULTY, correct, faulty!], recorded)).toEqual([faulty, FAULTY]);
 });
 
 test("the page sums up each kind of step, the most costly first", () => {
