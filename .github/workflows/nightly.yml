@@ -1,15 +1,23 @@
-name: Nightly
+name: Nightly and weekly
 
 on:
   schedule:
     - cron: "0 2 * * *"
+    - cron: "0 6 * * 6"
   workflow_dispatch:
     inputs:
+      tier:
+        description: The tier to run
+        type: choice
+        options: [nightly, weekly]
       jobs:
         description: The jobs or checks to run, separated by spaces (default is all)
 
 permissions:
   contents: read
+
+env:
+  TIER: ${{ inputs.tier || (github.event.schedule == '0 6 * * 6' && 'weekly' || 'nightly') }}
 
 jobs:
   # The jobs are defined in test/tiers/jobs.ts.
@@ -30,15 +38,15 @@ jobs:
           JOBS: ${{ inputs.jobs }}
         run: |
           read -ra names <<< "$JOBS"
-          jobs=$(npm run --silent test:nightly -- --matrix "${names[@]}")
+          jobs=$(npm run --silent "test:$TIER" -- --matrix "${names[@]}")
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
 
   run:
     name: ${{ matrix.job }}
     needs: list
     runs-on: ubuntu-latest
-    # The runner stops a job after 120 minutes. The rest is for the installation and the upload.
-    timeout-minutes: 130
+    # The runner stops a job after 300 minutes. The rest is for the installation and the upload.
+    timeout-minutes: 320
     strategy:
       fail-fast: false
       matrix:
@@ -54,7 +62,7 @@ jobs:
           HOLDFAST_BUILT: "1"
         run: |
           read -ra checks <<< "$CHECKS"
-          ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run test:nightly -- "${checks[@]}"
+          ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run "test:$TIER" -- "${checks[@]}"
       - if: always()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:

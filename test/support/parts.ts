@@ -1,6 +1,6 @@
 /**
  * Returns part `I/N` of a list, counted from 1: every Nth item. The N parts together contain
- * every item once. The nightly tier runs each part of a long list in another check.
+ * every item once. The nightly tier runs one part of a long list, and the weekly tier all.
  */
 export function partOf<Item>(items: readonly Item[], part: string): Item[] {
   const [, index = NaN, count = NaN] = (/^(\d+)\/(\d+)$/.exec(part) ?? []).map(Number);

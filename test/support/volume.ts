@@ -1,6 +1,6 @@
 /**
  * Whether tests that repeat one check over many seeds, clients or applications run all of them. The
- * nightly tier sets HOLDFAST_FULL=1. Otherwise they run a fixed sample.
+ * nightly and weekly tiers set HOLDFAST_FULL=1. Otherwise they run a fixed sample.
  */
 export const IS_FULL = process.env["HOLDFAST_FULL"] === "1";
 

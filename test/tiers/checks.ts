@@ -21,9 +21,11 @@ export type Toolchain = (typeof TOOLCHAINS)[number];
 /** One command of a job. It passes if it exits with 0, and none of its tests fails or is skipped. */
 export interface Check {
   readonly name: string;
+  /** The expected duration on a two-core machine, beside the other lanes of its job. */
+  readonly minutes: number;
   /**
    * A line for bash, run in the repository's root. `$SEED` is the first seed of this run, and
-   * `$RESULTS` the folder for files that are worth keeping.
+   * `$RESULTS` an empty folder for files that are worth keeping.
    */
   readonly command: string;
   readonly needs: readonly Toolchain[];
@@ -52,26 +54,20 @@ interface SuiteOptions {
 }
 
 /** Returns a check that runs a project of vitest.config.ts. */
-export function suite(project: string, options: SuiteOptions = {}): Check {
+export function suite(project: string, minutes: number, options: SuiteOptions = {}): Check {
   const { name = project, files = [], env = "", flags = "", needs = [] } = options;
   const command = [env, "npx vitest run --project", project, ...files, flags].join(" ").trim();
-  return { name, command, needs, tests: { projects: [project], files } };
+  return { name, minutes, command, needs, tests: { projects: [project], files } };
 }
 
 /** Returns a check that counts as one test. */
-export function program(name: string, command: string, ...needs: readonly Toolchain[]): Check {
-  return { name, command, needs };
-}
-
-/**
- * Returns a check that runs one of `partCount` parts of the files. The seed selects the part, and
- * the log names it and its files.
- */
-export function rotation(tests: NonNullable<Check["tests"]>, partCount: number): Check {
-  const part = `$((SEED % ${partCount} + 1))/${partCount}`;
-  const selection = [...tests.projects.map((name) => `--project ${name}`), ...tests.files];
-  const vitest = `npx vitest run --shard ${part} --maxWorkers 1 ${selection.join(" ")}`;
-  return { ...program("rotation", `echo "Part ${part}" && ${vitest}`), tests };
+export function program(
+  name: string,
+  minutes: number,
+  command: string,
+  ...needs: readonly Toolchain[]
+): Check {
+  return { name, minutes, command, needs };
 }
 
 /** Returns a job of one lane. */
@@ -87,6 +83,26 @@ export function pool(name: string, laneCount: number, checks: readonly Check[]):
 /** Returns each check of a job once. */
 export function checksOf({ lanes }: Job): Check[] {
   return [...new Set(lanes.flat())];
+}
+
+/** Returns the expected duration of jobs that run one after another. */
+export function minutesOf(jobs: readonly Job[]): number {
+  return jobs.reduce((total, each) => total + minutesOfLongestLane(each), 0);
+}
+
+/** Deals the checks as the runner does: the lane that is free first takes its next check that is still waiting. */
+function minutesOfLongestLane({ lanes }: Job): number {
+  const waiting = new Set(lanes.flat());
+  const progress = lanes.map((checks) => ({ checks, minutes: 0 }));
+  while (waiting.size > 0) {
+    const [lane] = progress
+      .filter(({ checks }) => checks.some((check) => waiting.has(check)))
+      .toSorted((a, b) => a.minutes - b.minutes);
+    const next = lane!.checks.find((check) => waiting.has(check))!;
+    waiting.delete(next);
+    lane!.minutes += next.minutes;
+  }
+  return Math.max(...progress.map(({ minutes }) => minutes));
 }
 
 /** Returns the named jobs whole, and of the other jobs only the named checks. */

@@ -1,35 +1,21 @@
-// What runs on every commit, and what runs nightly. test/unit/tiers/jobs.test.ts fails if a test
-// file, a test program or a simulator workload is in neither tier.
-import { exploredBugs, variantsOf } from "../field/support/cases.ts";
-import { partOf } from "../support/parts.ts";
-import {
-  type Check,
-  type Job,
-  job,
-  pool,
-  program,
-  rotation,
-  suite,
-  testFilesIn,
-  type Toolchain,
-} from "./checks.ts";
+// What runs on every commit, every night and every week. test/unit/tiers/jobs.test.ts fails if a test
+// file, a test program or a simulator workload is in no tier, or if a tier outgrows its time.
+//
+// Each check states its minutes on a two-core machine, beside the other lanes of its job. A run prints
+// them next to the time that the check took, so correct those that have drifted.
+import { type Check, type Job, job, pool, program, suite, testFilesIn } from "./checks.ts";
 
 const TSX = "node --import tsx";
-/** Runs the cases that the commit tier leaves out. See test/support/volume.ts. */
+/** Runs the cases that `npm test` leaves out. See test/support/volume.ts. */
 const FULL = "HOLDFAST_FULL=1";
-const PITFALLS = "test/e2e/package/pitfalls.test.ts";
-const AUDIT_OF_CONNECT = "test/e2e/audit/connect.test.ts";
-const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
-/** Three explorations. The unit tests of the exploration cover shards and resuming on every commit. */
-const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
-/** Six runs. The unit tests of `known` and `--last-failed` run on every commit. */
-const GATE = "test/e2e/run/gate.test.ts";
+const TENTH_OF_THE_KILLS = "HOLDFAST_KILL_SHARE=0.1";
+/** Keeps a suite to the core of its lane. */
+const ONE_WORKER = "--maxWorkers 1";
+const CORES = 2;
 
 /** The simulator's workloads, except `load`, of which one seed needs over a minute of CPU. */
 const QUICK_WORKLOADS = ["audit", "data", "groups", "node", "quorum", "transactions"];
-
 const PROFILES = ["native", "kafka"];
-
 /** The faults of the durability matrix that run on real processes. */
 const REAL_FAULTS = [
   "leader-crash",
@@ -40,304 +26,267 @@ const REAL_FAULTS = [
   "leader-pause",
 ];
 
-/**
- * The nightly tests of which each commit runs a part, so that one that has gone stale shows soon.
- * They install nothing and keep their fixed seeds, and no result depends on the machine's speed.
- */
-const ROTATING_TESTS = {
-  projects: ["model", "integration"],
-  files: [
-    ...[
-      "crash/crash",
-      "fuzz/peers",
-      "quorum/quorum",
-      "sim/committed-records",
-      "sim/compacted-copy",
-      "sim/corruption-repair",
-      "sim/delete-records",
-      "sim/deposed-coordinator",
-      "sim/deposed-leader",
-      "sim/determinism",
-      "sim/diverged-voters",
-      "sim/elections",
-      "sim/full-disk",
-      "sim/kafka-profile",
-      "sim/large-requests",
-      "sim/local-loss",
-      "sim/log-crash",
-      "sim/lost-epochs",
-      "sim/matrix",
-      "sim/metadata-loss",
-      "sim/rare-paths",
-      "sim/regressions",
-      "sim/second-quorum",
-      "sim/snapshot-transfers",
-      "sim/stale-acls",
-      "sim/vanishing-address",
-    ].map((name) => `test/model/${name}.test.ts`),
-    ...["disk-errors", "dynamic-config", "sasl", "tls"].map(
-      (name) => `test/e2e/integration/${name}.test.ts`,
-    ),
-  ],
-};
-/** A part should take about two minutes of one core. */
-const ROTATION_PARTS = 2;
+// The files that run apart from the rest of their suite.
+const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
+const COMPAT_CORE = ["franz-go", "kafkajs", "librdkafka", "tools/console"].map(
+  (name) => `test/compat/${name}.test.ts`,
+);
+const COMPAT_FAILOVER = ["test/compat/profile/"];
+const COMPAT_TOOLS = ["acls", "admin", "config", "tools"].flatMap((name) =>
+  testFilesIn(`test/compat/${name}`, COMPAT_CORE),
+);
+const COMPAT_TRANSACTIONS = ["test/compat/transaction-requests/", "test/compat/transactions/"];
+const COMPAT_CLIENTS = testFilesIn("test/compat", [
+  ...COMPAT_CORE,
+  ...COMPAT_FAILOVER,
+  ...COMPAT_TOOLS,
+  ...COMPAT_TRANSACTIONS,
+]);
+const COMPOSE = "test/e2e/docker/compose.test.ts";
+const CONSOLE_TOUR = "test/e2e/console-pages/tour.test.ts";
+const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
+const KILL_ROUNDS = "test/e2e/kill/kill.test.ts";
+const LAB_COMMAND = "test/e2e/kit/cli-lab.test.ts";
+const LONG_AUDITS = ["connect", "consumer-protocol"].map(
+  (name) => `test/e2e/audit/${name}.test.ts`,
+);
+const LONG_RUNS = ["explore", "gate", "jobs"].map((name) => `test/e2e/run/${name}.test.ts`);
+const OUTBOX = "test/e2e/docker/outbox.test.ts";
+const PITFALLS = "test/e2e/package/pitfalls.test.ts";
+const SMOKE = "test/e2e/integration/smoke.test.ts";
 
 /** The checks of the commit tier that install nothing. They go to the lane that is free first. */
-const FOR_ANY_LANE = [
-  rotation(ROTATING_TESTS, ROTATION_PARTS),
-  suite("kit"),
-  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 10, "--jobs 1")),
+const COMMIT_IN_ANY_LANE = [
+  suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND]) }),
+  // A seed that has started runs to its end, and twice.
+  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 0.6, "--max-seconds 10 --jobs 1")),
 ];
 
 /**
- * The commit tier, which should take at most 20 minutes on two cores. Only the seeds and the
- * rotation differ between commits. All checks that install toolchains share a lane, because two
- * installations would compete for the same files and locks. Node versions install into separate folders.
+ * The commit tier. Only the seeds differ between commits. All checks that install toolchains share a lane,
+ * because two installations would compete for the same files and locks.
  */
-export const COMMIT_JOB: Job = {
+const COMMIT_JOB: Job = {
   name: "commit",
   lanes: [
     [
-      onNode("24", suite("smoke")),
-      suite("audit", {
-        files: testFilesIn("test/e2e/audit", [AUDIT_OF_CONNECT, AUDIT_MEMORY]),
+      onNode("24", suite("smoke", 0.3)),
+      onNode("26", suite("smoke", 0.3)),
+      suite("audit", 4, {
+        files: testFilesIn("test/e2e/audit", [...LONG_AUDITS, AUDIT_MEMORY]),
         needs: ["kafka"],
       }),
-      pitfalls(),
-      withKafka(suite("kafka-target", { files: ["test/e2e/kafka-target/replay.test.ts"] })),
-      suite("package", { files: testFilesIn("test/e2e/package", [PITFALLS]), needs: ["kafka"] }),
-      suite("artifacts", { files: ["test/e2e/artifacts/release.test.ts"], needs: ["kafka"] }),
-      suite("report", { needs: ["chromium"] }),
-      suite("console-pages", {
-        files: ["test/e2e/console-pages/tour.test.ts"],
-        needs: ["chromium"],
-      }),
-      suite("compat", {
-        files: [
-          "test/compat/franz-go.test.ts",
-          "test/compat/kafkajs.test.ts",
-          "test/compat/librdkafka.test.ts",
-          "test/compat/tools/console.test.ts",
-        ],
-        needs: ["kafka", "go"],
-      }),
-      suite("kill", {
-        files: ["test/e2e/kill/kill.test.ts"],
-        env: "HOLDFAST_KILL_SHARE=0.1",
+      suite("package", 3.5, {
+        files: testFilesIn("test/e2e/package", [PITFALLS]),
         needs: ["kafka"],
       }),
-      suite("docker", {
-        files: ["test/e2e/docker/one-container.test.ts"],
-        needs: ["kafka", "docker"],
-      }),
-      ...FOR_ANY_LANE,
+      suite("report", 1, { needs: ["chromium"] }),
+      suite("console-pages", 1, { files: [CONSOLE_TOUR], needs: ["chromium"] }),
+      suite("compat", 1, { files: COMPAT_CORE, needs: ["kafka", "go"] }),
+      suite("kill", 2, { files: [KILL_ROUNDS], env: TENTH_OF_THE_KILLS, needs: ["kafka"] }),
+      ...COMMIT_IN_ANY_LANE,
     ],
     [
-      onNode("20.19", npmTest("nice")),
-      onNode("26", npmTest("nice")),
-      suite("run", { files: testFilesIn("test/e2e/run", [EXPLORE_SHARDS, GATE]) }),
-      ...FOR_ANY_LANE,
+      onNode("20.19", npmTest(7, "nice")),
+      suite("run", 8.4, { files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]) }),
+      ...COMMIT_IN_ANY_LANE,
     ],
   ],
 };
 
-const COMPOSE_TEST = "test/e2e/docker/compose.test.ts";
-const OUTBOX_TEST = "test/e2e/docker/outbox.test.ts";
-const COMPAT_TOOLS = ["acls", "admin", "config", "tools"].map((name) => `test/compat/${name}/`);
-const COMPAT_TRANSACTIONS = ["test/compat/transaction-requests/", "test/compat/transactions/"];
-const COMPAT_FAILOVER = ["test/compat/profile/"];
-const KILL_ROUNDS = "test/e2e/kill/kill.test.ts";
-const KILL_GROUPS = "test/e2e/kill/groups.test.ts";
-const KILL_EXACTLY_ONCE = "test/e2e/kill/exactly-once/";
-const QUORUM_ROUNDS = "test/e2e/quorum/kill.test.ts";
-
-/** The max duration of a nightly job. The runner stops a job that takes longer, and fails it. */
-export const NIGHTLY_JOB_MINUTES = 120;
-
-const CORES = 2;
-/** Each shard of the corpus has about nine variants, of which three play at a time. */
-const SCORE_SHARDS = Math.ceil(variantsOf("all").length / 9);
-/** The number of field tests that run at a time. Each needs about half a core. */
-const FIELD_LANES = 2 * CORES;
-/** The field tests that run several clusters at once, or explore, and so need both cores. */
-const WIDE_FIELD_TESTS = ["exploration", "outcomes", "verdicts"];
-
 /**
- * The nightly tier. Each check takes about 20 minutes or less on two cores, and each job about 80.
- * Jobs and checks have distinct names, so that the command line can select either.
+ * The nightly checks that install nothing. Those on real processes come first. The others compute all the time,
+ * but their results do not depend on the machine's speed.
  */
-export const NIGHTLY_JOBS: readonly Job[] = [
-  job(
-    "models",
-    npmTest(`${FULL} HOLDFAST_SEED=$SEED`),
-    suite("model", { env: "HOLDFAST_SEED=$SEED" }),
-    suite("disk-faults", { needs: ["mounts"] }),
-    model("bit-flips", "bit-flips", "--seed $SEED"),
-  ),
-  ...split("crashes", { checksPerJob: 3 }, [
-    // The recordings alternate between cheap and expensive, so the number of parts must be odd.
-    ...parts(5).map((part) =>
-      model(`crash-${part}`, "crash", `--part ${part}/5 --states 21000 --seed $SEED`),
-    ),
-    model("crash-mutations", "crash", "--mutate"),
-  ]),
-  // A million frames take about 13 minutes.
-  pool(
-    "fuzz",
-    CORES,
-    parts(10).map((offset) =>
-      model(`fuzz-${offset}`, "fuzz", `--frames 1000000 --seed $((SEED + ${offset}))`),
-    ),
-  ),
-  pool("consensus", CORES, [
-    model("raft", "raft", `--seeds ${seeds(2000)}`),
-    model("quorum-model", "quorum", `--seeds ${seeds(500)}`),
-    model("raft-planted", "raft", "--planted 200"),
-    model("quorum-planted", "quorum", "--planted 30"),
-  ]),
+const NIGHTLY_IN_ANY_LANE = [
+  suite("tutorial", 12),
+  suite("run", 7, { name: "long-runs", files: LONG_RUNS, flags: ONE_WORKER }),
+  suite("integration", 4, {
+    files: testFilesIn("test/e2e/integration", [SMOKE]),
+    flags: ONE_WORKER,
+  }),
+  suite("hostile", 3),
+  suite("platforms", 2, { needs: ["mounts"] }),
+  realLab("leader-power-loss", "native", 2, "--seed 1"),
 
-  ...split(
+  suite("model", 14, { env: "HOLDFAST_SEED=$SEED", flags: ONE_WORKER }),
+  onNode("26", npmTest(12, `${FULL} HOLDFAST_SEED=$SEED nice`)),
+  suite("disk-faults", 8, { flags: ONE_WORKER, needs: ["mounts"] }),
+  plantedBugs("data", 7, partOfTheNight(23)),
+  plantedBugs("transactions", 5, partOfTheNight(17)),
+  plantedBugs("quorum", 3, partOfTheNight(7)),
+  plantedBugs("audit", 2, partOfTheNight(9)),
+  plantedBugs("groups", 2, partOfTheNight(7)),
+  model("crash", 5, `--part ${partOfTheNight(13)} --states 2000 --seed $SEED --jobs 1`),
+  model("fuzz", 3, "--frames 200000 --seed $SEED"),
+  simulation("load", 3, "--max-seconds 10 --jobs 1"),
+  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 2, "--max-seconds 90 --jobs 1")),
+  ...PROFILES.map((profile) => lab(profile, 2, "--jobs 1")),
+  suite("kit", 1, { name: "lab-command", files: [LAB_COMMAND] }),
+  model("bit-flips", 1, "--flips 2000 --seed $SEED"),
+  model("raft", 1, `--seeds ${seeds(100)}`),
+  { ...model("quorum", 1, `--seeds ${seeds(25)}`), name: "quorum-model" },
+];
+
+/** The nightly tier: every kind of test once, at a small volume, except what every commit runs. */
+const NIGHTLY_JOBS: readonly Job[] = [
+  {
+    name: "samples",
+    lanes: [
+      // This lane has Docker and apt. Its first check waits for Kafka's installer, the other lane's only use of apt.
+      [
+        suite("docker", 15, {
+          files: testFilesIn("test/e2e/docker", [COMPOSE, OUTBOX]),
+          needs: ["kafka", "docker"],
+        }),
+        suite("readme", 15, { needs: ["kafka", "docker"] }),
+        suite("artifacts", 12, { needs: ["kafka", "go"] }),
+        suite("rehearsal", 15, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
+        score("sample", 6, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
+        field("relays", 2),
+        suite("console-pages", 4, {
+          files: testFilesIn("test/e2e/console-pages", [CONSOLE_TOUR]),
+          needs: ["chromium"],
+        }),
+        suite("monitoring", 2, { needs: ["prometheus"] }),
+        program("workflows", 1, "bash test/tiers/lint-workflows.sh", "micromamba"),
+        ...NIGHTLY_IN_ANY_LANE,
+      ],
+      [
+        suite("kill", 9, {
+          files: testFilesIn("test/e2e/kill", [KILL_ROUNDS]),
+          env: TENTH_OF_THE_KILLS,
+          needs: ["kafka", "git-history"],
+        }),
+        trials(2, 5),
+        withKafka(suite("quorum", 8, { env: "HOLDFAST_QUORUM_ROUNDS=5" })),
+        compat("clients", 14, COMPAT_CLIENTS),
+        compat("tools", 14, COMPAT_TOOLS),
+        compat("transactions", 6, COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=1000"),
+        pitfalls(3, ""),
+        suite("audit", 3, { name: "long-audits", files: LONG_AUDITS, needs: ["kafka"] }),
+        withKafka(suite("kafka-target", 1, { files: ["test/e2e/kafka-target/replay.test.ts"] })),
+        suite("console-kafka", 2, { needs: ["kafka"] }),
+        ...NIGHTLY_IN_ANY_LANE,
+      ],
+    ],
+  },
+  job("as-root", suite("ext4", 3, { needs: ["root"] })),
+];
+
+/** One reported bug for each of five clients. `explore` has found each within five minutes. */
+const EXPLORED_BUGS = [
+  "aiokafka-fetcher-ends",
+  "java-commit-at-close-skips-batch",
+  "kafka-python-stalls-in-validation",
+  "kafkajs-dual-write",
+  "sarama-consumer-stalls",
+];
+
+/** The weekly tier: volume, and the software of other projects. Each job can have its own machine. */
+const WEEKLY_JOBS: readonly Job[] = [
+  job(
     "simulator",
-    { checksPerJob: 4 },
-    [...QUICK_WORKLOADS, "load"].map((workload) => simulation(workload, 20 * 60)),
+    ...[...QUICK_WORKLOADS, "load"].map((each) => simulation(each, 11, "--max-seconds 600")),
+    ...PROFILES.map((profile) => lab(profile, 15, "--seeds 20")),
   ),
-  ...split("planted", { checksPerJob: 8, laneCount: CORES }, [
-    ...plantedBugs("audit", { seedCount: 50, partCount: 2 }),
-    ...plantedBugs("data", { seedCount: 50, partCount: 12 }),
-    ...plantedBugs("groups", { seedCount: 100, partCount: 2 }),
-    ...plantedBugs("quorum", { seedCount: 50, partCount: 2 }),
-    ...plantedBugs("transactions", { seedCount: 100, partCount: 6 }),
+  pool("planted", CORES, [
+    ...inParts(2, (part) => plantedBugs("transactions", 50, part)),
+    ...inParts(4, (part) => plantedBugs("data", 40, part)),
+    plantedBugs("quorum", 20, "1/1"),
+    plantedBugs("audit", 18, "1/1"),
+    plantedBugs("groups", 14, "1/1"),
   ]),
-  job("lab", ...PROFILES.map(lab)),
-  ...split("lab-real", { checksPerJob: 6, laneCount: CORES }, REAL_FAULTS.flatMap(realLabs)),
   job(
-    "fidelity",
+    "crashes",
+    model("crash", 60, "--states 50000 --seed $SEED"),
+    { ...model("crash", 20, "--mutate"), name: "crash-mutations" },
+    model("bit-flips", 10, "--seed $SEED"),
+  ),
+  pool("models", CORES, [
+    model("fuzz", 40, "--frames 3000000 --seed $SEED"),
+    model("raft", 10, `--seeds ${seeds(1000)}`),
+    { ...model("quorum", 10, `--seeds ${seeds(250)}`), name: "quorum-model" },
+    { ...model("raft", 10, "--planted 200"), name: "raft-planted" },
+    { ...model("quorum", 10, "--planted 30"), name: "quorum-planted" },
+  ]),
+  pool(
+    "lab-real",
+    CORES,
+    REAL_FAULTS.flatMap((fault) => PROFILES.map((profile) => realLab(fault, profile, 12, ""))),
+  ),
+  job(
+    "faults",
+    suite("kill", 35, { needs: ["kafka", "git-history"] }),
     withKafka(
-      program("failure-scenarios", `${TSX} test/e2e/fidelity/main.ts --results "$RESULTS"`),
-    ),
-  ),
-
-  job(
-    "test-tool",
-    pitfalls(`${FULL} HOLDFAST_PITFALL_SEEDS=3`),
-    suite("audit", { env: FULL, needs: ["kafka"] }),
-    suite("audit-memory"),
-    suite("run", { name: "explore-shards", files: [EXPLORE_SHARDS] }),
-    suite("run", { name: "gate", files: [GATE] }),
-    withKafka(suite("kafka-target")),
-  ),
-  job(
-    "distribution",
-    suite("artifacts", { needs: ["kafka", "go"] }),
-    suite("tutorial"),
-    suite("readme", { needs: ["kafka", "docker"] }),
-    suite("rehearsal", { needs: ["docker", "kafka", "micromamba", "mounts"] }),
-    program("workflows", "bash test/tiers/lint-workflows.sh", "micromamba"),
-  ),
-  job(
-    "processes",
-    suite("integration"),
-    onNode("26", suite("integration")),
-    suite("hostile"),
-    suite("platforms", { needs: ["mounts"] }),
-    suite("kit", {
-      name: "kit-soak",
-      files: ["test/e2e/kit/lifecycle.test.ts"],
-      env: "HOLDFAST_CYCLES=100",
-    }),
-  ),
-  job(
-    "operations",
-    suite("console-pages", { needs: ["chromium"] }),
-    suite("console-kafka", { needs: ["kafka"] }),
-    suite("monitoring", { needs: ["prometheus"] }),
-    suite("ecosystem", { needs: ["kafka"] }),
-  ),
-
-  ...split("field", { checksPerJob: 12, laneCount: FIELD_LANES }, [
-    ...fieldTestsExcept([...WIDE_FIELD_TESTS, "advice"]),
-    ...adviceTests(6),
-  ]),
-  job("field-wide", ...WIDE_FIELD_TESTS.map(field)),
-  ...split("score", { checksPerJob: 4 }, parts(SCORE_SHARDS).map(score)),
-  // The budgets are in wall time, so each exploration has the machine to itself.
-  ...split("reported", { checksPerJob: 8 }, [
-    ...exploredBugs().flatMap(({ name }) => [
-      explored(name, "--budget 10m"),
-      explored(name.replace("/buggy", "/fixed"), "--budget 5m"),
-    ]),
-    explored("java-exactly-once-pipeline/correct", "--budget 20m --depth 1"),
-    explored("librdkafka-consumer/correct", "--budget 20m --depth 1"),
-  ]),
-
-  job(
-    "compat",
-    compat(
-      "clients",
-      testFilesIn("test/compat", [...COMPAT_TOOLS, ...COMPAT_TRANSACTIONS, ...COMPAT_FAILOVER]),
-    ),
-    compat("tools", COMPAT_TOOLS),
-    compat("transactions", COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=12000"),
-    compat("failover", COMPAT_FAILOVER, "HOLDFAST_COMPARE_FAILOVER=1"),
-  ),
-  job(
-    "kill",
-    kill("rounds", [KILL_ROUNDS, KILL_GROUPS]),
-    kill("exactly-once", [KILL_EXACTLY_ONCE]),
-    kill(
-      "upgrades",
-      testFilesIn("test/e2e/kill", [KILL_ROUNDS, KILL_GROUPS, KILL_EXACTLY_ONCE]),
-      "git-history",
-    ),
-  ),
-  job(
-    "controllers",
-    withKafka(suite("quorum", { files: testFilesIn("test/e2e/quorum", [QUORUM_ROUNDS]) })),
-    withKafka(
-      suite("quorum", {
-        name: "quorum-rounds",
-        files: [QUORUM_ROUNDS],
+      suite("quorum", 16, {
+        files: ["test/e2e/quorum/kill.test.ts"],
         env: "HOLDFAST_QUORUM_ROUNDS=100",
         flags: `--testTimeout ${30 * 60_000}`,
       }),
     ),
+    trials(30, 100),
+    onNode("26", suite("integration", 3)),
   ),
   job(
-    "trials",
-    ...["kill", "power"].flatMap((fault) => parts(2).map((part) => trials(fault, part))),
+    "apache-kafka",
+    withKafka(program("fidelity", 25, `${TSX} test/e2e/fidelity/main.ts --results "$RESULTS"`)),
+    withKafka(suite("kafka-target", 15)),
+    compat("transactions", 15, COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=12000"),
+    compat("failover", 8, COMPAT_FAILOVER, "HOLDFAST_COMPARE_FAILOVER=1"),
+    suite("ecosystem", 20, { needs: ["kafka"] }),
   ),
   job(
-    "containers",
-    suite("docker", {
-      files: testFilesIn("test/e2e/docker", [COMPOSE_TEST, OUTBOX_TEST]),
-      needs: ["kafka", "docker"],
+    "test-tool",
+    pitfalls(35, FULL),
+    suite("audit", 8, { env: FULL, needs: ["kafka"] }),
+    suite("audit-memory", 10),
+    suite("run", 8, { name: "explore-shards", files: [EXPLORE_SHARDS] }),
+    suite("kit", 5, {
+      name: "kit-soak",
+      files: ["test/e2e/kit/lifecycle.test.ts"],
+      env: "HOLDFAST_CYCLES=100",
     }),
-    suite("docker", { name: "compose", files: [COMPOSE_TEST], needs: ["kafka", "docker"] }),
-    suite("docker", { name: "outbox", files: [OUTBOX_TEST], needs: ["kafka", "docker"] }),
+    suite("docker", 45, { name: "compose", files: [COMPOSE, OUTBOX], needs: ["kafka", "docker"] }),
   ),
+  pool("field", CORES, [
+    ...inParts(3, (part) => field("advice", 40, `HOLDFAST_PART=${part}`)),
+    ...["bugs", "changes", "outages", "schemas"].map((name) => field(name, 12)),
+  ]),
   job(
-    "as-root",
-    suite("ext4", { needs: ["root"] }),
-    suite("deploy", { needs: ["kafka", "docker", "kubernetes", "root"] }),
+    "corpus",
+    score("core", 45, "core"),
+    score("study", 75, "$(basename -a test/field/cases/study-*) --parallel 2"),
   ),
+  // These checks run several clusters at once, or have a budget in wall time, so each has the machine to itself.
+  job(
+    "explorations",
+    ...["exploration", "outcomes", "verdicts"].map((name) => field(name, 20)),
+    ...EXPLORED_BUGS.map((name) => explored(`${name}/buggy`, 12, "--budget 10m")),
+    explored("librdkafka-consumer/correct", 21, "--budget 20m --depth 1"),
+  ),
+  job("as-root", suite("deploy", 30, { needs: ["kafka", "docker", "kubernetes", "root"] })),
 ];
 
-/** Deals checks in turn to as few jobs as can hold them: NAME-1, NAME-2 and so on. */
-function split(
-  name: string,
-  { checksPerJob, laneCount = 1 }: { readonly checksPerJob: number; readonly laneCount?: number },
-  checks: readonly Check[],
-): Job[] {
-  const count = Math.ceil(checks.length / checksPerJob);
-  return parts(count).map((part) =>
-    pool(`${name}-${part}`, laneCount, partOf(checks, `${part}/${count}`)),
-  );
+export const TIERS = { commit: [COMMIT_JOB], nightly: NIGHTLY_JOBS, weekly: WEEKLY_JOBS };
+
+/** The runner stops a job that takes longer, and fails it. */
+export const MAX_JOB_MINUTES = 300;
+
+/** Returns the checks of the parts `1/count` to `count/count`, named NAME-1, NAME-2 and so on. */
+function inParts(count: number, checkOf: (part: string) => Check): Check[] {
+  return Array.from({ length: count }, (_, index) => {
+    const check = checkOf(`${index + 1}/${count}`);
+    return { ...check, name: `${check.name}-${index + 1}` };
+  });
 }
 
-/** Returns the numbers from 1 to `count`. */
-function parts(count: number): number[] {
-  return Array.from({ length: count }, (_, index) => index + 1);
+/**
+ * Returns the part that this run's seed selects. The seeds of two nights are 10,000 apart, so every part
+ * is selected in time only if `count` is neither even nor a multiple of five.
+ */
+function partOfTheNight(count: number): string {
+  return `$((SEED % ${count} + 1))/${count}`;
 }
 
 /** Returns a range of seeds that starts at this run's seed. */
@@ -345,14 +294,14 @@ function seeds(count: number): string {
   return `$SEED-$((SEED + ${count - 1}))`;
 }
 
-function npmTest(prefix: string): Check {
+function npmTest(minutes: number, prefix: string): Check {
   const tests = { projects: ["unit", "isolated", "golden", "smoke"], files: [] };
-  return { ...program("test", `${prefix} npm test`), tests };
+  return { ...program("test", minutes, `${prefix} npm test`), tests };
 }
 
 /** Makes a check, and the brokers that it starts, run on a release line of Node. */
 function onNode(line: "20.19" | "24" | "26", check: Check): Check {
-  const command = `bash scripts/with-node.sh ${line} ${check.command}`;
+  const command = `bash scripts/with-node.sh ${line} env ${check.command}`;
   return { ...check, name: `${check.name}-node-${line}`, command };
 }
 
@@ -362,93 +311,60 @@ function withKafka(check: Check): Check {
   return { ...check, command, needs: ["kafka", ...check.needs] };
 }
 
-function pitfalls(volume = ""): Check {
+function pitfalls(minutes: number, volume: string): Check {
   const env = `HOLDFAST_SEED=$SEED ${volume}`.trim();
-  return withKafka(suite("package", { name: "pitfalls", files: [PITFALLS], env }));
+  return withKafka(suite("package", minutes, { name: "pitfalls", files: [PITFALLS], env }));
 }
 
-/** Returns a check that runs as many seeds as fit into `seconds`. */
-function simulation(workload: string, seconds: number, options = ""): Check {
-  const volume = `--seeds ${seeds(10_000)} --max-seconds ${seconds} ${options}`.trim();
-  return program(`sim-${workload}`, `bin/holdfast sim --workload ${workload} ${volume}`);
+function simulation(workload: string, minutes: number, options: string): Check {
+  const command = `bin/holdfast sim --workload ${workload} --seeds ${seeds(10_000)} ${options}`;
+  return program(`sim-${workload}`, minutes, command);
 }
 
-function model(name: string, folder: string, options: string): Check {
-  return program(name, `${TSX} test/model/${folder}/main.ts ${options}`);
+/** Returns the check of test/model/FOLDER/main.ts. */
+function model(folder: string, minutes: number, options: string): Check {
+  return program(folder, minutes, `${TSX} test/model/${folder}/main.ts ${options}`);
 }
 
-/** Returns checks that share a workload's planted bugs. Each uses one core. */
-function plantedBugs(
-  workload: string,
-  { seedCount, partCount }: { readonly seedCount: number; readonly partCount: number },
-): Check[] {
-  const command = `${TSX} test/model/sim/planted.ts ${workload} ${seedCount}`;
-  return parts(partCount).map((part) =>
-    program(`planted-${workload}-${part}`, `${command} --part ${part}/${partCount}`),
-  );
+/** Returns a check that plants a part of a workload's bugs. Each search ends at the first seed that finds the bug. */
+function plantedBugs(workload: string, minutes: number, part: string): Check {
+  const command = `${TSX} test/model/sim/planted.ts ${workload} 100 --part ${part}`;
+  return program(`planted-${workload}`, minutes, command);
 }
 
-function lab(profile: string): Check {
-  const page = `--html "$RESULTS/${profile}.html"`;
-  return program(`lab-${profile}`, `bin/holdfast lab --profile ${profile} --seeds 20 ${page}`);
+function lab(profile: string, minutes: number, options: string): Check {
+  const command = `bin/holdfast lab --profile ${profile} ${options} --html "$RESULTS/lab.html"`;
+  return program(`lab-${profile}`, minutes, command);
 }
 
-function realLabs(fault: string): Check[] {
-  return PROFILES.map((profile) =>
-    program(
-      `lab-real-${fault}-${profile}`,
-      `${TSX} test/e2e/lab/main.ts --profile ${profile} --cell ${fault}`,
-    ),
-  );
+function realLab(fault: string, profile: string, minutes: number, options: string): Check {
+  const command = `${TSX} test/e2e/lab/main.ts --profile ${profile} --cell ${fault} ${options}`;
+  return program(`lab-real-${fault}-${profile}`, minutes, command.trim());
 }
 
-function compat(name: string, files: readonly string[], env = ""): Check {
-  return suite("compat", { name: `compat-${name}`, files, env, needs: ["kafka", "go"] });
+function compat(name: string, minutes: number, files: readonly string[], env = ""): Check {
+  return suite("compat", minutes, { name: `compat-${name}`, files, env, needs: ["kafka", "go"] });
 }
 
-/** Returns the check of test/field/PATH.test.ts. */
-function field(path: string): Check {
-  const name = `field-${path.replaceAll("/", "-")}`;
-  return suite("field", { name, files: [`test/field/${path}.test.ts`], needs: ["kafka", "go"] });
+/** Returns a check of `rounds` kills and as many power losses. A round takes about 9 seconds. */
+function trials(minutes: number, rounds: number): Check {
+  const options = `--kill ${rounds} --power ${rounds} --partitions 100 --results "$RESULTS"`;
+  return withKafka(program("trials", minutes, `${TSX} test/e2e/trials/main.ts ${options}`));
 }
 
-/** Returns a check for each test file of test/field, except the given paths. */
-function fieldTestsExcept(excluded: readonly string[]): Check[] {
-  return testFilesIn("test/field", [])
-    .map((file) => file.slice("test/field/".length, -".test.ts".length))
-    .filter((path) => !excluded.includes(path))
-    .map(field);
+/** Returns the check of test/field/NAME.test.ts. */
+function field(name: string, minutes: number, env = ""): Check {
+  const files = [`test/field/${name}.test.ts`];
+  return suite("field", minutes, { name: `field-${name}`, files, env, needs: ["kafka", "go"] });
 }
 
-function adviceTests(partCount: number): Check[] {
-  return parts(partCount).map((part) =>
-    suite("field", {
-      name: `field-advice-${part}`,
-      files: ["test/field/advice.test.ts"],
-      env: `HOLDFAST_PART=${part}/${partCount}`,
-      needs: ["kafka", "go"],
-    }),
-  );
-}
-
-function score(shard: number): Check {
-  const command = `npm run score -- all --shard ${shard}/${SCORE_SHARDS} --out "$RESULTS/score-${shard}"`;
-  return withKafka(program(`score-shard-${shard}`, command, "go"));
+function score(name: string, minutes: number, selection: string): Check {
+  const command = `npm run score -- ${selection} --out "$RESULTS"`;
+  return withKafka(program(`score-${name}`, minutes, command, "go"));
 }
 
 /** Returns a check that explores one variant of the corpus. */
-function explored(name: string, flags: string): Check {
-  const command = `${TSX} test/field/explore.ts ${name} --out "$RESULTS/reported" ${flags}`;
-  return withKafka(program(`reported-${name.replace("/", "-")}`, command, "go"));
-}
-
-function kill(name: string, files: readonly string[], ...needs: readonly Toolchain[]): Check {
-  return suite("kill", { name: `kill-${name}`, files, needs: ["kafka", ...needs] });
-}
-
-/** Returns a check of 100 rounds, each of which takes about 9 seconds. */
-function trials(fault: string, part: number): Check {
-  const name = `trials-${fault}-${part}`;
-  const options = `--${fault} 100 --partitions 100 --results "$RESULTS/${name}"`;
-  return withKafka(program(name, `${TSX} test/e2e/trials/main.ts ${options}`));
+function explored(name: string, minutes: number, flags: string): Check {
+  const command = `${TSX} test/field/explore.ts ${name} --out "$RESULTS" ${flags}`;
+  return withKafka(program(`explore-${name.split("/")[0]!}`, minutes, command, "go"));
 }

@@ -1,13 +1,14 @@
-// Runs a test tier, and ends with the line "N passed, N failed". See CONTRIBUTING.md.
+// Runs a test tier, and ends with the line "N passed, N failed". See test/README.md.
 //
 //   .ci/run [--list | CHECK...]
 //   npm run test:nightly -- [--list | --matrix] [JOB | CHECK]...
+//   npm run test:weekly -- [--list | --matrix] [JOB | CHECK]...
 import { spawnSync } from "node:child_process";
-import { join } from "node:path";
-import { Command } from "commander";
+import { basename, join } from "node:path";
+import { Command, Option } from "commander";
 import { setup as build } from "../support/build.ts";
-import { checksOf, type Job, select, TOOLCHAINS, toolchainsOf } from "./checks.ts";
-import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "./jobs.ts";
+import { checksOf, type Job, minutesOf, select, TOOLCHAINS, toolchainsOf } from "./checks.ts";
+import { MAX_JOB_MINUTES, TIERS } from "./jobs.ts";
 import { type CheckResult, runJob, summaryOf } from "./runner.ts";
 
 const RESULTS_FOLDER = "test-results";
@@ -18,16 +19,20 @@ const SEED_RANGE = 2 ** 24;
 
 const command: Command = new Command()
   .argument("[names...]", "The jobs or checks to run (default: all)")
-  .option("--nightly", "Run the nightly tier instead of the commit tier")
-  .option("--list", "Print the jobs and their checks")
+  .addOption(new Option("--tier <name>", "The tier").choices(Object.keys(TIERS)).default("commit"))
+  .option("--list", "Print the jobs, their checks and their expected minutes")
   .option(
     "--matrix",
     "Print the jobs, their checks and toolchains as JSON, for the GitHub workflow",
   )
   .parse();
-const { nightly, list, matrix } = command.opts<Record<string, true | undefined>>();
+const { tier, list, matrix } = command.opts<{
+  tier: keyof typeof TIERS;
+  list?: true;
+  matrix?: true;
+}>();
 
-const jobs = selectedOf(nightly ? NIGHTLY_JOBS : [COMMIT_JOB]);
+const jobs = selectedOf(TIERS[tier]);
 if (matrix) {
   const entries = jobs.map((job) => ({
     job: job.name,
@@ -37,12 +42,16 @@ if (matrix) {
   console.log(JSON.stringify(entries));
 } else if (list) {
   for (const job of jobs) printJob(job);
+  console.log(`In all: about ${durationOf(jobs)} on one machine`);
 } else {
   await run();
 }
 
 async function run(): Promise<void> {
   const options = { seed: firstSeed(), unavailable: unavailableToolchains(), print: console.log };
+  const commit =
+    git("describe", "--always", "--dirty", "--abbrev=8", "--exclude=*") ?? "an unknown commit";
+  console.log(`Running the ${tier} tier at ${commit}, which takes about ${durationOf(jobs)}.`);
   console.log(`The first seed is ${options.seed}. Set HOLDFAST_SEED=${options.seed} to repeat it.`);
   // Only the checks that ask for the seed get it. The others keep their fixed seeds.
   delete process.env["HOLDFAST_SEED"];
@@ -56,26 +65,34 @@ async function run(): Promise<void> {
   }
   const results: CheckResult[] = [];
   for (const job of jobs) {
-    const signal = nightly ? withTimeLimit(interruption.signal) : interruption.signal;
-    const folder = join(RESULTS_FOLDER, job.name);
+    const signal = withTimeLimit(interruption.signal);
+    const folder = join(RESULTS_FOLDER, tier);
     results.push(...(await runJob(job, { ...options, folder, signal })));
   }
+  const failed = results.filter(({ failures }) => failures.length > 0);
+  if (failed.length > 0) {
+    const names = failed.map(({ title }) => basename(title)).join(" ");
+    const start = tier === "commit" ? ".ci/run" : `npm run test:${tier} --`;
+    console.log(
+      `To run what has not passed at ${commit}: HOLDFAST_SEED=${options.seed} ${start} ${names}`,
+    );
+    process.exitCode = 1;
+  }
   console.log(summaryOf(results, process.uptime()).join("\n"));
-  if (results.some(({ failures }) => failures.length > 0)) process.exitCode = 1;
 }
 
 function withTimeLimit(interruption: AbortSignal): AbortSignal {
   const limit = new AbortController();
-  const reason = `the job exceeded ${NIGHTLY_JOB_MINUTES} minutes; split it in test/tiers/jobs.ts`;
-  setTimeout(() => limit.abort(reason), NIGHTLY_JOB_MINUTES * 60_000).unref();
+  const reason = `the job exceeded ${MAX_JOB_MINUTES} minutes; split it in test/tiers/jobs.ts`;
+  setTimeout(() => limit.abort(reason), MAX_JOB_MINUTES * 60_000).unref();
   return AbortSignal.any([interruption, limit.signal]);
 }
 
 /** Returns the jobs and checks that the command line names, or all if it names none. */
-function selectedOf(tier: readonly Job[]): readonly Job[] {
-  const names = tier.flatMap((job) => [job.name, ...checkNamesOf(job)]);
+function selectedOf(all: readonly Job[]): readonly Job[] {
+  const names = all.flatMap((job) => [job.name, ...checkNamesOf(job)]);
   rejectUnknown(command.args, names, "job or check");
-  return command.args.length === 0 ? tier : select(tier, command.args);
+  return command.args.length === 0 ? all : select(all, command.args);
 }
 
 function checkNamesOf(job: Job): string[] {
@@ -94,21 +111,34 @@ function rejectUnknown(names: readonly string[], valid: readonly string[], kind:
   command.error(`Unknown ${kind} "${unknown}". Valid names: ${valid.join(", ")}`, { exitCode: 2 });
 }
 
-/** Derives the seed from the commit's content, and in the nightly tier also from the date. */
+/** Derives the seed from the commit's content, and outside the commit tier also from the date. */
 function firstSeed(): number {
   const given = process.env["HOLDFAST_SEED"];
   if (given !== undefined) {
     if (/^\d+$/.test(given)) return Number(given);
     command.error(`Invalid HOLDFAST_SEED "${given}": expected a number`, { exitCode: 2 });
   }
-  const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD^{tree}"], { encoding: "utf8" });
-  const tree = status === 0 ? Number.parseInt(stdout.slice(0, 6), 16) : 0;
-  const night = nightly ? Math.floor(Date.now() / DAY_MS) : 0;
+  const tree = Number.parseInt(git("rev-parse", "HEAD^{tree}")?.slice(0, 6) ?? "0", 16);
+  const night = tier === "commit" ? 0 : Math.floor(Date.now() / DAY_MS);
   return 1 + ((tree + night * SEEDS_PER_NIGHT) % SEED_RANGE);
+}
+
+/** Returns the output of git, or null outside a repository. */
+function git(...args: string[]): string | null {
+  const { status, stdout } = spawnSync("git", args, { encoding: "utf8" });
+  return status === 0 ? stdout.trim() : null;
 }
 
 function printJob(job: Job): void {
   const toolchains = toolchainsOf(job).join(", ");
-  console.log(toolchains === "" ? job.name : `${job.name} (needs ${toolchains})`);
-  for (const check of checksOf(job)) console.log(`  ${check.name}: ${check.command}`);
+  console.log(
+    `${job.name}: ${durationOf([job])}${toolchains === "" ? "" : `, needs ${toolchains}`}`,
+  );
+  for (const check of checksOf(job))
+    console.log(`  ${check.name} (${check.minutes} min): ${check.command}`);
+}
+
+function durationOf(selected: readonly Job[]): string {
+  const minutes = Math.ceil(minutesOf(selected));
+  return minutes < 60 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }

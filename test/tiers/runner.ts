@@ -8,7 +8,7 @@ import type { JsonTestResults } from "vitest/reporters";
 import type { Check, Job } from "./checks.ts";
 
 export interface RunOptions {
-  /** The folder for the job's logs and reports. The runner empties it first. */
+  /** The folder for the job's logs and reports. Those of the checks that do not run are kept. */
   readonly folder: string;
   readonly seed: number;
   /** The toolchains that the machine is declared to lack. Checks that need one may skip tests. */
@@ -38,8 +38,6 @@ const STOP_GRACE_MS = 10_000;
 
 /** Runs every check of a job, also after a failure, and prints the result and duration of each. */
 export async function runJob({ name, lanes }: Job, options: RunOptions): Promise<CheckResult[]> {
-  await rm(options.folder, { recursive: true, force: true });
-  await mkdir(options.folder, { recursive: true });
   const results: CheckResult[] = [];
   const waiting = new Set(lanes.flat());
   const runLane = async (lane: readonly Check[]): Promise<void> => {
@@ -95,9 +93,12 @@ async function runCheck(title: string, check: Check, options: RunOptions): Promi
   }
   const logFile = join(folder, `${check.name}.log`);
   const reportFile = resolve(folder, `${check.name}.json`);
+  const resultsFolder = join(folder, check.name);
+  for (const path of [reportFile, resultsFolder]) await rm(path, { recursive: true, force: true });
+  await mkdir(resultsFolder, { recursive: true });
   const startMs = performance.now();
   print(`start  ${title}: ${check.command}`);
-  const problem = await execute(check, { logFile, reportFile }, options);
+  const problem = await execute(check, { logFile, reportFile, resultsFolder }, options);
   const log = (await readFile(logFile, "utf8")).trimEnd().split("\n");
   const maySkip = check.needs.some((name) => options.unavailable.includes(name));
   const { passed, skipped, failed, unexpectedSkips } = await countTests(reportFile, maySkip);
@@ -118,26 +119,31 @@ async function runCheck(title: string, check: Check, options: RunOptions): Promi
     failures,
   };
   for (const failure of failures) print(`\n${title} (log: ${logFile}): ${failure}\n`);
-  print(resultLine(result, (performance.now() - startMs) / 1000));
+  print(resultLine(result, (performance.now() - startMs) / 1000, check.minutes));
   return result;
 }
 
-function resultLine(result: CheckResult, seconds: number): string {
+function resultLine(result: CheckResult, seconds: number, expectedMinutes: number): string {
   const { title, passed, failures, skipped } = result;
   const status = failures.length === 0 ? "ok    " : "FAIL  ";
   const counts = `passed: ${passed}, failed: ${failures.length}, skipped: ${skipped}`;
-  return `${status} ${title} took ${seconds.toFixed(0)} s (${counts})`;
+  const times = `${seconds.toFixed(0)} s, expected ${(expectedMinutes * 60).toFixed(0)} s`;
+  return `${status} ${title} took ${times} (${counts})`;
 }
 
 /** Runs a check's command with its output in the log. Returns why it failed, or null. */
 async function execute(
   { command }: Check,
-  { logFile, reportFile }: { readonly logFile: string; readonly reportFile: string },
-  { folder, seed, signal }: RunOptions,
+  {
+    logFile,
+    reportFile,
+    resultsFolder,
+  }: Record<"logFile" | "reportFile" | "resultsFolder", string>,
+  { seed, signal }: RunOptions,
 ): Promise<string | null> {
   await using log = await open(logFile, "w");
   // SEED and RESULTS are shell variables, which the tests do not inherit.
-  const args = ["-c", `SEED=$1 RESULTS=$2; ${command}`, "bash", String(seed), folder];
+  const args = ["-c", `SEED=$1 RESULTS=$2; ${command}`, "bash", String(seed), resultsFolder];
   // The check gets its own process group, so that stopping it also stops its children.
   const child = spawn("bash", args, {
     detached: true,

@@ -39,7 +39,7 @@ const runs = {
   profile: await read("profile"),
   default: await read("default"),
 };
-// The nightly workflow uploads only the results.
+// The weekly workflow uploads only the results.
 for (const path of [PAGE, join(values.results, basename(PAGE))])
   await writeFile(path, pageOf(runs));
 for (const problem of problemsOf(runs)) {

@@ -56,7 +56,7 @@ far above the number of cores means that other work shared the machine, and that
 
 ## Repeat the comparison
 
-\`npm run test:nightly -- fidelity\` runs all three and rewrites this page. It runs every night, and fails if the \`kafka\` profile
+\`npm run test:weekly -- fidelity\` runs all three and rewrites this page. It runs every week, and fails if the \`kafka\` profile
 disagrees with Apache Kafka on a case that is not a race, or if the default profile avoids a loss without reporting the assumption.
 `;
 }

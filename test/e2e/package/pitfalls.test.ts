@@ -12,11 +12,11 @@ import { IS_FULL } from "../../support/volume.ts";
 // HOLDFAST_SEED selects the fault plans, and HOLDFAST_PITFALL_SEEDS=N repeats each case with N seeds.
 
 /**
- * The pitfalls that run, with their twins. Each run takes minutes, so a commit gets one command and one service.
+ * The pitfalls that run, with their twins. Each run takes minutes, so the nightly tier gets one command and one service.
  * test/unit/harness/checks/timelines.test.ts checks the errors and the advice of all, on saved timelines.
  */
 const PLAYED = IS_FULL ? PITFALLS : ["commit-before-processing", "acks-1"];
-/** A commit leaves out the longest default steps. test/e2e/run/states.test.ts plays them. */
+/** The sample leaves out the longest default steps. test/e2e/run/states.test.ts plays them. */
 const SHORTER = IS_FULL ? "" : " --skip backlogged/sigterm,idle/sigterm";
 
 const FIRST_SEED = Number(process.env["HOLDFAST_SEED"] ?? 1);

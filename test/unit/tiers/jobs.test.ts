@@ -9,14 +9,18 @@ import { partOf } from "../../support/parts.ts";
 import {
   checksOf,
   type Job,
+  job,
+  minutesOf,
+  program,
   select,
   testFilesIn,
   TOOLCHAINS,
   toolchainsOf,
 } from "../../tiers/checks.ts";
-import { COMMIT_JOB, NIGHTLY_JOB_MINUTES, NIGHTLY_JOBS } from "../../tiers/jobs.ts";
+import { MAX_JOB_MINUTES, TIERS } from "../../tiers/jobs.ts";
 
-const JOBS = [COMMIT_JOB, ...NIGHTLY_JOBS];
+const { commit, nightly, weekly } = TIERS;
+const JOBS = Object.values(TIERS).flat();
 const read = (path: string) => readFileSync(path, "utf8");
 const checksIn = (jobs: readonly Job[]) => jobs.flatMap(checksOf);
 const commandsOf = (jobs: readonly Job[]) => checksIn(jobs).map(({ command }) => command);
@@ -55,28 +59,20 @@ describe("the test files", () => {
     expect(missedBy(JOBS, testFilesIn("test", []))).toEqual([]);
   });
 
-  test("each in the rotation also runs at night", () => {
-    const { projects, files } = checksOf(COMMIT_JOB).find(
-      ({ name }) => name === "rotation",
-    )!.tests!;
-    expect(missedBy(NIGHTLY_JOBS, filesOf(projects, files))).toEqual([]);
-  });
-
-  test("every commit runs the suites of the test tool, except for three long files", () => {
-    const files = filesOf(["run", "audit", "package", "kit", "report"], []);
-    expect(missedBy([COMMIT_JOB], files).toSorted()).toEqual([
-      "test/e2e/audit/connect.test.ts",
-      "test/e2e/run/explore-shards.test.ts",
-      "test/e2e/run/gate.test.ts",
+  test("the nightly tier repeats no file of the commit tier, except at its full volume", () => {
+    const files = testFilesIn("test", []);
+    const small = checksIn(nightly).filter(({ command }) => !command.includes("HOLDFAST_FULL=1"));
+    const missed = new Set([
+      ...missedBy(commit, files),
+      ...missedBy([job("small", ...small)], files),
     ]);
+    expect(files.filter((file) => !missed.has(file))).toEqual([]);
   });
 
-  test("each that has a smaller volume by default runs at its full volume at night", () => {
+  test("each that has a smaller volume by default runs at its full volume in some tier", () => {
     const files = testFilesIn("test", []).filter((file) => /\/volume\.ts"/.test(read(file)));
-    const full = checksIn(NIGHTLY_JOBS).filter(({ command }) =>
-      command.includes("HOLDFAST_FULL=1"),
-    );
-    expect(missedBy([{ name: "full", lanes: [full] }], files)).toEqual([]);
+    const full = checksIn(JOBS).filter(({ command }) => command.includes("HOLDFAST_FULL=1"));
+    expect(missedBy([job("full", ...full)], files)).toEqual([]);
   });
 
   test("each path in a check selects a file", () => {
@@ -89,27 +85,34 @@ describe("the test files", () => {
 
   test("the check `test` lists the projects of npm test", () => {
     const { scripts } = JSON.parse(read("package.json")) as { scripts: { test: string } };
-    const check = checksOf(COMMIT_JOB).find(({ command }) => command.endsWith("npm test"));
+    const check = checksIn(commit).find(({ command }) => command.endsWith("npm test"));
     expect(check?.tests?.projects).toEqual(matchesOf(scripts.test, /--project (\S+)/g));
   });
 });
 
-describe("the nightly tier", () => {
-  const commands = commandsOf(NIGHTLY_JOBS).join("\n");
-  const setOf = (pattern: RegExp) => new Set(matchesOf(commands, pattern));
+test.for([
+  ["commit", 20],
+  ["nightly", 180],
+  ["weekly", 24 * 60],
+] as const)(
+  "the %s tier is expected to take at most %i minutes on one machine",
+  ([tier, limit]) => {
+    expect(minutesOf(TIERS[tier])).toBeLessThanOrEqual(limit);
+  },
+);
 
-  test("has at most 40 jobs", () => {
-    expect(NIGHTLY_JOBS.length).toBeLessThanOrEqual(40);
-  });
+test("the expected time of a job is that of its longest lane, which shares its checks", () => {
+  const [long, short, shared] = [5, 1, 3].map((minutes) => program("check", minutes, "true"));
+  const lanes = [
+    [long!, shared!],
+    [short!, shared!],
+  ];
+  expect(minutesOf([{ name: "lanes", lanes }, job("next", short!)])).toBe(6);
+});
 
-  test("runs every test program", () => {
-    const programs = ["test/model", "test/e2e"].flatMap((folder) =>
-      readdirSync(folder, { recursive: true, encoding: "utf8" })
-        .filter((path) => /^[^/]+\/main\.ts$/.test(path))
-        .map((path) => `${folder}/${path}`),
-    );
-    expect(setOf(/(\S+\/main\.ts)/g)).toEqual(new Set(programs));
-  });
+describe.for(["nightly", "weekly"] as const)("the %s tier", (tier) => {
+  const setOf = (pattern: RegExp) =>
+    new Set(matchesOf(commandsOf(TIERS[tier]).join("\n"), pattern));
 
   test("runs every workload of the simulator", () => {
     const missing = Object.keys(WORKLOADS).filter((name) => !setOf(/--workload (\S+)/g).has(name));
@@ -121,6 +124,19 @@ describe("the nightly tier", () => {
     expect(names).toContain("data");
     expect(names.filter((name) => !setOf(/planted\.ts (\S+)/g).has(name))).toEqual([]);
   });
+});
+
+describe("the weekly tier", () => {
+  const setOf = (pattern: RegExp) => new Set(matchesOf(commandsOf(weekly).join("\n"), pattern));
+
+  test("runs every test program", () => {
+    const programs = ["test/model", "test/e2e"].flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: "utf8" })
+        .filter((path) => /^[^/]+\/main\.ts$/.test(path))
+        .map((path) => `${folder}/${path}`),
+    );
+    expect(setOf(/(\S+\/main\.ts)/g)).toEqual(new Set(programs));
+  });
 
   test("runs every fault of the lab on real processes", () => {
     expect(setOf(/lab\/main\.ts .*--cell (\S+)/g)).toEqual(
@@ -131,7 +147,7 @@ describe("the nightly tier", () => {
   test("runs every part of a program that it splits", () => {
     const items = Array.from({ length: 23 }, (_, index) => index);
     for (const start of setOf(/^(.+) --part /gm)) {
-      const parts = commandsOf(NIGHTLY_JOBS)
+      const parts = commandsOf(weekly)
         .filter((command) => command.startsWith(`${start} --part `))
         .flatMap((command) => partOf(items, matchesOf(command, /--part (\S+)/g)[0]!));
       expect(
@@ -143,24 +159,24 @@ describe("the nightly tier", () => {
 });
 
 test("each name in a tier belongs to one job or one check", () => {
-  for (const tier of [[COMMIT_JOB], NIGHTLY_JOBS]) {
+  for (const tier of Object.values(TIERS)) {
     const names = [...tier, ...checksIn(tier)].map(({ name }) => name);
     expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
   }
 });
 
 test("the name of a job selects all of its checks, and the name of a check only that check", () => {
-  const selected = select(NIGHTLY_JOBS, ["lab", "field-relays"]);
+  const selected = select(weekly, ["corpus", "field-bugs"]);
   expect(selected).toHaveLength(2);
   expect(checksIn(selected).map(({ name }) => name)).toEqual([
-    "lab-native",
-    "lab-kafka",
-    "field-relays",
+    "field-bugs",
+    "score-core",
+    "score-study",
   ]);
 });
 
 describe("the GitHub workflows", () => {
-  const nightly = read(".github/workflows/nightly.yml");
+  const workflow = read(".github/workflows/nightly.yml");
 
   test("have a step for each toolchain", () => {
     const action = read(".github/actions/toolchains/action.yml");
@@ -168,22 +184,22 @@ describe("the GitHub workflows", () => {
   });
 
   test("give the commit tier its toolchains", () => {
-    const names = JSON.stringify(toolchainsOf(COMMIT_JOB));
+    const names = JSON.stringify(toolchainsOf(commit[0]!));
     expect(read(".github/workflows/ci.yml")).toContain(`names: '${names}'`);
   });
 
-  test("get every nightly job, with the fields that they use, from --matrix", () => {
-    const args = ["run", "--silent", "test:nightly", "--", "--matrix"];
-    expect(nightly).toContain(`npm ${args.join(" ")}`);
+  test("get every job of a tier, with the fields that they use, from --matrix", () => {
+    expect(workflow).toContain('npm run --silent "test:$TIER" -- --matrix');
+    const args = ["run", "--silent", "test:weekly", "--", "--matrix"];
     const matrix = JSON.parse(execFileSync("npm", args, { encoding: "utf8" })) as { job: string }[];
-    expect(matrix.map(({ job }) => job)).toEqual(NIGHTLY_JOBS.map(({ name }) => name));
-    expect(new Set(matchesOf(nightly, /\bmatrix\.(\w+)/g))).toEqual(
+    expect(matrix.map((entry) => entry.job)).toEqual(weekly.map(({ name }) => name));
+    expect(new Set(matchesOf(workflow, /\bmatrix\.(\w+)/g))).toEqual(
       new Set(Object.keys(matrix[0]!)),
     );
   });
 
-  test("leave a nightly job time to upload its logs after the runner has stopped it", () => {
-    const limits = matchesOf(nightly, /timeout-minutes: (\d+)/g);
-    expect(Number(limits.at(-1))).toBeGreaterThan(NIGHTLY_JOB_MINUTES);
+  test("leave a job time to upload its logs after the runner has stopped it", () => {
+    const limits = matchesOf(workflow, /timeout-minutes: (\d+)/g);
+    expect(Number(limits.at(-1))).toBeGreaterThan(MAX_JOB_MINUTES);
   });
 });

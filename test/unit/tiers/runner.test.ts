@@ -23,15 +23,15 @@ function suiteWith(statuses: readonly string[], exitCode = 0): Check {
   const assertionResults = statuses.map((status) => ({ status, fullName: `a ${status} test` }));
   const report = JSON.stringify({ testResults: [{ name: "a.test.ts", assertionResults }] });
   const command = `echo '${report}' > "$HOLDFAST_TEST_REPORT"; echo Skipping: no engine; exit ${exitCode}`;
-  return { ...suite("docker", { needs: ["docker"] }), command };
+  return { ...suite("docker", 1, { needs: ["docker"] }), command };
 }
 
 test("counts each test of a suite and each program, and prints durations", async () => {
   const output = await outputOf([
     suiteWith(["passed", "passed"]),
-    program("seed", "[ $SEED = 7 ]"),
+    program("seed", 1, "[ $SEED = 7 ]"),
   ]);
-  expect(output).toMatch(/^ok +job\/seed took \d+ s/m);
+  expect(output).toMatch(/^ok +job\/seed took \d+ s, expected 60 s/m);
   expect(output).toMatch(/\n3 passed, 0 failed$/);
 });
 
@@ -39,8 +39,8 @@ test("runs a check of several lanes once, in the lane that is free", async () =>
   await withTemporaryFolder(async (folder) => {
     // The first check ends only when the other lane has run the second.
     const checks = [
-      program("first", 'until [ -e "$RESULTS/done" ]; do sleep 0.01; done'),
-      program("second", 'touch "$RESULTS/done"'),
+      program("first", 1, 'until [ -e "$RESULTS/../done" ]; do sleep 0.01; done'),
+      program("second", 1, 'touch "$RESULTS/../done"'),
     ];
     const { signal } = new AbortController();
     const options = { folder, seed: 7, unavailable: [], signal, print: () => undefined };
@@ -49,9 +49,18 @@ test("runs a check of several lanes once, in the lane that is free", async () =>
   });
 });
 
+test("a check that runs again gets an empty folder, and the other checks keep their logs", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const repeated = program("repeated", 1, 'mkdir "$RESULTS/new"');
+    await outputOf([program("other", 1, "echo kept"), repeated], { folder });
+    expect(await outputOf([repeated], { folder })).toMatch(/\n1 passed, 0 failed$/);
+    expect(readFileSync(join(folder, "other.log"), "utf8")).toBe("kept\n");
+  });
+});
+
 test("continues after a failure, keeps its log, and prints the log's end", async () => {
   await withTemporaryFolder(async (folder) => {
-    const checks = [program("bad", "echo $((6 * 7)) >&2; exit 3"), program("good", "true")];
+    const checks = [program("bad", 1, "echo $((6 * 7)) >&2; exit 3"), program("good", 1, "true")];
     const output = await outputOf(checks, { folder });
     expect(output).toMatch(/job\/bad \(log: .*exited with 3\n42\n[^]*\n1 passed, 1 failed$/);
     expect(readFileSync(join(folder, "bad.log"), "utf8")).toBe("42\n");
@@ -101,9 +110,9 @@ test("allows a skip only if the check needs a toolchain that is declared unavail
 test("an abort stops the running check, and fails it and the remaining ones", async () => {
   await withTemporaryFolder(async (folder) => {
     const limit = new AbortController();
-    const hang = program("hang", 'touch "$RESULTS/started"; tail -f /dev/null');
-    const output = outputOf([hang, program("next", "true")], { folder, signal: limit.signal });
-    await until(() => existsSync(join(folder, "started")), "the check has started");
+    const hang = program("hang", 1, 'touch "$RESULTS/started"; tail -f /dev/null');
+    const output = outputOf([hang, program("next", 1, "true")], { folder, signal: limit.signal });
+    await until(() => existsSync(join(folder, "hang/started")), "the check has started");
     limit.abort("time is up");
     expect(await output).toMatch(
       /stopped: time is up[^]*next: did not run: time is up[^]*\n0 passed, 2 failed$/,
