@@ -116,14 +116,16 @@ describe("documents", () => {
     expect(unknown).toEqual([]);
   });
 
-  test("no page, script or source file refers to a location outside the repository", () => {
-    const files = new Set([
-      ...pages,
-      ...FOLDERS.filter((name) => name !== "test").flatMap(filesIn),
-    ]);
-    const wrong = [...files].filter((path) =>
-      /\.\.\/shared\b|\/work\/main/.test(readFileSync(path, "utf8")),
-    );
+  test("no page, script, source file or test spells out a path of a development machine", () => {
+    // The users ann, app, me and runner are made up, for tests of how paths are shown.
+    const absolute = /(?<![\w./}-])\/(work|root|Users|home(?!\/(ann|app|me|runner)\b))\/\w/;
+    const besideRepository = /(?<!\.\.\/)\.\.\/shared\b/;
+    const wrong = [...new Set([...pages, ...FOLDERS.flatMap(filesIn)])]
+      .filter((path) => !/\.(br|gz|png)$/.test(path))
+      .filter((path) => {
+        const text = readFileSync(path, "utf8");
+        return absolute.test(text) || besideRepository.test(text);
+      });
     expect(wrong).toEqual([]);
   });
 
