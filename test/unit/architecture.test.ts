@@ -18,6 +18,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/replica": "stream < partition < fetch < .",
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < metrics < http < . < process",
+  "src/server/controller":
+    "active-controller.ts, controller.ts, leader-election.ts, partition-change.ts < fencing < .",
   "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
   "src/server/group": "shard < assignors, classic < consumer < .",

@@ -2,7 +2,7 @@ import { CONTROLLER_APIS } from "../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
-import { checkBrokerEpoch } from "./broker-fencing.ts";
+import { checkBrokerEpoch } from "./fencing/operations.ts";
 import type { ControllerResult } from "./controller.ts";
 import { type MetadataImage, type PartitionImage, type TopicImage } from "../metadata/image.ts";
 import { partitionRecord } from "./image-records.ts";

@@ -2,7 +2,7 @@ import type { CONTROLLER_APIS } from "../../protocol/apis.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
-import { checkBrokerEpoch, isInIsrOrElr } from "./broker-fencing.ts";
+import { checkBrokerEpoch, isInIsrOrElr } from "./fencing/operations.ts";
 import type { ControllerResult } from "./controller.ts";
 import { LOST_DIRECTORY, type MetadataImage, type PartitionImage } from "../metadata/image.ts";
 import {

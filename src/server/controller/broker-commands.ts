@@ -1,8 +1,8 @@
 import { type Api, APIS, CONTROLLER_APIS } from "../../protocol/apis.ts";
 import { errorCode, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { int32, int64, request, type Infer } from "../../protocol/codec/schema.ts";
-import { unregisterBroker } from "./broker-fencing.ts";
-import { brokerHeartbeat } from "./broker-heartbeat.ts";
+import { unregisterBroker } from "./fencing/operations.ts";
+import { brokerHeartbeat } from "./fencing/heartbeat.ts";
 import {
   registerController,
   registerIncarnation,

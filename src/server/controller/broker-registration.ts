@@ -2,7 +2,7 @@ import { assert } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Profile } from "../config/profiles.ts";
-import { isInIsrOrElr, registeredBroker, removeFromIsrs } from "./broker-fencing.ts";
+import { isInIsrOrElr, registeredBroker, removeFromIsrs } from "./fencing/operations.ts";
 import {
   chainOperations,
   type ControllerResult,

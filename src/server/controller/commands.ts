@@ -8,7 +8,7 @@ import {
   type ConfigValidationContext,
 } from "./alter-configs.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
-import type { BrokerSessions } from "./broker-sessions.ts";
+import type { BrokerSessions } from "./fencing/heartbeat-manager.ts";
 import { operationOf } from "./config-operations.ts";
 import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
 import { createPartitions, createPartitionsError } from "./create-partitions.ts";

@@ -1,4 +1,4 @@
-import type { StaleBroker } from "./broker-sessions.ts";
+import type { StaleBroker } from "./fencing/heartbeat-manager.ts";
 import type { ControllerResult } from "./controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {

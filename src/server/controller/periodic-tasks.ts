@@ -7,8 +7,8 @@ import {
   type BrokerIncarnation,
   fenceDeadBroker,
   clearDeadFromLastKnownElr,
-} from "./broker-fencing.ts";
-import type { BrokerSessions } from "./broker-sessions.ts";
+} from "./fencing/operations.ts";
+import type { BrokerSessions } from "./fencing/heartbeat-manager.ts";
 import { bootstrapCluster } from "./broker-registration.ts";
 import { balanceLeaders, electLeaderlessPartitions, replaceStaleLeader } from "./leader-balance.ts";
 import type { ControllerResult } from "./controller.ts";

@@ -10,10 +10,10 @@ import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import type { FetchLogEnds } from "../controller/best-log-elections.ts";
 import { type ElectionConfig, PeriodicTasks } from "../controller/periodic-tasks.ts";
-import type { BrokerIncarnation } from "../controller/broker-fencing.ts";
+import type { BrokerIncarnation } from "../controller/fencing/operations.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { ActiveController, type AppendedResult } from "../controller/active-controller.ts";
-import { BrokerSessions } from "../controller/broker-sessions.ts";
+import { BrokerSessions } from "../controller/fencing/heartbeat-manager.ts";
 import type { ConfigValidationContext } from "../controller/alter-configs.ts";
 import { type ApiError, apiError, metadataRecord } from "../controller/controller.ts";
 import {

@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";
 import type { Replica } from "../../../replica/hosted-topic.ts";
-import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
+import { isInIsrOrElr } from "../../../server/controller/fencing/operations.ts";
 import type { PartitionImage } from "../../../server/metadata/image.ts";
 import { partitionDirectoryName } from "../../../storage/format/file-names.ts";
 import { isMissingRange } from "../../../storage/segment/corruption.ts";

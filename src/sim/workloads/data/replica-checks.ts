@@ -12,7 +12,7 @@ import { FollowerPartition } from "../../../replica/partition/follower-partition
 import type { PartitionLog } from "../../../replica/partition/partition-log.ts";
 import { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import type { RecordDeletions } from "../../../replica/record-deletions.ts";
-import { isInIsrOrElr } from "../../../server/controller/broker-fencing.ts";
+import { isInIsrOrElr } from "../../../server/controller/fencing/operations.ts";
 import { findPartition } from "../../../server/metadata/image-queries.ts";
 import {
   type MetadataImage,

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { alterPartition } from "../../../../src/server/controller/alter-partition.ts";
 import { assignReplicasToDirs } from "../../../../src/server/controller/assign-replicas.ts";
-import { fenceBroker } from "../../../../src/server/controller/broker-fencing.ts";
+import { fenceBroker } from "../../../../src/server/controller/fencing/operations.ts";
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { metadataRecord } from "../../../../src/server/controller/controller.ts";
 import {

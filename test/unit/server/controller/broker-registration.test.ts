@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { assignReplicasToDirs } from "../../../../src/server/controller/assign-replicas.ts";
-import { unfenceBroker } from "../../../../src/server/controller/broker-fencing.ts";
+import { unfenceBroker } from "../../../../src/server/controller/fencing/operations.ts";
 import {
   bootstrapCluster,
   fenceReplicas,

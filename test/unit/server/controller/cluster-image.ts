@@ -7,7 +7,7 @@ import {
   registerBroker,
   type RegisterBrokerCommand,
 } from "../../../../src/server/controller/broker-registration.ts";
-import { unfenceBroker } from "../../../../src/server/controller/broker-fencing.ts";
+import { unfenceBroker } from "../../../../src/server/controller/fencing/operations.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder } from "../../../../src/server/metadata/image-builder.ts";

@@ -20,13 +20,13 @@ import {
   clearDeadFromLastKnownElr,
   takeDirectoriesOffline,
   unregisterBroker,
-} from "../../../../src/server/controller/broker-fencing.ts";
-import { brokerHeartbeat } from "../../../../src/server/controller/broker-heartbeat.ts";
+} from "../../../../src/server/controller/fencing/operations.ts";
+import { brokerHeartbeat } from "../../../../src/server/controller/fencing/heartbeat.ts";
 import {
   bootstrapCluster,
   registerIncarnation,
 } from "../../../../src/server/controller/broker-registration.ts";
-import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
+import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { electLeaders } from "../../../../src/server/controller/elect-leaders.ts";

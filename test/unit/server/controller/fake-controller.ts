@@ -2,7 +2,7 @@ import { SeededRandom } from "../../../../src/base/random.ts";
 import type { QuorumDescription } from "../../../../src/raft/raft-client.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { brokerListDefault } from "../../../../src/server/admin/config-admin.ts";
-import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
+import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import {
   type ControllerCommand,
   CREATE_TOPICS,

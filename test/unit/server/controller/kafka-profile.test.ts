@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import {
   fenceDeadBroker,
   unfenceBroker,
-} from "../../../../src/server/controller/broker-fencing.ts";
+} from "../../../../src/server/controller/fencing/operations.ts";
 import { registerIncarnation } from "../../../../src/server/controller/broker-registration.ts";
 import { RECOVERING } from "../../../../src/server/controller/leader-election.ts";
 import { type MetadataImage, NO_LEADER } from "../../../../src/server/metadata/image.ts";

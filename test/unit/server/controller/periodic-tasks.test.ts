@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
-import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
+import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";

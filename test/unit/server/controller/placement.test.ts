@@ -1,6 +1,9 @@
 import { fc } from "../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
-import { fenceBroker, unfenceBroker } from "../../../../src/server/controller/broker-fencing.ts";
+import {
+  fenceBroker,
+  unfenceBroker,
+} from "../../../../src/server/controller/fencing/operations.ts";
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { type PlacementSpec, placeReplicas } from "../../../../src/server/controller/placement.ts";

@@ -3,7 +3,7 @@ import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { BrokerLifecycle } from "../../../../src/server/lifecycle/broker-lifecycle.ts";
-import { startControlledShutdown } from "../../../../src/server/controller/broker-fencing.ts";
+import { startControlledShutdown } from "../../../../src/server/controller/fencing/operations.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataManager } from "../../../../src/server/lifecycle/metadata-manager.ts";
 import { drained, ManualClock } from "../../../support/manual-clock.ts";

@@ -1,5 +1,5 @@
-import type { BrokerIncarnation } from "./broker-fencing.ts";
-import type { MetadataImage } from "../metadata/image.ts";
+import type { BrokerIncarnation } from "./operations.ts";
+import type { MetadataImage } from "../../metadata/image.ts";
 
 interface Session {
   readonly brokerEpoch: number;

@@ -1,32 +1,32 @@
-import { fc } from "../../../support/fast-check.ts";
+import { fc } from "../../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
-import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
-import { alterConfigs } from "../../../../src/server/controller/alter-configs.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
+import { alterConfigs } from "../../../../../src/server/controller/alter-configs.ts";
+import { metadataRecord } from "../../../../../src/server/controller/controller.ts";
 import {
   fenceBroker,
   fenceDeadBroker,
   clearDeadFromLastKnownElr,
   takeDirectoriesOffline,
   unregisterBroker,
-} from "../../../../src/server/controller/broker-fencing.ts";
+} from "../../../../../src/server/controller/fencing/operations.ts";
 import {
   brokerHeartbeat,
   type HeartbeatCommand,
   type HeartbeatContext,
-} from "../../../../src/server/controller/broker-heartbeat.ts";
+} from "../../../../../src/server/controller/fencing/heartbeat.ts";
 import {
   type RegisterBrokerCommand,
   registerIncarnation,
-} from "../../../../src/server/controller/broker-registration.ts";
-import { BrokerSessions } from "../../../../src/server/controller/broker-sessions.ts";
+} from "../../../../../src/server/controller/broker-registration.ts";
+import { BrokerSessions } from "../../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import {
   EMPTY_IMAGE,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
-} from "../../../../src/server/metadata/image.ts";
-import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
+} from "../../../../../src/server/metadata/image.ts";
+import { UNRESTRICTED } from "../../../../../src/server/security/acl/access.ts";
 import {
   apply,
   clusterOf,
@@ -37,8 +37,8 @@ import {
   topic,
   uuid,
   withTopics,
-} from "./cluster-image.ts";
-import { CONFIG_RULES } from "./fake-controller.ts";
+} from "../cluster-image.ts";
+import { CONFIG_RULES } from "../fake-controller.ts";
 
 const { topicConfigs } = DEFAULTS;
 const MIN_2 = [{ name: "min.insync.replicas", value: "2" }];

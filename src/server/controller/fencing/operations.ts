@@ -1,20 +1,20 @@
-import { must } from "../../base/assert.ts";
-import type { Uuid } from "../../base/ids.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { encodeMetadataRecord, type METADATA_RECORDS } from "../../protocol/metadata-records.ts";
-import type { Encodable } from "../../protocol/codec/schema.ts";
-import { chainOperations, type ControllerResult, metadataRecord } from "./controller.ts";
+import { must } from "../../../base/assert.ts";
+import type { Uuid } from "../../../base/ids.ts";
+import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
+import { encodeMetadataRecord, type METADATA_RECORDS } from "../../../protocol/metadata-records.ts";
+import type { Encodable } from "../../../protocol/codec/schema.ts";
+import { chainOperations, type ControllerResult, metadataRecord } from "../controller.ts";
 import {
   type BrokerImage,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
-} from "../metadata/image.ts";
-import { RECOVERING } from "./leader-election.ts";
-import { canLeadIn, type PartitionTarget, updatePartitions } from "./partition-change.ts";
-import { FENCE, UNFENCE } from "../metadata/record-replay.ts";
-import { replicaDirectory } from "../metadata/replica-directories.ts";
-import type { TopicConfigs } from "../metadata/topic-configs.ts";
+} from "../../metadata/image.ts";
+import { RECOVERING } from "../leader-election.ts";
+import { canLeadIn, type PartitionTarget, updatePartitions } from "../partition-change.ts";
+import { FENCE, UNFENCE } from "../../metadata/record-replay.ts";
+import { replicaDirectory } from "../../metadata/replica-directories.ts";
+import type { TopicConfigs } from "../../metadata/topic-configs.ts";
 
 /** Identifies one run of a broker process by broker id and broker epoch. */
 export interface BrokerIncarnation {

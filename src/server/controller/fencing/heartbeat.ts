@@ -1,4 +1,4 @@
-import type { Uuid } from "../../base/ids.ts";
+import type { Uuid } from "../../../base/ids.ts";
 import {
   type BrokerIncarnation,
   checkBrokerEpoch,
@@ -8,11 +8,11 @@ import {
   startControlledShutdown,
   takeDirectoriesOffline,
   unfenceBroker,
-} from "./broker-fencing.ts";
-import type { BrokerSessions } from "./broker-sessions.ts";
-import { chainOperations, type ControllerResult } from "./controller.ts";
-import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
-import type { TopicConfigs } from "../metadata/topic-configs.ts";
+} from "./operations.ts";
+import type { BrokerSessions } from "./heartbeat-manager.ts";
+import { chainOperations, type ControllerResult } from "../controller.ts";
+import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../../metadata/image.ts";
+import type { TopicConfigs } from "../../metadata/topic-configs.ts";
 
 export interface HeartbeatCommand extends BrokerIncarnation {
   /** Last metadata offset that the broker has applied. */
