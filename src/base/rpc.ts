@@ -34,6 +34,12 @@ export const OPEN_TIMEOUT_MS = 3_000;
  */
 export const PING_MS = 2_000;
 
+/**
+ * A method that no node implements. Any reply to it, even an error, proves that the process is
+ * alive.
+ */
+export const PROBE_SERVICE = "holdfast.Nothing/Probe";
+
 export const ENDED: RpcEnd = { kind: "ended", message: "ended" };
 export const LOST: RpcEnd = { kind: "lost", message: "connection lost" };
 export const RESET: RpcEnd = { kind: "reset", message: "connection closed by the peer" };

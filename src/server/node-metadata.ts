@@ -107,7 +107,7 @@ export async function openNodeMetadata(
       random: random.fork("metadata"),
       channel: peers?.channel ?? null,
       onLeaderChange: () => peers?.follow(raft.quorum.voters),
-      onActive: (image) => peers?.expect(activeBrokers(image)),
+      onActive: (image) => peers?.onControllerActive(activeBrokers(image)),
       fetchLogEnds: peers === null ? null : (broker, asked) => peers.fetchLogEnds(broker, asked),
     },
     { bootstrapRecords, ...options.metadata },
@@ -200,7 +200,7 @@ async function openPeers(
         serve: (request) =>
           node.metadata?.serve(request) ??
           Promise.reject(new KafkaError("NOT_CONTROLLER", "The node is starting")),
-        brokerGone: (session) => node.metadata?.brokerGone(session),
+        fencer: () => node.metadata?.fencer ?? null,
         activeBrokers: () => (node.metadata === null ? [] : activeBrokers(node.metadata.image)),
       },
       giveUpLease: () => {

@@ -120,6 +120,19 @@ export class ActiveController {
   }
 
   /**
+   * Runs an operation that the controller starts by itself, and does not wait for the commit. Returns
+   * its response, or null if `run` throws a KafkaError, as it does on an inactive controller.
+   */
+  tryRun<A>(decide: (image: MetadataImage) => ControllerResult<A>): A | null {
+    try {
+      return this.run(decide).response;
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error;
+      return null;
+    }
+  }
+
+  /**
    * Returns the image that appending a batch would produce, and asserts its invariants. A record that
    * cannot be replayed must not reach the log either, where it would crash every node at every start.
    */

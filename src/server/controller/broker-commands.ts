@@ -21,11 +21,11 @@ type RegistrationRequest = Infer<typeof CONTROLLER_APIS.brokerRegistration.reque
  * (INCONSISTENT_CLUSTER_ID).
  */
 export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
-  decide: (registration, { sessions, nowMs, defaults: { topicConfigs } }) =>
+  decide: (registration, { heartbeatManager, nowMs, defaults: { topicConfigs } }) =>
     withErrorResponse(
       (image, nextOffset) => {
         const old = image.brokers.get(registration.brokerId);
-        const hasSession = old !== undefined && sessions.has(old, nowMs());
+        const hasSession = old !== undefined && heartbeatManager.hasValidSession(old, nowMs());
         const params = { nextOffset, hasSession, topicConfigs };
         const { records, response } = registerIncarnation(
           image,
@@ -36,9 +36,14 @@ export const BROKER_REGISTRATION = command(CONTROLLER_APIS.brokerRegistration, {
       },
       (error) => registrationResponse(-1, error),
     ),
-  onAppended: ({ brokerId }, { errorCode: code, brokerEpoch }, image, { sessions, nowMs }) => {
+  onAppended: (
+    { brokerId },
+    { errorCode: code, brokerEpoch },
+    image,
+    { heartbeatManager, nowMs },
+  ) => {
     if (code !== 0) return;
-    sessions.touch({ brokerId, brokerEpoch, metadataOffset: -1 }, image, nowMs());
+    heartbeatManager.touch({ brokerId, brokerEpoch, metadataOffset: -1 }, image, nowMs());
   },
   errorResponse: (_request, _response, error) => registrationResponse(-1, error),
 });
@@ -67,14 +72,17 @@ function registrationResponse(brokerEpoch: number, error?: ApiError) {
 }
 
 export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
-  decide: (heartbeat, { sessions, nowMs, quorum, defaults: { topicConfigs } }) => {
+  decide: (heartbeat, { heartbeatManager, nowMs, quorum, defaults: { topicConfigs } }) => {
     // This controller may have been paused and replaced. A response from it would renew a lease
     // that has already expired (rule `leader-lease`).
     const { leadsUntilMs, highWatermark } = quorum();
     if (nowMs() >= leadsUntilMs) throw new KafkaError("NOT_CONTROLLER");
     return withErrorResponse(
       (image) => {
-        const { records, response } = brokerHeartbeat(image, heartbeat, { sessions, topicConfigs });
+        const { records, response } = brokerHeartbeat(image, heartbeat, {
+          heartbeatManager,
+          topicConfigs,
+        });
         return {
           records,
           response: { throttleTimeMs: 0, errorCode: 0, ...response },
@@ -87,9 +95,10 @@ export const BROKER_HEARTBEAT = command(CONTROLLER_APIS.brokerHeartbeat, {
       (error) => heartbeatErrorResponse(error),
     );
   },
-  onAppended: (heartbeat, { errorCode: code }, image, { sessions, nowMs }) => {
+  onAppended: (heartbeat, { errorCode: code }, image, { heartbeatManager, nowMs }) => {
     const { brokerId, brokerEpoch, currentMetadataOffset: metadataOffset } = heartbeat;
-    if (code === 0) sessions.touch({ brokerId, brokerEpoch, metadataOffset }, image, nowMs());
+    if (code === 0)
+      heartbeatManager.touch({ brokerId, brokerEpoch, metadataOffset }, image, nowMs());
   },
   errorResponse: (_request, _response, error) => heartbeatErrorResponse(error),
 });

@@ -8,7 +8,7 @@ import {
   type ConfigValidationContext,
 } from "./alter-configs.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
-import type { BrokerSessions } from "./fencing/heartbeat-manager.ts";
+import type { BrokerHeartbeatManager } from "./fencing/heartbeat-manager.ts";
 import { operationOf } from "./config-operations.ts";
 import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
 import { createPartitions, createPartitionsError } from "./create-partitions.ts";
@@ -36,7 +36,7 @@ export interface ControllerContext {
   readonly defaults: CreateTopicsDefaults;
   readonly configRules: ConfigValidationContext;
   /** The broker sessions that this node tracks while it is the active controller. */
-  readonly sessions: BrokerSessions;
+  readonly heartbeatManager: BrokerHeartbeatManager;
   /** Reads the monotonic clock. */
   readonly nowMs: () => number;
   readonly wallMs: () => number;

@@ -1,17 +1,11 @@
 import { schedulePeerTimeout, type Clock, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
-import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { ActiveController } from "./active-controller.ts";
 import { publishMinInsyncReplicas } from "./alter-configs.ts";
-import {
-  type BrokerIncarnation,
-  fenceDeadBroker,
-  clearDeadFromLastKnownElr,
-} from "./fencing/operations.ts";
-import type { BrokerSessions } from "./fencing/heartbeat-manager.ts";
+import type { BrokerFencer } from "./fencing/broker-fencer.ts";
+import type { BrokerHeartbeatManager } from "./fencing/heartbeat-manager.ts";
 import { bootstrapCluster } from "./broker-registration.ts";
 import { balanceLeaders, electLeaderlessPartitions, replaceStaleLeader } from "./leader-balance.ts";
-import type { ControllerResult } from "./controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { LeaderlessPartition } from "./best-log.ts";
@@ -19,7 +13,8 @@ import { type FetchLogEnds, BestLogElections } from "./best-log-elections.ts";
 
 export interface PeriodicTasksDependencies {
   readonly controller: ActiveController;
-  readonly sessions: BrokerSessions;
+  readonly heartbeatManager: BrokerHeartbeatManager;
+  readonly fencer: BrokerFencer;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly topicConfigs: TopicConfigs;
@@ -44,7 +39,6 @@ export interface ElectionConfig {
 }
 
 export interface PeriodicTasksOptions {
-  readonly nodeId: number;
   /** The value of holdfast.bootstrap.transaction.version. */
   readonly bootstrapTransactionVersion: number;
   /** The SCRAM credential records that this node writes if it creates the cluster. */
@@ -60,22 +54,15 @@ const INTERVAL_MS = 500;
  */
 export class PeriodicTasks {
   readonly #dependencies: PeriodicTasksDependencies;
-  readonly #nodeId: number;
   readonly #bootstrapTransactionVersion: number;
   readonly #bootstrapRecords: readonly Buffer[];
   #timer: Timer | null = null;
   #lastBalanceMs = 0;
   #lastElectionMs = 0;
-  /**
-   * The metadata offset at which a dead broker was last fenced. Null once all other brokers have
-   * sent a heartbeat past it, which proves that they survived.
-   */
-  #lastDeathOffset: number | null = null;
   readonly #bestLogs: BestLogElections | null;
 
   constructor(dependencies: PeriodicTasksDependencies, options: PeriodicTasksOptions) {
     this.#dependencies = dependencies;
-    this.#nodeId = options.nodeId;
     this.#bootstrapTransactionVersion = options.bootstrapTransactionVersion;
     this.#bootstrapRecords = options.bootstrapRecords ?? [];
     const { fetchLogEnds, config } = dependencies;
@@ -91,17 +78,15 @@ export class PeriodicTasks {
    * gives every live broker a fresh session.
    */
   start(): void {
-    const { controller, sessions, clock, topicConfigs, fetchLogEnds } = this.#dependencies;
-    this.#run((image) =>
+    const { controller, fencer, clock, topicConfigs, fetchLogEnds } = this.#dependencies;
+    controller.tryRun((image) =>
       bootstrapCluster(image, this.#bootstrapTransactionVersion, this.#bootstrapRecords),
     );
     // Skip this in a single-node cluster. No other leader can disagree there, and the static value
     // should stay changeable until more nodes join.
-    if (fetchLogEnds !== null) this.#run((image) => publishMinInsyncReplicas(image, topicConfigs));
-    if (controller.image !== null) sessions.reset(controller.image, clock.nowMs());
-    // The previous controller may have fenced a dead broker just before the failover, so assume
-    // that it did.
-    this.#lastDeathOffset = controller.image?.offset ?? null;
+    if (fetchLogEnds !== null)
+      controller.tryRun((image) => publishMinInsyncReplicas(image, topicConfigs));
+    fencer.activate();
     this.#electWhereLeaderless();
     this.#bestLogs?.reset();
     this.#lastBalanceMs = clock.nowMs();
@@ -115,47 +100,30 @@ export class PeriodicTasks {
     this.#timer = null;
   }
 
-  /**
-   * Fences a broker that has exited or has given up its lease, without waiting for its session to
-   * expire (rule `fast-failure-detection`). Does nothing with the kafka profile.
-   */
-  brokerGone(incarnation: BrokerIncarnation): void {
-    if (this.#dependencies.topicConfigs.profile === "kafka") return;
-    this.#fence(incarnation, "it is disconnected and cannot be reached");
-  }
-
   /** See `BestLogElections.bestAvailable`. */
   bestAvailable(image: MetadataImage, partition: LeaderlessPartition): number | null {
     return this.#bestLogs?.bestAvailable(image, partition) ?? null;
   }
 
   #schedule(): void {
-    const { clock } = this.#dependencies;
+    const { clock, fencer } = this.#dependencies;
     this.#timer = schedulePeerTimeout(clock, INTERVAL_MS, () => {
-      this.#expireSessions();
+      fencer.fenceExpiredBrokers();
       this.#replaceStaleLeaders();
-      this.#maybeClearDeadBrokers();
+      fencer.clearDeadBrokers();
       this.#balance();
       this.#bestLogs?.poll();
       if (this.#timer !== null) this.#schedule();
     });
   }
 
-  #expireSessions(): void {
-    const { sessions, clock } = this.#dependencies;
-    for (const incarnation of sessions.expired(clock.nowMs())) {
-      // Never fence this node's own broker: it is evidently alive, even if it was too busy to send
-      // heartbeats.
-      if (incarnation.brokerId === this.#nodeId) continue;
-      this.#fence(incarnation, "its session has expired");
-    }
-  }
-
   #replaceStaleLeaders(): void {
-    const { sessions, logger, topicConfigs } = this.#dependencies;
+    const { controller, heartbeatManager, logger, topicConfigs } = this.#dependencies;
     if (topicConfigs.profile === "kafka") return;
-    for (const stale of sessions.stale()) {
-      const partitionCount = this.#run((image) => replaceStaleLeader(image, stale, topicConfigs));
+    for (const stale of heartbeatManager.staleBrokers()) {
+      const partitionCount = controller.tryRun((image) =>
+        replaceStaleLeader(image, stale, topicConfigs),
+      );
       if (partitionCount === null || partitionCount === 0) continue;
       const { brokerId } = stale;
       logger.warn(
@@ -166,22 +134,12 @@ export class PeriodicTasks {
     }
   }
 
-  #maybeClearDeadBrokers(): void {
-    const { controller, sessions, topicConfigs } = this.#dependencies;
-    const { image } = controller;
-    if (image === null || this.#lastDeathOffset === null) return;
-    if (!sessions.haveAllApplied(image, this.#lastDeathOffset)) return;
-    const count = this.#run((current) => clearDeadFromLastKnownElr(current, topicConfigs));
-    // If the append failed, the next run retries.
-    if (count !== null) this.#lastDeathOffset = null;
-  }
-
   /**
    * Runs the elections for leaderless partitions and the preferred leader elections, each when its
    * interval has passed.
    */
   #balance(): void {
-    const { clock, config, topicConfigs } = this.#dependencies;
+    const { controller, clock, config, topicConfigs } = this.#dependencies;
     const nowMs = clock.nowMs();
     const { isAutoRebalanceEnabled, balanceIntervalMs, electionIntervalMs } = config();
     if (nowMs - this.#lastElectionMs >= electionIntervalMs) {
@@ -190,36 +148,13 @@ export class PeriodicTasks {
     }
     if (!isAutoRebalanceEnabled || nowMs - this.#lastBalanceMs < balanceIntervalMs) return;
     // If partitions remain, continue in the next run.
-    const result = this.#run((image) => balanceLeaders(image, topicConfigs));
+    const result = controller.tryRun((image) => balanceLeaders(image, topicConfigs));
     if (result?.hasMore !== true) this.#lastBalanceMs = nowMs;
   }
 
   #electWhereLeaderless(): void {
-    const { topicConfigs } = this.#dependencies;
-    while (this.#run((image) => electLeaderlessPartitions(image, topicConfigs))?.hasMore === true);
-  }
-
-  #fence(incarnation: BrokerIncarnation, reason: string): void {
-    const { controller, sessions, logger, topicConfigs } = this.#dependencies;
-    const isFenced = this.#run((image) => fenceDeadBroker(image, incarnation, topicConfigs));
-    // The append failed. The next run retries.
-    if (isFenced === null) return;
-    sessions.end(incarnation);
-    if (!isFenced) return;
-    this.#lastDeathOffset = controller.image?.offset ?? null;
-    logger.warn({ ...incarnation }, `Fenced a broker because ${reason}`);
-  }
-
-  /**
-   * Runs a controller operation and returns its response, or null if this node is no longer the
-   * active controller or the append failed.
-   */
-  #run<A>(decide: (image: MetadataImage) => ControllerResult<A>): A | null {
-    try {
-      return this.#dependencies.controller.run(decide).response;
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error;
-      return null;
-    }
+    const { controller, topicConfigs } = this.#dependencies;
+    const elect = (image: MetadataImage) => electLeaderlessPartitions(image, topicConfigs);
+    while (controller.tryRun(elect)?.hasMore === true);
   }
 }

@@ -10,10 +10,10 @@ import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
 import type { FetchLogEnds } from "../controller/best-log-elections.ts";
 import { type ElectionConfig, PeriodicTasks } from "../controller/periodic-tasks.ts";
-import type { BrokerIncarnation } from "../controller/fencing/operations.ts";
+import { BrokerFencer } from "../controller/fencing/broker-fencer.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { ActiveController, type AppendedResult } from "../controller/active-controller.ts";
-import { BrokerSessions } from "../controller/fencing/heartbeat-manager.ts";
+import { BrokerHeartbeatManager } from "../controller/fencing/heartbeat-manager.ts";
 import type { ConfigValidationContext } from "../controller/alter-configs.ts";
 import { type ApiError, apiError, metadataRecord } from "../controller/controller.ts";
 import {
@@ -97,6 +97,8 @@ const INTERNAL_TOPIC_TIMEOUT_MS = 30_000;
  * metadata that this broker serves.
  */
 export class MetadataManager {
+  /** Fences dead brokers while this node is the active controller. */
+  readonly fencer: BrokerFencer;
   readonly #controller: ActiveController;
   readonly #apis: ControllerApis;
   readonly #client: ControllerClient;
@@ -123,12 +125,13 @@ export class MetadataManager {
     const controller = new ActiveController(dependencies, options.defaults.topicConfigs);
     this.#controller = controller;
     const { nodeId, defaults, configRules } = options;
+    const heartbeatManager = new BrokerHeartbeatManager(options);
     const context: ControllerContext = {
       nodeId,
       random: dependencies.random,
       defaults,
       configRules,
-      sessions: new BrokerSessions(options),
+      heartbeatManager,
       nowMs: () => dependencies.clock.nowMs(),
       wallMs: () => dependencies.clock.wallMs(),
       quorum: () => dependencies.raft.quorum,
@@ -144,10 +147,11 @@ export class MetadataManager {
     });
     this.#loader = new MetadataLoader({ nodeId });
     this.#loader.subscribe((_image, delta) => logStateChanges(this.#logger, delta));
-    const { sessions } = context;
     const { topicConfigs } = defaults;
+    const shared = { ...dependencies, controller, heartbeatManager, topicConfigs };
+    this.fencer = new BrokerFencer(shared, options);
     this.#periodicTasks = new PeriodicTasks(
-      { ...dependencies, controller, sessions, topicConfigs, config: options.electionConfig },
+      { ...shared, fencer: this.fencer, config: options.electionConfig },
       options,
     );
   }
@@ -237,14 +241,6 @@ export class MetadataManager {
    */
   serve(request: ControllerRequest): Promise<ControllerResponse> {
     return this.#apis.serve(request);
-  }
-
-  /**
-   * Reports that a broker is gone, so that it is fenced immediately (rule
-   * `fast-failure-detection`).
-   */
-  brokerGone(incarnation: BrokerIncarnation): void {
-    this.#periodicTasks.brokerGone(incarnation);
   }
 
   /**

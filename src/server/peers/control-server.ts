@@ -1,4 +1,4 @@
-import { type Clock, schedulePeerTimeout, type Timer } from "../../base/clock.ts";
+import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   PING_MS,
@@ -17,34 +17,14 @@ import { encodeHello, type Hello, checkHello } from "../../rpc/hello.ts";
 import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
+import type { FailureDetector } from "../controller/fencing/failure-detector.ts";
 import {
   type ControlResponse,
   type ControlRequest,
   decodeControlRequest,
   encodeControlResponse,
 } from "./control-codec.ts";
-import { type BrokerAddress, PROBE_SERVICE, Reachability } from "./reachability.ts";
-
-/**
- * Describes a broker that is gone: it has no control stream and has failed a probe (rule `fast-failure-detection`).
- */
-export interface LostSession {
-  readonly brokerId: number;
-  /** The broker epoch from its last request, or from its registration. */
-  readonly brokerEpoch: number;
-  /**
-   * Whether the stream was closed abruptly from the broker's side (`reset`), broke in another way
-   * (`lost`), was closed cleanly (`ended`), or was never opened to this controller (`absent`).
-   */
-  readonly how: "reset" | "lost" | "ended" | "absent";
-}
-
-/** A broker that is registered and unfenced when this node becomes the active controller. */
-export interface ExpectedBroker {
-  readonly brokerId: number;
-  readonly brokerEpoch: number;
-  readonly address: RpcAddress;
-}
+import { type BrokerAddress, Reachability } from "./reachability.ts";
 
 export interface ControlServerDependencies {
   readonly rpc: Pick<Rpc, "open">;
@@ -60,7 +40,7 @@ export interface ControlServerOptions {
    * redirect.
    */
   readonly leader: () => LeaderAndEpoch;
-  /** Returns the address at which to probe a broker. Default: the one that it advertises. */
+  /** Returns the address at which to test a broker. Default: the one that it advertises. */
   readonly addressOf?: (brokerId: number, advertised: RpcAddress) => RpcAddress;
   /** Returns the unfenced brokers, with their advertised addresses. */
   readonly activeBrokers: () => readonly BrokerAddress[];
@@ -68,10 +48,11 @@ export interface ControlServerOptions {
   readonly ignoresReachability?: boolean;
   /** Executes a request on the controller. Rejects with KafkaError or ProtocolError. */
   readonly serve: (request: ControllerRequest, from: Hello) => Promise<ControllerResponse>;
-  readonly onSessionLost: (session: LostSession) => void;
+  readonly failureDetector: FailureDetector;
 }
 
-interface Session {
+/** One node's control stream, and its state. */
+interface Connection {
   readonly hello: Hello;
   readonly stream: RpcStream;
   /** The most recent broker epoch that the broker sent. */
@@ -90,23 +71,10 @@ interface Session {
 const MAX_REQUESTS = 2_000;
 /** Max bytes of responses queued for a node that keeps sending requests without reading. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
-/** How long a new active controller waits for brokers to connect before it probes them. */
-const EXPECTED_WITHIN_MS = 200;
-/**
- * The delay between the two probes. Requiring two refused connections rules out a transient failure
- * and still detects a crash within 300 ms.
- */
-const SECOND_PROBE_MS = 100;
-/**
- * How long a broker whose stream was reset has to reconnect or to reply to the probe. Safety does
- * not depend on it: it only spares a live broker the loss of its leaderships.
- */
-const REPLY_TIMEOUT_MS = 500;
 
 /**
- * The controller's side of the control streams. It serves broker requests, and reports a broker
- * whose stream has ended and which fails a probe. It does not serve a broker that accepts no
- * connections.
+ * The controller's side of the control streams. It serves broker requests, unless the broker accepts
+ * no connections. When a broker's stream ends, it has the FailureDetector probe that broker.
  */
 export class ControlServer {
   /** The stream handler to register under CONTROL_SERVICE. */
@@ -115,11 +83,9 @@ export class ControlServer {
   readonly probeService: RpcService = (opening) => this.#reachability.service(opening);
   readonly #dependencies: ControlServerDependencies;
   readonly #options: ControlServerOptions;
-  /** The most recent session of each node, by node id. */
-  readonly #sessions = new Map<number, Session>();
-  readonly #probes = new Map<number, Probe>();
+  /** The most recent connection of each node, by node id. */
+  readonly #connections = new Map<number, Connection>();
   readonly #reachability: Reachability;
-  #expecting: Timer | null = null;
   #lastRejection = "";
   #isClosed = false;
 
@@ -129,39 +95,25 @@ export class ControlServer {
     this.#reachability = new Reachability({
       ...dependencies,
       hello: options.hello,
-      addressOf: (brokerId, advertised) => this.#addressOf(brokerId, advertised),
+      addressOf: (brokerId, advertised) => options.addressOf?.(brokerId, advertised) ?? advertised,
     });
   }
 
-  /**
-   * Called when this node becomes the active controller. Probes the given brokers unless they
-   * connect shortly, because one may have crashed together with the previous controller.
-   * `resetLeaderId` is that controller, if its Raft stream to this node was reset.
-   */
-  expect(brokers: readonly ExpectedBroker[], resetLeaderId: number | null = null): void {
-    this.#expecting?.cancel();
-    // Since these probes began, another controller may have renewed the brokers' leases.
-    for (const probe of this.#probes.values()) probe.cancel();
-    this.#probes.clear();
+  hasStreamFrom(nodeId: number): boolean {
+    return this.#connections.has(nodeId);
+  }
+
+  /** Forgets which brokers accept connections. Called when this node becomes the active controller. */
+  forgetReachability(): void {
     this.#reachability.clear();
-    this.#expecting = this.#dependencies.clock.after(EXPECTED_WITHIN_MS, () => {
-      for (const { brokerId, brokerEpoch, address } of brokers) {
-        if (this.#sessions.has(brokerId) || this.#probes.has(brokerId)) continue;
-        const how = brokerId === resetLeaderId ? "reset" : "absent";
-        this.#probe(address, { brokerId, brokerEpoch, how });
-      }
-    });
   }
 
-  /** Ends all streams and probes. Responses that complete later are dropped. Idempotent. */
+  /** Ends all streams. Responses that complete later are dropped. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    this.#expecting?.cancel();
     this.#reachability.close();
-    for (const { stream } of this.#sessions.values()) stream.end();
-    for (const probe of this.#probes.values()) probe.cancel();
-    this.#sessions.clear();
-    this.#probes.clear();
+    for (const { stream } of this.#connections.values()) stream.end();
+    this.#connections.clear();
   }
 
   #admit({ bytes, remote }: RpcOpening): RpcAdmission {
@@ -180,65 +132,70 @@ export class ControlServer {
     return {
       kind: "admitted",
       response: encodeHello(self),
-      onStream: (stream) => this.#openSession(hello, stream),
+      onStream: (stream) => this.#acceptStream(hello, stream),
     };
   }
 
-  #openSession(hello: Hello, stream: RpcStream) {
+  #acceptStream(hello: Hello, stream: RpcStream) {
     const { nodeId, brokerEpoch } = hello;
     const resetCountsFromMs =
-      this.#dependencies.clock.nowMs() + (this.#sessions.has(nodeId) ? 2 * PING_MS : 0);
-    const session: Session = { hello, stream, brokerEpoch, requestCount: 0, resetCountsFromMs };
+      this.#dependencies.clock.nowMs() + (this.#connections.has(nodeId) ? 2 * PING_MS : 0);
+    const connection: Connection = {
+      hello,
+      stream,
+      brokerEpoch,
+      requestCount: 0,
+      resetCountsFromMs,
+    };
     // The node is evidently alive, so cancel any probe and replace its old stream.
-    this.#probes.get(nodeId)?.cancel();
-    this.#probes.delete(nodeId);
-    this.#sessions.get(nodeId)?.stream.destroy();
-    this.#sessions.set(nodeId, session);
+    this.#options.failureDetector.cancelProbe(nodeId);
+    this.#connections.get(nodeId)?.stream.destroy();
+    this.#connections.set(nodeId, connection);
     return {
-      onMessage: (bytes: Buffer) => this.#onMessage(session, bytes),
-      onEnd: (end: RpcEnd) => this.#onEnd(session, end),
+      onMessage: (bytes: Buffer) => this.#onMessage(connection, bytes),
+      onEnd: (end: RpcEnd) => this.#onStreamEnd(connection, end),
     };
   }
 
-  #onMessage(session: Session, bytes: Buffer): void {
+  #onMessage(connection: Connection, bytes: Buffer): void {
     let request: ControlRequest;
     try {
       request = decodeControlRequest(bytes);
     } catch (error) {
       if (!(error instanceof ProtobufError)) throw error;
-      this.#closeSession(session, `malformed request: ${error.message}`);
+      this.#closeStream(connection, `malformed request: ${error.message}`);
       return;
     }
-    if (session.requestCount === MAX_REQUESTS) {
-      this.#closeSession(session, `more than ${MAX_REQUESTS} requests in flight`);
+    if (connection.requestCount === MAX_REQUESTS) {
+      this.#closeStream(connection, `more than ${MAX_REQUESTS} requests in flight`);
       return;
     }
-    if (session.stream.queuedBytes > MAX_QUEUED_BYTES) {
-      this.#closeSession(session, "the node does not read its responses");
+    if (connection.stream.queuedBytes > MAX_QUEUED_BYTES) {
+      this.#closeStream(connection, "the node does not read its responses");
       return;
     }
-    if (request.brokerEpoch !== null) session.brokerEpoch = request.brokerEpoch;
-    session.requestCount += 1;
-    void this.#outcomeOf(request, session).then((outcome) => {
-      session.requestCount -= 1;
+    if (request.brokerEpoch !== null) connection.brokerEpoch = request.brokerEpoch;
+    connection.requestCount += 1;
+    void this.#outcomeOf(request, connection).then((outcome) => {
+      connection.requestCount -= 1;
       const { correlationId } = request;
-      session.stream.send(encodeControlResponse({ correlationId, outcome }));
+      connection.stream.send(encodeControlResponse({ correlationId, outcome }));
     });
   }
 
   async #outcomeOf(
     { apiKey, apiVersion, body }: ControlRequest,
-    session: Session,
+    connection: Connection,
   ): Promise<ControlResponse["outcome"]> {
     const { serve, leader, ignoresReachability = false } = this.#options;
     try {
       const request = { apiKey, apiVersion, body };
-      const test = ignoresReachability ? null : this.#startTest(session, request);
+      const test = ignoresReachability ? null : this.#startTest(connection, request);
       if (test !== null) {
         await test;
-        this.#checkReachable(session);
+        this.#checkReachable(connection);
       }
-      const response = await serve(request, session.hello);
+      const response = await serve(request, connection.hello);
       return { kind: "success", response: response };
     } catch (error) {
       return { kind: "error", ...this.#errorOf(error), leader: leader() };
@@ -249,7 +206,7 @@ export class ControlServer {
    * Starts a test of whether the broker accepts connections, if one is needed (rule
    * `two-way-reachability`). Returns the test if the request must wait for it, and otherwise null.
    */
-  #startTest({ hello, brokerEpoch }: Session, request: ControllerRequest): Promise<void> | null {
+  #startTest({ hello, brokerEpoch }: Connection, request: ControllerRequest): Promise<void> | null {
     const { nodeId: brokerId, address } = hello;
     if (brokerEpoch === null || address === null) return null;
     const active = this.#options.activeBrokers();
@@ -271,18 +228,14 @@ export class ControlServer {
    * Throws a retriable KafkaError if the broker has failed its test or disconnected during it. Its
    * followers cannot replicate from it, so its lease and its session must expire.
    */
-  #checkReachable(session: Session): void {
-    const { nodeId } = session.hello;
-    const isConnected = this.#sessions.get(nodeId) === session;
+  #checkReachable(connection: Connection): void {
+    const { nodeId } = connection.hello;
+    const isConnected = this.#connections.get(nodeId) === connection;
     if (isConnected && this.#reachability.resultOf(nodeId) !== "unreachable") return;
     throw new KafkaError(
       "NOT_CONTROLLER",
       `The controller cannot connect to broker ${nodeId}. Check that its address is correct and that no firewall blocks it.`,
     );
-  }
-
-  #addressOf(brokerId: number, advertised: RpcAddress): RpcAddress {
-    return this.#options.addressOf?.(brokerId, advertised) ?? advertised;
   }
 
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
@@ -296,37 +249,26 @@ export class ControlServer {
   }
 
   /** Closes the stream of a node that violated the protocol. */
-  #closeSession(session: Session, message: string): void {
-    const { nodeId } = session.hello;
+  #closeStream(connection: Connection, message: string): void {
+    const { nodeId } = connection.hello;
     this.#dependencies.logger.warn(
       { nodeId },
       `Closing the control stream of node ${nodeId}: ${message}`,
     );
-    session.stream.destroy();
-    if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
+    connection.stream.destroy();
+    if (this.#connections.get(nodeId) === connection) this.#connections.delete(nodeId);
   }
 
-  #onEnd(session: Session, { kind }: RpcEnd): void {
-    const { hello, brokerEpoch } = session;
+  #onStreamEnd(connection: Connection, { kind }: RpcEnd): void {
+    const { hello, brokerEpoch } = connection;
     const { nodeId, address } = hello;
-    if (this.#sessions.get(nodeId) !== session) return;
-    this.#sessions.delete(nodeId);
+    if (this.#connections.get(nodeId) !== connection) return;
+    this.#connections.delete(nodeId);
     if (this.#isClosed || brokerEpoch === null || address === null) return;
     const isReset =
-      kind === "reset" && this.#dependencies.clock.nowMs() >= session.resetCountsFromMs;
+      kind === "reset" && this.#dependencies.clock.nowMs() >= connection.resetCountsFromMs;
     const how = isReset || kind === "ended" ? kind : "lost";
-    this.#probe(address, { brokerId: nodeId, brokerEpoch, how });
-  }
-
-  #probe(advertised: RpcAddress, session: LostSession): void {
-    const address = this.#addressOf(session.brokerId, advertised);
-    const opening = encodeHello(this.#options.hello());
-    const target = { address, opening, isReset: session.how === "reset" };
-    const probe = new Probe(this.#dependencies, target, (isGone) => {
-      this.#probes.delete(session.brokerId);
-      if (isGone) this.#options.onSessionLost(session);
-    });
-    this.#probes.set(session.brokerId, probe);
+    this.#options.failureDetector.probe({ brokerId: nodeId, brokerEpoch, how }, address);
   }
 }
 
@@ -335,64 +277,4 @@ function wantsShutDown({ apiKey, apiVersion, body }: ControllerRequest): boolean
   const { key, minVersion, maxVersion, request } = CONTROLLER_APIS.brokerHeartbeat;
   if (apiKey !== key || apiVersion < minVersion || apiVersion > maxVersion) return false;
   return codecFor(request, apiVersion).decode(body).wantShutDown;
-}
-
-interface ProbeTarget {
-  readonly address: RpcAddress;
-  readonly opening: Buffer;
-  /** Whether the broker's stream was reset. */
-  readonly isReset: boolean;
-}
-
-/**
- * Checks whether a broker is gone by connecting to its address twice. It is gone if both connections
- * are refused. After a reset it is also gone if it does not reply, because a container's address
- * vanishes with its process. That is safe, since a live broker gives up its lease with its stream.
- */
-class Probe {
-  readonly #dependencies: ControlServerDependencies;
-  readonly #target: ProbeTarget;
-  readonly #onResult: (isGone: boolean) => void;
-  readonly #deadline: Timer | null = null;
-  #stream: RpcStream | null = null;
-  #timer: Timer | null = null;
-
-  constructor(
-    dependencies: ControlServerDependencies,
-    target: ProbeTarget,
-    onResult: (isGone: boolean) => void,
-  ) {
-    const { clock } = dependencies;
-    this.#dependencies = dependencies;
-    this.#target = target;
-    this.#onResult = onResult;
-    if (target.isReset) {
-      this.#deadline = schedulePeerTimeout(clock, REPLY_TIMEOUT_MS, () => this.#finish(true));
-    }
-    this.#attempt(() => {
-      this.#timer = clock.after(SECOND_PROBE_MS, () => this.#attempt(() => this.#finish(true)));
-    });
-  }
-
-  cancel(): void {
-    this.#stream?.destroy();
-    this.#timer?.cancel();
-    this.#deadline?.cancel();
-  }
-
-  #finish(isGone: boolean): void {
-    this.cancel();
-    this.#onResult(isGone);
-  }
-
-  #attempt(onFailed: () => void): void {
-    const { address, opening, isReset } = this.#target;
-    this.#stream = this.#dependencies.rpc.open(address, PROBE_SERVICE, opening, {
-      onMessage: () => undefined,
-      onEnd: ({ kind }) => {
-        if (kind === "refused" || (isReset && kind === "lost")) onFailed();
-        else this.#finish(false);
-      },
-    });
-  }
 }

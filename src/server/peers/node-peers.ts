@@ -13,6 +13,8 @@ import { PeerTransport, RAFT_SERVICE } from "../../raft/transport/peer-transport
 import type { Voter } from "../../raft/core/voters.ts";
 import type { LeaderAndEpoch } from "../../raft/raft-client.ts";
 import type { ControllerResponse, ControllerRequest } from "../controller/apis.ts";
+import type { BrokerFencer } from "../controller/fencing/broker-fencer.ts";
+import { FailureDetector } from "../controller/fencing/failure-detector.ts";
 import {
   type TopicIdPartition,
   decodeLogEndsRequest,
@@ -48,7 +50,7 @@ import { ControlClient } from "./control-client.ts";
 import { CONTROL_SERVICE } from "./control-codec.ts";
 import { TRANSACTIONS_SERVICE } from "./transaction-calls.ts";
 import { unaryService } from "../../rpc/unary-service.ts";
-import { ControlServer, type ExpectedBroker, type LostSession } from "./control-server.ts";
+import { ControlServer } from "./control-server.ts";
 import { INDIRECT_PROBE_SERVICE } from "./reachability.ts";
 import type { Profile } from "../config/profiles.ts";
 
@@ -92,10 +94,11 @@ export type MissingBatchesSource = (
   request: MissingBatchesRequest,
 ) => Promise<LogReadResult | null>;
 
-/** The controller operations that brokers request over their gRPC streams to this node. */
+/** The parts of this node's controller that the control streams need. */
 export interface ControllerService {
   serve(request: ControllerRequest): Promise<ControllerResponse>;
-  brokerGone(session: LostSession): void;
+  /** Returns null while the node is starting. */
+  fencer(): BrokerFencer | null;
   activeBrokers(): readonly ActiveBroker[];
 }
 
@@ -127,6 +130,7 @@ export class NodePeers {
   readonly hello: () => Hello;
   readonly #options: NodePeersOptions;
   readonly #server: ControlServer;
+  readonly #failureDetector: FailureDetector;
   #port: number;
   /** The addresses of the other nodes in `controller.quorum.voters`, by node id. */
   readonly #configuredAddresses: ReadonlyMap<number, RpcAddress>;
@@ -183,6 +187,13 @@ export class NodePeers {
         return this.#voterAddress(nodeId, address);
       },
     });
+    this.#failureDetector = new FailureDetector(link, {
+      hello,
+      addressOf: (brokerId, advertised) => this.brokerAddress(brokerId, advertised),
+      hasControlStream: (brokerId) => this.#server.hasStreamFrom(brokerId),
+      hasRaftStream: (brokerId) => this.transport.hasStreamFrom(brokerId),
+      fencer: () => service.fencer(),
+    });
     this.#server = new ControlServer(link, {
       hello,
       leader,
@@ -190,15 +201,8 @@ export class NodePeers {
       activeBrokers: () => service.activeBrokers(),
       ignoresReachability: profile === "kafka",
       serve: (request) => service.serve(request),
-      onSessionLost: (session) => {
-        if (!this.#mayHoldLease(session)) service.brokerGone(session);
-      },
+      failureDetector: this.#failureDetector,
     });
-  }
-
-  /** Whether a broker that refuses connections may be running behind a firewall, with its lease. */
-  #mayHoldLease({ brokerId, how }: LostSession): boolean {
-    return how !== "reset" && this.transport.hasStreamFrom(brokerId);
   }
 
   /** Creates the peer clients. The node accepts no streams until `listen` is called. */
@@ -368,15 +372,17 @@ export class NodePeers {
    * Called when this node becomes the active controller, with the brokers that should connect to
    * it. Those that do not are probed (rule `fast-failure-detection`).
    */
-  expect(brokers: readonly ExpectedBroker[]): void {
+  onControllerActive(brokers: readonly ActiveBroker[]): void {
     const { nodeId } = this.#options;
     const others = brokers.filter(({ brokerId }) => brokerId !== nodeId);
-    this.#server.expect(others, this.transport.takeResetLeaderId());
+    this.#server.forgetReachability();
+    this.#failureDetector.expectBrokers(others, this.transport.takeResetLeaderId());
   }
 
   /** Closes all streams and the peer listener. Idempotent. */
   async close(): Promise<void> {
     this.channel.close();
+    this.#failureDetector.cancelAll();
     this.#server.close();
     await this.transport.close();
     for (const listener of this.#listeners.splice(0)) await listener.close();

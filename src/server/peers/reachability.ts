@@ -3,6 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   callOnce,
+  PROBE_SERVICE,
   type Rpc,
   type RpcAddress,
   RpcError,
@@ -14,11 +15,6 @@ import { ProtobufError } from "../../rpc/protobuf.ts";
 import { unaryService } from "../../rpc/unary-service.ts";
 import { ProbeRequest, ProbeResponse } from "./control.generated.ts";
 
-/**
- * A method that no node implements. Any reply to it, even an error, proves that the process is
- * alive.
- */
-export const PROBE_SERVICE = "holdfast.Nothing/Probe";
 /** The gRPC method with which the controller asks one broker to probe another (control.proto). */
 export const INDIRECT_PROBE_SERVICE = "holdfast.Reachability/Probe";
 

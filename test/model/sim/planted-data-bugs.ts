@@ -87,9 +87,9 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "fast-failure-detection: a broker is not fenced when its process exits",
-    file: "server/controller/periodic-tasks.ts",
-    from: 'this.#fence(incarnation, "it is disconnected and cannot be reached");',
-    to: "void incarnation;",
+    file: "server/controller/fencing/broker-fencer.ts",
+    from: 'this.#fence(broker, "it is disconnected and cannot be reached");',
+    to: "void broker;",
   },
   {
     name: "local-loss-stays-local: missing first segments are not detected",

@@ -37,12 +37,12 @@ const NO_OFFSETS = {
 };
 
 /**
- * Tracks the last heartbeat of each broker on the active controller, using the monotonic clock
- * (Kafka's BrokerHeartbeatManager). Sessions are kept in memory only, and a new active controller
- * gives every broker a fresh one. An expired session has no effect until the controller appends a
- * fencing record (invariant `fencing-follows-log`).
+ * Tracks the last heartbeat of each broker on the active controller, using the monotonic clock.
+ * Sessions are kept in memory only, and a new active controller gives every broker a fresh one. An
+ * expired session has no effect until the controller appends a fencing record (invariant
+ * `fencing-follows-log`).
  */
-export class BrokerSessions {
+export class BrokerHeartbeatManager {
   readonly #sessionTimeoutMs: number;
   readonly #sessions = new Map<number, Session>();
 
@@ -101,20 +101,20 @@ export class BrokerSessions {
   }
 
   /** Removes the session of a broker incarnation that is known to be dead. */
-  end({ brokerId, brokerEpoch }: BrokerIncarnation): void {
+  endSession({ brokerId, brokerEpoch }: BrokerIncarnation): void {
     if (this.#sessions.get(brokerId)?.brokerEpoch === brokerEpoch) this.#sessions.delete(brokerId);
   }
 
-  has({ brokerId, brokerEpoch }: BrokerIncarnation, nowMs: number): boolean {
+  hasValidSession({ brokerId, brokerEpoch }: BrokerIncarnation, nowMs: number): boolean {
     const session = this.#sessions.get(brokerId);
     return session?.brokerEpoch === brokerEpoch && this.#deadlineMs(session) > nowMs;
   }
 
   /**
-   * Lists the brokers whose sessions have expired, oldest first. They stay listed until `end` is
-   * called.
+   * Lists the brokers whose sessions have expired, oldest first. They stay listed until
+   * `endSession` is called.
    */
-  expired(nowMs: number): BrokerIncarnation[] {
+  expiredSessions(nowMs: number): BrokerIncarnation[] {
     return [...this.#sessions]
       .filter(([, session]) => this.#deadlineMs(session) <= nowMs)
       .sort(([, a], [, b]) => a.lastContactMs - b.lastContactMs)
@@ -122,7 +122,7 @@ export class BrokerSessions {
   }
 
   /** Lists the brokers that were stale at their last heartbeat. */
-  stale(): StaleBroker[] {
+  staleBrokers(): StaleBroker[] {
     const sessions = [...this.#sessions];
     const isStale = ({ lastContactMs, awaited }: Session): boolean =>
       lastContactMs - awaited.sinceMs >= this.#sessionTimeoutMs;

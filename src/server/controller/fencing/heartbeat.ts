@@ -9,7 +9,7 @@ import {
   takeDirectoriesOffline,
   unfenceBroker,
 } from "./operations.ts";
-import type { BrokerSessions } from "./heartbeat-manager.ts";
+import type { BrokerHeartbeatManager } from "./heartbeat-manager.ts";
 import { chainOperations, type ControllerResult } from "../controller.ts";
 import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../../metadata/image.ts";
 import type { TopicConfigs } from "../../metadata/topic-configs.ts";
@@ -32,7 +32,7 @@ export interface BrokerHeartbeatReply {
 }
 
 export interface HeartbeatContext {
-  readonly sessions: Pick<BrokerSessions, "isShutdownPropagated" | "fencingOffset">;
+  readonly heartbeatManager: Pick<BrokerHeartbeatManager, "isShutdownPropagated" | "fencingOffset">;
   readonly topicConfigs: TopicConfigs;
 }
 
@@ -43,7 +43,8 @@ export interface HeartbeatContext {
 type NextState = "fenced" | "unfenced" | "leaving" | "stopping";
 
 /**
- * Handles BrokerHeartbeat (Kafka's BrokerHeartbeatManager). Throws KafkaError STALE_BROKER_EPOCH.
+ * Handles BrokerHeartbeat (Kafka's ReplicationControlManager.processBrokerHeartbeat). Throws
+ * KafkaError STALE_BROKER_EPOCH.
  *
  * - A broker is unfenced only after it has applied its own registration, and with it the changes of
  *   rule `restart-fencing`.
@@ -55,7 +56,7 @@ type NextState = "fenced" | "unfenced" | "leaving" | "stopping";
 export function brokerHeartbeat(
   image: MetadataImage,
   command: HeartbeatCommand,
-  { sessions, topicConfigs }: HeartbeatContext,
+  { heartbeatManager, topicConfigs }: HeartbeatContext,
 ): ControllerResult<BrokerHeartbeatReply> {
   const { brokerId, offlineLogDirs: directoryIds } = command;
   checkBrokerEpoch(image, command);
@@ -64,7 +65,7 @@ export function brokerHeartbeat(
     image,
     (current) => takeDirectoriesOffline(current, { brokerId, directoryIds }, topicConfigs),
     (current) => {
-      next = nextState(current, command, sessions);
+      next = nextState(current, command, heartbeatManager);
       return transition(current, registeredBroker(current, brokerId), next, topicConfigs);
     },
   );
@@ -90,15 +91,16 @@ function isCaughtUp({ brokerEpoch }: BrokerImage, command: HeartbeatCommand): bo
 function nextState(
   image: MetadataImage,
   command: HeartbeatCommand,
-  sessions: HeartbeatContext["sessions"],
+  heartbeatManager: HeartbeatContext["heartbeatManager"],
 ): NextState {
   const { brokerId, wantFence, wantShutDown } = command;
   const broker = registeredBroker(image, brokerId);
   if (broker.isFenced)
-    return nextOfFenced(broker, command, sessions.fencingOffset(image, brokerId));
+    return nextOfFenced(broker, command, heartbeatManager.fencingOffset(image, brokerId));
   if (broker.isInControlledShutdown) {
     const mayStop =
-      !hasMovableLeadership(image, brokerId) && sessions.isShutdownPropagated(image, brokerId);
+      !hasMovableLeadership(image, brokerId) &&
+      heartbeatManager.isShutdownPropagated(image, brokerId);
     return mayStop ? "stopping" : "leaving";
   }
   if (wantShutDown) {

@@ -26,7 +26,7 @@ import {
   bootstrapCluster,
   registerIncarnation,
 } from "../../../../src/server/controller/broker-registration.ts";
-import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
+import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { electLeaders } from "../../../../src/server/controller/elect-leaders.ts";
@@ -89,7 +89,7 @@ export class ClusterModel {
   readonly #planted: Planted;
   readonly #machines = new Map<number, Machine>();
   readonly #replication = new Map<number, Replication>();
-  readonly #sessions = new BrokerSessions({ sessionTimeoutMs: 9000 });
+  readonly #heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 });
   readonly #values: Buffer[] = [];
   #pending: Pending[] = [];
   image: MetadataImage;
@@ -299,10 +299,10 @@ export class ClusterModel {
       ...{ brokerId, brokerEpoch, currentMetadataOffset, wantShutDown },
       ...{ wantFence: false, offlineLogDirs: [] },
     };
-    const params = { sessions: this.#sessions, topicConfigs };
+    const params = { heartbeatManager: this.#heartbeatManager, topicConfigs };
     const response = this.#run("heartbeat", (image) => brokerHeartbeat(image, beat, params));
     const touch = { brokerId, brokerEpoch, metadataOffset: currentMetadataOffset };
-    this.#sessions.touch(touch, this.image, 0);
+    this.#heartbeatManager.touch(touch, this.image, 0);
     if (response?.shouldShutDown !== true) return;
     machine.cleanEpoch = brokerEpoch;
     machine.brokerEpoch = null;

@@ -2,7 +2,7 @@ import { SeededRandom } from "../../../../src/base/random.ts";
 import type { QuorumDescription } from "../../../../src/raft/raft-client.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { brokerListDefault } from "../../../../src/server/admin/config-admin.ts";
-import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
+import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import {
   type ControllerCommand,
   CREATE_TOPICS,
@@ -34,7 +34,7 @@ export const CONTEXT: ControllerContext = {
   bestAvailable: () => null,
   ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES, access: UNRESTRICTED },
   random: new SeededRandom("deciding"),
-  sessions: new BrokerSessions({ sessionTimeoutMs: 9000 }),
+  heartbeatManager: new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 }),
   nowMs: () => 0,
   wallMs: () => 0,
   quorum: () => QUORUM,
@@ -54,7 +54,7 @@ export function dryRunController(
   const context = {
     ...CONTEXT,
     random: new SeededRandom("deciding"),
-    sessions: new BrokerSessions({ sessionTimeoutMs: 9000 }),
+    heartbeatManager: new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 }),
     ...over,
   };
   return {

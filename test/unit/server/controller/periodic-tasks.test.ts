@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
-import { BrokerSessions } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
+import { BrokerFencer } from "../../../../src/server/controller/fencing/broker-fencer.ts";
+import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
@@ -20,34 +21,38 @@ const IMAGE = withTopics(
 describe("PeriodicTasks", () => {
   let image: MetadataImage;
   let clock: ManualClock;
-  let sessions: BrokerSessions;
-  let tasks: PeriodicTasks;
+  let heartbeatManager: BrokerHeartbeatManager;
+  let fencer: BrokerFencer;
 
   beforeEach(() => {
     image = IMAGE;
     clock = new ManualClock();
-    sessions = new BrokerSessions({ sessionTimeoutMs: SESSION_MS });
-    const controller: Pick<ActiveController, "image" | "run"> = {
+    heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs: SESSION_MS });
+    const controller: Pick<ActiveController, "image" | "tryRun"> = {
       get image() {
         return image;
       },
-      run: <A>(decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>) => {
-        const { records, response } = decide(image, image.offset + 1);
+      tryRun: <A>(decide: (image: MetadataImage) => ControllerResult<A>) => {
+        const { records, response } = decide(image);
         image = apply(image, records);
-        return { response, lastOffset: null, committed: Promise.resolve() };
+        return response;
       },
     };
-    tasks = new PeriodicTasks(
+    const { topicConfigs } = DEFAULTS;
+    const shared = { heartbeatManager, clock, logger: SILENT_LOGGER, topicConfigs };
+    fencer = new BrokerFencer({ ...shared, controller }, { nodeId: NODE_ID });
+    const tasks = new PeriodicTasks(
       {
+        ...shared,
         controller: controller as ActiveController,
-        ...{ sessions, clock, logger: SILENT_LOGGER, fetchLogEnds: null },
-        topicConfigs: DEFAULTS.topicConfigs,
+        fencer,
+        fetchLogEnds: null,
         config: () => ({
           ...{ isAutoRebalanceEnabled: false, balanceIntervalMs: Infinity },
           ...{ electionIntervalMs: Infinity, recoveryWaitMs: Infinity },
         }),
       },
-      { nodeId: NODE_ID, bootstrapTransactionVersion: 2 },
+      { bootstrapTransactionVersion: 2 },
     );
     tasks.start();
   });
@@ -60,13 +65,13 @@ describe("PeriodicTasks", () => {
   const heartbeatFrom = (...brokerIds: number[]) => {
     for (const brokerId of brokerIds) {
       const beat = { ...incarnation(brokerId), metadataOffset: image.offset };
-      sessions.touch(beat, image, clock.nowMs());
+      heartbeatManager.touch(beat, image, clock.nowMs());
     }
   };
 
   test("keeps a dead broker in the last known ELR until all other brokers have sent a heartbeat", () => {
     heartbeatFrom(1, 2, 3, NODE_ID);
-    tasks.brokerGone(incarnation(1));
+    fencer.fenceDisconnectedBroker({ ...incarnation(1), how: "reset" });
     expect(partition()).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [1] });
     heartbeatFrom(2, NODE_ID);
     clock.advanceSync(INTERVAL_MS);
@@ -85,7 +90,7 @@ describe("PeriodicTasks", () => {
       expect(partition().leader).toBe(1);
       for (const brokerId of [1, 2, 3]) {
         const metadataOffset = stale.includes(brokerId) ? 0 : image.offset;
-        sessions.touch({ ...incarnation(brokerId), metadataOffset }, image, clock.nowMs());
+        heartbeatManager.touch({ ...incarnation(brokerId), metadataOffset }, image, clock.nowMs());
       }
       clock.advanceSync(INTERVAL_MS);
     }

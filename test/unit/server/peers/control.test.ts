@@ -10,9 +10,11 @@ import type {
   ControllerResponse,
   ControllerRequest,
 } from "../../../../src/server/controller/apis.ts";
+import type { DisconnectedBroker } from "../../../../src/server/controller/fencing/broker-fencer.ts";
+import { FailureDetector } from "../../../../src/server/controller/fencing/failure-detector.ts";
 import { ControlClient } from "../../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../../src/server/peers/control-codec.ts";
-import { ControlServer, type LostSession } from "../../../../src/server/peers/control-server.ts";
+import { ControlServer } from "../../../../src/server/peers/control-server.ts";
 import { INDIRECT_PROBE_SERVICE, Reachability } from "../../../../src/server/peers/reachability.ts";
 import { SimNodes } from "../../../support/sim-nodes.ts";
 
@@ -50,11 +52,21 @@ describe("the control stream", () => {
   async function controller(nodeId: number, knownLeader: () => LeaderAndEpoch = () => leader) {
     const { rpc, clock } = nodes.process(`node-${nodeId}`);
     const requests: [from: number, body: string][] = [];
-    const lost: LostSession[] = [];
+    const fenced: DisconnectedBroker[] = [];
     const warnings: string[] = [];
     const warn = (_fields: object, text: string) => void warnings.push(text);
-    const state = { serve: reversed, activeIds: [] as number[] };
-    const server = new ControlServer(
+    const state = { serve: reversed, activeIds: [] as number[], hasRaftStream: false };
+    const failureDetector = new FailureDetector(
+      { rpc, clock },
+      {
+        hello: () => helloOf(nodeId),
+        addressOf,
+        hasControlStream: (brokerId) => server.hasStreamFrom(brokerId),
+        hasRaftStream: () => state.hasRaftStream,
+        fencer: () => ({ fenceDisconnectedBroker: (gone) => void fenced.push(gone) }),
+      },
+    );
+    const server: ControlServer = new ControlServer(
       { rpc, clock, logger: { ...SILENT_LOGGER, warn } },
       {
         activeBrokers: () =>
@@ -65,7 +77,7 @@ describe("the control stream", () => {
           requests.push([from.nodeId, received.body.toString()]);
           return state.serve(received);
         },
-        onSessionLost: (session) => void lost.push(session),
+        failureDetector,
       },
     );
     await rpc.listen(addressOf(nodeId), new Map([[CONTROL_SERVICE, server.service]]));
@@ -73,7 +85,7 @@ describe("the control stream", () => {
       clock.kill();
       rpc.kill();
     };
-    return { server, rpc, requests, lost, warnings, state, kill };
+    return { failureDetector, rpc, requests, fenced, warnings, state, kill };
   }
 
   async function broker(nodeId: number, brokerEpoch: () => number | null = () => 40) {
@@ -216,7 +228,7 @@ describe("the control stream", () => {
     await outcomeOf(client.request(request("y"), 5_000));
     expect([one.requests, two.requests]).toEqual([[[9, "x"]], [[9, "y"]]]);
     // The broker is alive and has only moved its stream.
-    expect(one.lost).toEqual([]);
+    expect(one.fenced).toEqual([]);
   });
 
   test("disconnects when this node becomes the leader", async () => {
@@ -292,7 +304,7 @@ describe("the control stream", () => {
   });
 
   describe("fast failure detection", () => {
-    test("reports a crashed broker within 300 ms, with its latest broker epoch", async () => {
+    test("fences a crashed broker within 300 ms, with its latest broker epoch", async () => {
       const one = await controller(1);
       let brokerEpoch: number | null = null;
       const nine = await broker(9, () => brokerEpoch);
@@ -301,32 +313,32 @@ describe("the control stream", () => {
       await outcomeOf(nine.client.request(request("heartbeat"), 5_000));
       nine.kill();
       await nodes.runFor(300);
-      expect(one.lost).toEqual([{ brokerId: 9, brokerEpoch: 41, how: "reset" }]);
+      expect(one.fenced).toEqual([{ brokerId: 9, brokerEpoch: 41, how: "reset" }]);
     });
 
-    test("reports a broker that closed its stream and its port", async () => {
+    test("fences a broker that closed its stream and its port", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
       nine.client.close();
       await nine.port.close();
       await nodes.runFor(300);
-      expect(one.lost).toMatchObject([{ brokerId: 9, how: "ended" }]);
+      expect(one.fenced).toMatchObject([{ brokerId: 9, how: "ended" }]);
     });
 
-    test("does not report a live broker whose connection broke, and the stream reconnects", async () => {
+    test("does not fence a live broker whose connection broke, and the stream reconnects", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
       nodes.net.breakConnections("node-1", "node-9");
       await nodes.runFor(1_000);
-      expect(one.lost).toEqual([]);
+      expect(one.fenced).toEqual([]);
       expect(await outcomeOf(nine.client.request(request("y"), 50))).toMatchObject({
         lastOffset: 1,
       });
     });
 
-    test("does not report a network partition or a power loss, which the session timeout handles", async () => {
+    test("fences no broker after a network partition or a power loss, which the session timeout handles", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       const eight = await broker(8);
@@ -335,10 +347,10 @@ describe("the control stream", () => {
       nodes.net.links.partition([["node-1"], ["node-9"]]);
       eight.rpc.powerOff();
       await nodes.runFor(20_000);
-      expect(one.lost).toEqual([]);
+      expect(one.fenced).toEqual([]);
     });
 
-    test("does not report a broker that restarts between the two probes", async () => {
+    test("does not fence a broker that restarts between the two probes", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await outcomeOf(nine.client.request(request("x"), 5_000));
@@ -346,22 +358,38 @@ describe("the control stream", () => {
       await nodes.runFor(50);
       await broker(9, () => null);
       await nodes.runFor(1_000);
-      expect(one.lost).toEqual([]);
+      expect(one.fenced).toEqual([]);
     });
 
-    test("reports a broker that crashed together with the previous controller", async () => {
+    test("fences a broker that crashed together with the previous controller", async () => {
       const one = await controller(1);
       const nine = await broker(9);
       await broker(7);
-      one.server.expect([
-        { brokerId: 9, brokerEpoch: 40, address: addressOf(9) },
-        { brokerId: 8, brokerEpoch: 30, address: addressOf(8) },
-        // Has not connected, but its port is reachable.
-        { brokerId: 7, brokerEpoch: 20, address: addressOf(7) },
-      ]);
+      one.failureDetector.expectBrokers(
+        [
+          { brokerId: 9, brokerEpoch: 40, address: addressOf(9) },
+          { brokerId: 8, brokerEpoch: 30, address: addressOf(8) },
+          // Has not connected, but its port is reachable.
+          { brokerId: 7, brokerEpoch: 20, address: addressOf(7) },
+        ],
+        null,
+      );
       await outcomeOf(nine.client.request(request("x"), 5_000));
       await nodes.runFor(600);
-      expect(one.lost).toEqual([{ brokerId: 8, brokerEpoch: 30, how: "absent" }]);
+      expect(one.fenced).toEqual([{ brokerId: 8, brokerEpoch: 30, how: "absent" }]);
+    });
+
+    test("fences a broker that still has a Raft stream only if it was reset", async () => {
+      const one = await controller(1);
+      one.state.hasRaftStream = true;
+      const brokers = [8, 9].map((id) => ({
+        brokerId: id,
+        brokerEpoch: 40,
+        address: addressOf(id),
+      }));
+      one.failureDetector.expectBrokers(brokers, 9);
+      await nodes.runFor(1_000);
+      expect(one.fenced).toEqual([{ brokerId: 9, brokerEpoch: 40, how: "reset" }]);
     });
 
     test("takes no reset for a crash on a stream that has just replaced another", async () => {
@@ -376,16 +404,16 @@ describe("the control stream", () => {
       await nodes.runFor(50);
       late.kill();
       await nodes.runFor(10_000);
-      expect(one.lost).toEqual([]);
+      expect(one.fenced).toEqual([]);
     });
 
-    test("does not report a node that never registered", async () => {
+    test("does not fence a node that never registered", async () => {
       const one = await controller(1);
       const nine = await broker(9, () => null);
       await outcomeOf(nine.client.request(request("x"), 5_000));
       nine.kill();
       await nodes.runFor(1_000);
-      expect(one.lost).toEqual([]);
+      expect(one.fenced).toEqual([]);
     });
   });
 

@@ -10,9 +10,11 @@ import type { Hello } from "../../../../src/rpc/hello.ts";
 import { PeerTransport, RAFT_SERVICE } from "../../../../src/raft/transport/peer-transport.ts";
 import type { RaftMessage } from "../../../../src/raft/transport/transport.ts";
 import { GrpcRpc } from "../../../../src/rpc/grpc-rpc.ts";
+import type { DisconnectedBroker } from "../../../../src/server/controller/fencing/broker-fencer.ts";
+import { FailureDetector } from "../../../../src/server/controller/fencing/failure-detector.ts";
 import { ControlClient } from "../../../../src/server/peers/control-client.ts";
 import { CONTROL_SERVICE } from "../../../../src/server/peers/control-codec.ts";
-import { ControlServer, type LostSession } from "../../../../src/server/peers/control-server.ts";
+import { ControlServer } from "../../../../src/server/peers/control-server.ts";
 import { proxies } from "../../rpc/proxies.ts";
 import { spinUntil } from "../../../support/until.ts";
 
@@ -79,13 +81,20 @@ describe("nodes connected over real gRPC", () => {
   });
 
   test("send requests to the active controller, which detects when their process exits", async () => {
-    const lost: LostSession[] = [];
-    const server = new ControlServer(dependencies, {
+    const fenced: DisconnectedBroker[] = [];
+    const failureDetector = new FailureDetector(dependencies, {
+      hello: () => helloOf(1),
+      addressOf: (_brokerId, advertised) => advertised,
+      hasControlStream: (brokerId) => server.hasStreamFrom(brokerId),
+      hasRaftStream: () => false,
+      fencer: () => ({ fenceDisconnectedBroker: (gone) => void fenced.push(gone) }),
+    });
+    const server: ControlServer = new ControlServer(dependencies, {
       activeBrokers: () => [],
       hello: () => helloOf(1),
       leader: () => ({ leaderId: 1, leaderEpoch: 3 }),
       serve: ({ body }) => Promise.resolve({ lastOffset: body.length, body }),
-      onSessionLost: (session) => void lost.push(session),
+      failureDetector,
     });
     const port = await rpc.listen(ANYWHERE, new Map([[CONTROL_SERVICE, server.service]]));
     const way = await ways.breakable(port.port);
@@ -100,6 +109,7 @@ describe("nodes connected over real gRPC", () => {
       },
     );
     closers.push(
+      () => failureDetector.cancelAll(),
       () => server.close(),
       () => port.close(),
       () => timers.close(),
@@ -111,7 +121,7 @@ describe("nodes connected over real gRPC", () => {
     await brokersPort.close();
     client.close();
     way.break();
-    await spinUntil(() => lost.length === 1);
-    expect(lost).toMatchObject([{ brokerId: 9, brokerEpoch: 7 }]);
+    await spinUntil(() => fenced.length === 1);
+    expect(fenced).toMatchObject([{ brokerId: 9, brokerEpoch: 7 }]);
   });
 });

@@ -19,7 +19,7 @@ import {
   type RegisterBrokerCommand,
   registerIncarnation,
 } from "../../../../../src/server/controller/broker-registration.ts";
-import { BrokerSessions } from "../../../../../src/server/controller/fencing/heartbeat-manager.ts";
+import { BrokerHeartbeatManager } from "../../../../../src/server/controller/fencing/heartbeat-manager.ts";
 import {
   EMPTY_IMAGE,
   type MetadataImage,
@@ -60,7 +60,7 @@ const fenced = (image: MetadataImage, ...brokerIds: number[]): MetadataImage =>
     ...brokerIds.map((id) => (current: MetadataImage) => fenceBroker(current, id, topicConfigs)),
   );
 
-const SESSIONS: HeartbeatContext["sessions"] = {
+const HEARTBEAT_MANAGER: HeartbeatContext["heartbeatManager"] = {
   isShutdownPropagated: () => true,
   fencingOffset: ({ offset }) => offset,
 };
@@ -69,7 +69,7 @@ function heartbeat(
   image: MetadataImage,
   brokerId: number,
   over: Partial<HeartbeatCommand> = {},
-  sessions: HeartbeatContext["sessions"] = SESSIONS,
+  heartbeatManager: HeartbeatContext["heartbeatManager"] = HEARTBEAT_MANAGER,
 ) {
   const { records, response } = brokerHeartbeat(
     image,
@@ -82,18 +82,23 @@ function heartbeat(
       offlineLogDirs: [],
       ...over,
     },
-    { sessions, topicConfigs },
+    { heartbeatManager, topicConfigs },
   );
   return { response, records, image: apply(image, records) };
 }
 
 describe("fencing a broker", () => {
   test("keeps it fenced until it has applied its fencing, even as the log grows", () => {
-    const sessions = new BrokerSessions({ sessionTimeoutMs: 9_000 });
+    const heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs: 9_000 });
     const { brokerEpoch } = IMAGE.brokers.get(1)!;
     const isFencedAt = (image: MetadataImage, metadataOffset: number): boolean => {
-      const after = heartbeat(image, 1, { currentMetadataOffset: metadataOffset }, sessions);
-      sessions.touch({ brokerId: 1, brokerEpoch, metadataOffset }, after.image, 0);
+      const after = heartbeat(
+        image,
+        1,
+        { currentMetadataOffset: metadataOffset },
+        heartbeatManager,
+      );
+      heartbeatManager.touch({ brokerId: 1, brokerEpoch, metadataOffset }, after.image, 0);
       return after.response.isFenced;
     };
     const deposed = fenced(IMAGE, 1);
@@ -283,7 +288,7 @@ describe("BrokerHeartbeat", () => {
     const early = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch - 1 });
     expect(early.response).toEqual({ isCaughtUp: false, isFenced: true, shouldShutDown: false });
     expect(early.records).toEqual([]);
-    const justRegistered = { ...SESSIONS, fencingOffset: () => brokerEpoch };
+    const justRegistered = { ...HEARTBEAT_MANAGER, fencingOffset: () => brokerEpoch };
     const late = heartbeat(image, 2, { currentMetadataOffset: brokerEpoch }, justRegistered);
     expect(late.response).toEqual({ isCaughtUp: true, isFenced: false, shouldShutDown: false });
     expect(partitionOf(late.image)).toMatchObject({ leader: 2, isr: [2] });
@@ -313,7 +318,7 @@ describe("BrokerHeartbeat", () => {
 
 describe("controlled shutdown", () => {
   test("moves leaderships, and lets the broker stop once all brokers have applied that", () => {
-    const waiting = { ...SESSIONS, isShutdownPropagated: () => false };
+    const waiting = { ...HEARTBEAT_MANAGER, isShutdownPropagated: () => false };
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }, waiting);
     expect(leaving.response).toMatchObject({ isFenced: false, shouldShutDown: false });
     expect(partitionOf(leaving.image)).toMatchObject({ leader: 2, isr: [2, 3] });
@@ -473,9 +478,9 @@ describe("BrokerRegistration", () => {
       registerIncarnation(current, command, { ...params, nextOffset: current.offset + 1 }),
     );
     expect(partitionOf(registered)).toEqual(partitionOf(image));
-    const sessions = new BrokerSessions({ sessionTimeoutMs: 9000 });
-    sessions.reset(registered, 0);
-    const [dead] = sessions.expired(9000);
+    const heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 });
+    heartbeatManager.reset(registered, 0);
+    const [dead] = heartbeatManager.expiredSessions(9000);
     expect(dead).toEqual({ brokerId: 1, brokerEpoch: registered.brokers.get(1)!.brokerEpoch });
     expect(partitionOf(fencedAsDead(registered, 1))).toMatchObject({
       ...{ leader: 2, isr: [2], eligibleLeaderReplicas: [1] },
@@ -530,36 +535,36 @@ describe("UnregisterBroker", () => {
   });
 });
 
-describe("sessions", () => {
-  const sessions = () => new BrokerSessions({ sessionTimeoutMs: 9000 });
+describe("BrokerHeartbeatManager", () => {
+  const heartbeatManager = () => new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 });
   const of = (brokerId: number) => {
     const { brokerEpoch } = IMAGE.brokers.get(brokerId)!;
     return { brokerId, brokerEpoch };
   };
 
   test("gives every broker a full session on a new active controller", () => {
-    const known = sessions();
+    const known = heartbeatManager();
     known.reset(IMAGE, 1000);
-    expect(known.expired(9999)).toEqual([]);
-    expect(known.expired(10_000)).toEqual([of(1), of(2), of(3)]);
+    expect(known.expiredSessions(9999)).toEqual([]);
+    expect(known.expiredSessions(10_000)).toEqual([of(1), of(2), of(3)]);
   });
 
   test("renews a session only for the incarnation that sent the heartbeat", () => {
-    const known = sessions();
+    const known = heartbeatManager();
     known.reset(IMAGE, 0);
     known.touch({ ...of(1), metadataOffset: 5 }, IMAGE, 4000);
     const old = { brokerId: 2, brokerEpoch: of(2).brokerEpoch - 1 };
     known.touch({ ...old, metadataOffset: 5 }, IMAGE, 4000);
-    expect(known.expired(9000)).toEqual([of(2), of(3)]);
-    expect(known.has(of(1), 12_999)).toBe(true);
-    expect(known.has(of(1), 13_000)).toBe(false);
-    expect(known.has(old, 0)).toBe(false);
-    known.end(of(2));
-    expect(known.expired(9000)).toEqual([of(3)]);
+    expect(known.expiredSessions(9000)).toEqual([of(2), of(3)]);
+    expect(known.hasValidSession(of(1), 12_999)).toBe(true);
+    expect(known.hasValidSession(of(1), 13_000)).toBe(false);
+    expect(known.hasValidSession(old, 0)).toBe(false);
+    known.endSession(of(2));
+    expect(known.expiredSessions(9000)).toEqual([of(3)]);
   });
 
   test("reports a shutdown as propagated once all active brokers have applied it", () => {
-    const known = sessions();
+    const known = heartbeatManager();
     const leaving = heartbeat(IMAGE, 1, { wantShutDown: true }).image;
     for (const id of [1, 2, 3]) known.touch({ ...of(id), metadataOffset: IMAGE.offset }, IMAGE, 0);
     known.touch({ ...of(1), metadataOffset: IMAGE.offset }, leaving, 0);
