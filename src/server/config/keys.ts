@@ -11,13 +11,7 @@ import { TRANSACTION_KEYS } from "./keys-transactions.ts";
 import { UNSUPPORTED_KEYS } from "./unsupported-keys.ts";
 import type { ConfigSpec } from "./spec.ts";
 
-/**
- * Every broker config that has an effect, by Kafka's key.
- *
- * To add one, define it in a keys-*.ts file (and remove it from kafka-keys.ts if it is listed
- * there), then regenerate the reference page with `UPDATE=1 npx vitest run --project unit
- * test/unit/server/config/page.test.ts`. BrokerConfig picks up its type automatically.
- */
+/** Every broker config that has an effect, by Kafka's key. CONTRIBUTING.md shows how to add one. */
 export const CONFIG_KEYS = {
   ...NODE_KEYS,
   ...QUORUM_KEYS,
