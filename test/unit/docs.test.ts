@@ -62,6 +62,11 @@ function scriptsOf(packageFile: string): string[] {
   return Object.keys(scripts);
 }
 
+/** Whether the source has a class, a function, a method or a property with that name. */
+function isDefinedIn(source: string, name: string): boolean {
+  return new RegExp(`(class|function) ${name}\\b|^ +(async )?${name}[(<:]`, "m").test(source);
+}
+
 describe("documents", () => {
   test("every relative link points to an existing file and heading", () => {
     const links = linksOf(pages);
@@ -97,6 +102,22 @@ describe("documents", () => {
     const paths = pages.flatMap((page) => repositoryPathsOf(page).map((path) => ({ page, path })));
     expect(paths.length).toBeGreaterThan(20);
     expect(paths.filter(({ path }) => !existsSync(path))).toEqual([]);
+  });
+
+  test("the architecture page links each class and function to a file that defines it", () => {
+    const links = [
+      ...proseOf("docs/internals/architecture.md").matchAll(
+        /\[`([\w.#]+)`\]\(\.\.\/\.\.\/(src\/\S+?\.ts)\)/g,
+      ),
+    ];
+    expect(links.length).toBeGreaterThan(20);
+    const missing = links.flatMap(([, names, path]) =>
+      names!
+        .split(".")
+        .filter((name) => !isDefinedIn(readFileSync(path!, "utf8"), name))
+        .map((name) => `${name} in ${path}`),
+    );
+    expect(missing).toEqual([]);
   });
 
   test("every npm script that a file mentions exists", () => {
