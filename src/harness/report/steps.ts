@@ -138,7 +138,10 @@ export function describeStep({ findings, absentCount, ...step }: CodedStep): Ste
     passed: "",
     failed: titlesOf(findings.filter(({ severity }) => severity === "error")),
     known: `known: ${titlesOf(findings)}`,
-    undecided: absentCount > 0 ? `${records(absentCount)} not there yet` : "no recovery was seen",
+    undecided:
+      absentCount > 0
+        ? `${records(absentCount)} not there yet`
+        : "the wait ended before the application worked again",
     missed: "no request to aim at arrived",
     skipped: "nothing to test",
   };

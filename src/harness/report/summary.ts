@@ -119,8 +119,10 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
   const { kind, severity, title, steps, findings, fix, trial } = group;
   const [finding] = findings;
   const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
+  // One record can be in two findings of different kinds, such as `missing` and `lost`.
+  const caseCount = findings.filter((each) => each.kind === kind).length;
   const example = [
-    ...field(findings.length > 1 ? "Example" : "Found", finding.message),
+    ...field(caseCount > 1 ? `One of ${caseCount} cases` : "Found", finding.message),
     ...field("Where", placesOf(findings)),
     ...field("Fault", finding.fault === null ? "" : describeFault(finding.fault, finding.originMs)),
   ];
@@ -144,7 +146,8 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
 function knownLines(findings: readonly Finding[]): Line[] {
   const entries = knownEntriesOf(findings);
   if (entries.length === 0) return field("Reason", knownReasonsOf(findings));
-  const heading = 'To mark it as known, add this to "known:" in holdfast.yaml, with your reason:';
+  const heading =
+    'To mark it as known for the kinds of fault in "after", add this to "known:" in holdfast.yaml, with your reason:';
   return [paragraph("  ", heading), ...entries.map((text) => ({ text: `  ${text}` }))];
 }
 

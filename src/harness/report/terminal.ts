@@ -37,6 +37,8 @@ export interface Terminal {
 }
 
 const SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏";
+const BAIL_NOTICE =
+  "With --bail, the run stops at its first failure. Leave it out to play all steps.";
 /** How long a log stays silent before it gets the status. */
 const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
 /** How much of the application's output is shown if it does not work. */
@@ -52,12 +54,14 @@ export interface TerminalOptions {
   readonly htmlPath: string;
   /** Whether to print what each step does. The run then prints the application's output to the same terminal. */
   readonly isVerbose?: boolean;
+  /** Whether the run has the option `bail`. */
+  readonly bails?: boolean;
 }
 
 /** Prints the steps of a run or the progress of an exploration, and the summary. */
 export function terminalReporter(
   terminal: Terminal,
-  { htmlPath, isVerbose = false }: TerminalOptions,
+  { htmlPath, isVerbose = false, bails = false }: TerminalOptions,
   clock: Pick<Clock, "nowMs"> = new SystemClock(),
 ): Reporter {
   const log = new ProgressLog(terminal, clock, isVerbose);
@@ -82,9 +86,12 @@ export function terminalReporter(
     onOutput: (text) => log.makeWayFor(text),
     async onEnd(report) {
       await whole.onEnd?.(report);
-      const { steps = [] } = report;
+      const { steps = [], verdict } = report;
       if (steps.length > 0)
-        log.setApart(log.wrap("Steps: ", formatStepTotals(steps, report.verdict)));
+        log.setApart([
+          ...log.wrap("Steps: ", formatStepTotals(steps, verdict)),
+          ...(bails && verdict === "failed" ? log.wrap("", BAIL_NOTICE) : []),
+        ]);
       const screen = formatScreen(
         summaryOf(report),
         pointersOf(report, htmlPath),

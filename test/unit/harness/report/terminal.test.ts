@@ -32,7 +32,7 @@ function stepOf(name: string, changes: Partial<Step> = {}): Step {
 const LATE = stepOf("application-crash", { result: "undecided", note: "5 records not there yet" });
 
 /** Without columns, the terminal is a log. */
-function setUp(columns: number | null, isVerbose = false) {
+function setUp(columns: number | null, isVerbose = false, bails = false) {
   const screen = { status: "", lines: [] as string[], nowMs: 0 };
   const terminal = {
     hasColor: false,
@@ -43,7 +43,10 @@ function setUp(columns: number | null, isVerbose = false) {
     showActivity: () => () => undefined,
   };
   const clock = { nowMs: () => screen.nowMs };
-  return { screen, reporter: terminalReporter(terminal, { htmlPath: "", isVerbose }, clock) };
+  return {
+    screen,
+    reporter: terminalReporter(terminal, { htmlPath: "", isVerbose, bails }, clock),
+  };
 }
 
 test("a step is one line in a log, and its note goes below it in a narrow terminal", () => {
@@ -111,6 +114,12 @@ test("a run that fails although every step has passed says so", async () => {
     steps: [stepOf("lost-ack")],
   });
   expect(screen.lines).toContain("Steps: 1 passed. The harm is not blamed on any step.");
+});
+
+test.for([true, false])("a failed run says whether --bail has stopped it: %s", async (bails) => {
+  const { screen, reporter } = setUp(null, false, bails);
+  await reporter.onEnd!({ ...auditReport({ findings: [LOST] }), run: RUN, steps: [LATE] });
+  expect(screen.lines.some((line) => line.startsWith("With --bail, the run stops"))).toBe(bails);
 });
 
 test("a likely finding has its cause and its fix, and says how long the run will wait", () => {
