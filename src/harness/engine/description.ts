@@ -12,11 +12,12 @@ import {
   dependencySpecsOf,
   withWebhooks,
 } from "../application/dependencies/spec.ts";
-import { brokerNumbersIn, checkBrokerNumbers } from "../application/broker-placeholders.ts";
+import { checkBrokerNumbers } from "../application/broker-placeholders.ts";
 import { checkPlaceholders } from "../application/placeholder-check.ts";
 import {
   type ApplicationSpec,
   applicationSpecOf,
+  brokersNamedBy,
   targetsOf,
 } from "../application/processes/spec.ts";
 import type { AuditOptions } from "../checks/types.ts";
@@ -110,10 +111,7 @@ export function situationOf(
 
 /** Whether a process gets only the address of the last broker. That broker then cannot move to another port. */
 function hasOnlyLastBroker({ processes }: ApplicationSpec, brokerCount: number): boolean {
-  return processes.some(
-    ({ command, env }) =>
-      Math.min(...brokerNumbersIn(JSON.stringify([command, env]), brokerCount)) === brokerCount,
-  );
+  return processes.some((each) => Math.min(...brokersNamedBy(each, brokerCount)) === brokerCount);
 }
 
 function sinkKindOf({ sinks }: DeliverySpec): Situation["sink"] {

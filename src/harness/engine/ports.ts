@@ -1,5 +1,5 @@
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import { brokerNumbersIn } from "../application/broker-placeholders.ts";
+import { brokersNamedBy } from "../application/processes/spec.ts";
 import type { ClusterSpec, NodeInfo } from "../control/api/types.ts";
 import { checkPortIsFree, LOOPBACK, PortReservations } from "../targets/nodes/ports.ts";
 import type { Description } from "./description.ts";
@@ -29,8 +29,8 @@ export function soleBootstrapNodeOf(
   nodes: readonly Pick<NodeInfo, "id" | "roles">[],
 ): number | undefined {
   const brokers = nodes.filter(({ roles }) => roles.includes("broker"));
-  for (const { command, env } of application.processes) {
-    const named = brokerNumbersIn(JSON.stringify([command, env]), brokers.length);
+  for (const each of application.processes) {
+    const named = brokersNamedBy(each, brokers.length);
     const [number, ...others] = named.length === 0 && spec.basePort !== undefined ? [1] : named;
     if (number !== undefined && others.length === 0) return brokers[number - 1]?.id;
   }

@@ -1,6 +1,6 @@
 // The application's programs: as the options describe them, and as instances that can be started.
 import { must } from "../../../base/assert.ts";
-import { withBrokers } from "../broker-placeholders.ts";
+import { brokerNumbersIn, withBrokers } from "../broker-placeholders.ts";
 import type { ApplicationOptions, ProcessOptions, SetupStep } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -162,6 +162,11 @@ export function mainCommandOf(options: ApplicationOptions): readonly string[] {
 /** Returns the processes that get faults. */
 export function targetsOf({ processes }: ApplicationSpec): ProcessSpec[] {
   return processes.filter(({ isDriver }) => !isDriver);
+}
+
+/** Returns the numbers of the brokers that a program's placeholders name, counted from 1. */
+export function brokersNamedBy({ command, env }: Program, brokerCount: number): number[] {
+  return brokerNumbersIn(JSON.stringify([command, env]), brokerCount);
 }
 
 /** Returns the variables that all processes get. `own` are those of the run. */
