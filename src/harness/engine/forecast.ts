@@ -6,7 +6,10 @@ import type { RunProgress } from "../report/reporter.ts";
 import type { RunConfig } from "./config.ts";
 import type { FaultPhase } from "./phases/faults.ts";
 
-/** The speed of an application starts as the typical one, with the weight of steps that take this long. */
+/**
+ * The forecast scales typical durations by the ratio of real to typical time in the steps so far. Both sums start at
+ * this value, so the ratio starts at 1, and one unusually slow or quick early step does not swing the estimate.
+ */
 const PRIOR_MS = 20_000;
 
 export interface ForecastDependencies {

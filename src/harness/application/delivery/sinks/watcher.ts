@@ -181,7 +181,10 @@ export class SinkWatcher {
     return inputs.length > 0 ? inputs : undefined;
   }
 
-  /** While input flows, some id is pending at nearly every poll, so a poll that may lag passes over the newest. */
+  /**
+   * Whether an accepted id has not arrived, so that the sink is worth reading again from its start. While input flows,
+   * the newest id is nearly always in flight. With `mayLag`, an id therefore counts only after `IN_FLIGHT_MS`.
+   */
   #hasPendingId(mayLag: boolean): boolean {
     const { deliveries, clock } = this.#options;
     const acceptedMs = deliveries.acceptedMs[deliveries.firstPending];
