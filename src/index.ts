@@ -43,7 +43,7 @@ export type {
   Timeline,
   Verdict,
 } from "./harness/checks/types.ts";
-export type { LastSeen } from "./harness/checks/fate.ts";
+export type { LastSeen } from "./harness/checks/non-delivery.ts";
 export type { Doubt } from "./harness/report/types.ts";
 export type {
   Advice,

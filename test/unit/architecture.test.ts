@@ -38,9 +38,9 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/wire": ". < dependency, kafka",
   "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
   "src/harness/checks":
-    "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < fate.ts, repetition.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
+    "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < non-delivery.ts, repetition.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
   "src/harness/report":
-    "types.ts, text.ts, causes.ts, errors.ts, fate.ts, markup.ts < trace, exploration < .",
+    "types.ts, text.ts, causes.ts, errors.ts, non-delivery.ts, markup.ts < trace, exploration < .",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
   "src/harness/application":

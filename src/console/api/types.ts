@@ -1,7 +1,7 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
 import type { SecurityInfo } from "../../harness/control/api/security.ts";
 import type { ClusterStatus, NodeRole, NodeState } from "../../harness/control/api/types.ts";
-import type { LedgerFault } from "../../harness/timeline/source.ts";
+import type { RecordedFault } from "../../harness/timeline/source.ts";
 
 /** The cluster to which the server is attached. It does not change while the server runs. */
 export interface Session {
@@ -275,7 +275,7 @@ export interface Timeline {
   /** The server's clock. */
   readonly nowMs: number;
   /** The injected faults since the cluster started. Empty without the control API. */
-  readonly faults: readonly LedgerFault[];
+  readonly faults: readonly RecordedFault[];
   /** The changes between consecutive samples. */
   readonly events: readonly ClusterEvent[];
 }

@@ -1,5 +1,5 @@
 import type { CallName } from "./calls.ts";
-import type { FateCause } from "./fate.ts";
+import type { NonDeliveryCause } from "./non-delivery.ts";
 import type { Block, Stall } from "./liveness/types.ts";
 import type { RepetitionCause } from "./repetition.ts";
 import type { TopicDurability } from "../timeline/source.ts";
@@ -45,7 +45,7 @@ export type LossCause = { readonly acks: number } & Coded<{
 export type Cause =
   | LossCause
   | RepetitionCause
-  | FateCause
+  | NonDeliveryCause
   | Coded<{
       // lost, read-then-lost
       "unexplained-loss": object;
@@ -54,7 +54,7 @@ export type Cause =
       "commit-decision-lost": object;
       "reused-sequence": object;
       "dropped-without-ack": { nodeId: number; isSampled: boolean };
-      // missing, if the record's trail is unreliable or beside the point
+      // missing, if the record's last hop is uncertain or is not the cause
       "ids-not-visible": object;
       "dual-write": object;
       "dropped-too-large": object;

@@ -8,7 +8,7 @@ import {
   type KnownEntry,
 } from "../timeline/known-entry.ts";
 import { programOf, type RunEvent } from "../timeline/run-events.ts";
-import type { LedgerFault } from "../timeline/source.ts";
+import type { RecordedFault } from "../timeline/source.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { stallsOf } from "./cause.ts";
 import { getOrCreate } from "./evidence/collections.ts";
@@ -21,7 +21,7 @@ import type { CodedWarning } from "./warning.ts";
 interface Period {
   readonly startMs: number;
   readonly names: readonly string[];
-  /** Its kind of fault if the ledger has no fault for it. */
+  /** Its kind of fault if the timeline has no fault for it. */
   readonly otherwise: FaultClass;
 }
 
@@ -53,7 +53,7 @@ export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind
 
 /** Gives the errors of a run their signatures and their steps, and compares the signatures with the run's entries. */
 export class KnownEntries implements EventReader {
-  readonly #faults: readonly LedgerFault[];
+  readonly #faults: readonly RecordedFault[];
   #entries: readonly KnownEntry[] = [];
   /** The names of the sinks in this job, and in the options, which may have `{job}` and `{port}`. */
   #sinks: readonly string[] = [];
@@ -63,7 +63,7 @@ export class KnownEntries implements EventReader {
   readonly #senders = new Map<string, Set<string>>();
   readonly #periods = [START];
 
-  constructor(faults: readonly LedgerFault[]) {
+  constructor(faults: readonly RecordedFault[]) {
     this.#faults = faults;
   }
 
@@ -184,7 +184,7 @@ function withSameMistake(finding: TalliedFinding, others: readonly FindingSignat
   return { ...finding, signatures };
 }
 
-function classOf(fault: LedgerFault): FaultClass {
+function classOf(fault: RecordedFault): FaultClass {
   const rejection = REJECTIONS.find((name) => fault.scenario?.endsWith(name));
   return (
     INTERRUPTIONS[fault.kind] ?? (isDependencyFault(fault) ? "dependency" : (rejection ?? "kafka"))

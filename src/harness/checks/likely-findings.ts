@@ -21,7 +21,7 @@ export interface LikelyFinding {
 }
 
 /** The inputs that are still pending although the application has worked on later ones since `timeMs`. */
-interface Stragglers {
+interface OvertakenInputs {
   readonly steps: readonly string[];
   readonly timeMs: number;
   inputs: readonly number[];
@@ -41,9 +41,9 @@ export class LikelyFindings implements EventReader {
   #steps: readonly string[] = [];
   #known: readonly KnownEntry[] = [];
   /** Oldest first. Each has a pending input. */
-  #stragglers: Stragglers[] = [];
+  #overtaken: OvertakenInputs[] = [];
   #firstUnpassed = 0;
-  /** The longest time after which a straggler has arrived. Others get twice that, so a retry topic alarms only once. */
+  /** The longest time after which an overtaken input has arrived. Others get twice that, so a retry topic alarms only once. */
   #maxDelayMs = 0;
 
   /** `liveness` must read each event before this does. */
@@ -62,7 +62,7 @@ export class LikelyFindings implements EventReader {
   read(event: RunEvent): void {
     if (event.kind === "run-begin") this.#known = event.known ?? [];
     else if (event.kind === "step-begin") this.#steps = event.names;
-    else if (event.kind === "wait-end") this.#addStragglers(event.timeMs);
+    else if (event.kind === "wait-end") this.#addOvertaken(event.timeMs);
     else if (event.kind === "sink-read") this.#readSink(event);
   }
 
@@ -71,24 +71,24 @@ export class LikelyFindings implements EventReader {
     return (this.current ?? this.#findMissing(nowMs + TIMES.likelyLossMs))?.kind === "missing";
   }
 
-  #addStragglers(timeMs: number): void {
+  #addOvertaken(timeMs: number): void {
     const inputs: number[] = [];
     for (; this.#firstUnpassed < this.#liveness.firstUnpassed; this.#firstUnpassed += 1)
       if (this.#deliveries.isPending(this.#firstUnpassed)) inputs.push(this.#firstUnpassed);
-    if (inputs.length > 0) this.#stragglers.push({ steps: this.#steps, timeMs, inputs });
+    if (inputs.length > 0) this.#overtaken.push({ steps: this.#steps, timeMs, inputs });
   }
 
   #readSink(event: SinkReadEvent & RunEvent): void {
-    for (const each of this.#stragglers) {
+    for (const each of this.#overtaken) {
       if (each.inputs.some((input) => this.#deliveries.hasArrived(input)))
         this.#maxDelayMs = Math.max(this.#maxDelayMs, event.timeMs - each.timeMs);
       each.inputs = each.inputs.filter((input) => this.#deliveries.isPending(input));
     }
-    this.#stragglers = this.#stragglers.filter(({ inputs }) => inputs.length > 0);
+    this.#overtaken = this.#overtaken.filter(({ inputs }) => inputs.length > 0);
     const previous = this.current;
     // An output cannot be taken back, but a missing input may still arrive.
     if (previous !== null && previous.kind !== "missing") return;
-    const isKept = this.#stragglers.some(({ steps }) => steps === previous?.steps);
+    const isKept = this.#overtaken.some(({ steps }) => steps === previous?.steps);
     this.current =
       this.#findSurplus(event) ?? (isKept ? previous : this.#findMissing(event.timeMs));
     if (this.current !== previous) this.#onChange(this.current);
@@ -98,7 +98,7 @@ export class LikelyFindings implements EventReader {
   #findMissing(nowMs: number): LikelyFinding | null {
     if (mayBeKnown(this.#known, "missing", "lost")) return null;
     const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
-    for (const { steps, timeMs, inputs } of this.#stragglers) {
+    for (const { steps, timeMs, inputs } of this.#overtaken) {
       if (nowMs < timeMs + graceMs) break;
       const passed = inputs.filter(
         (input) => this.#deliveries.irregular.isCommitted(input) !== false,

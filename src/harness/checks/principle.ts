@@ -1,7 +1,7 @@
 // One mistake shows as many causes, because the fault and its timing decide what becomes of each record. All of them
 // break the same principle, so findings are grouped by that, and entries of the option `known` name it.
 import type { Cause } from "./cause.ts";
-import { EVENTS } from "./fate.ts";
+import { EVENTS } from "./non-delivery.ts";
 import type { FindingKind } from "./types.ts";
 
 /** The principles, each with the kinds of finding that its breach can give. docs/reference/findings.md defines them. */

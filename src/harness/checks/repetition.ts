@@ -1,10 +1,10 @@
 // The cause of a duplicate is the facts about the time between its two outputs. findings/repetition.ts reads them and
 // chooses the fix, and report/repetition.ts has the words.
-import type { Fate } from "./fate.ts";
+import type { NonDelivery } from "./non-delivery.ts";
 
 /** `call` or `api` is where the first output was written. Both are absent if no relay or broker has seen it. */
-export interface Repetition extends Pick<Fate, "call" | "api" | "error"> {
-  /** The fate of the first output, which took effect all the same. A neighbour is another batch of its producer. */
+export interface Repetition extends Pick<NonDelivery, "call" | "api" | "error"> {
+  /** The result of the first output, which took effect all the same. A neighbour is another batch of its producer. */
   readonly event: "nothing" | "error" | "no-response" | "late-response" | "neighbour-failed";
   /** The event between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
   readonly between: keyof typeof CODES;

@@ -8,7 +8,7 @@ import type { CodedDoubt } from "./doubt.ts";
 import { Arrivals } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
-import { Pace } from "./pace.ts";
+import { ProcessingRate } from "./processing-rate.ts";
 import { Steps } from "./steps.ts";
 import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
@@ -54,12 +54,12 @@ export function readRun(
     new Coverage(),
     new KnownEntries(evidence.cluster.faults),
   ];
-  const [dependencies, pace] = [new DependencyUse(), new Pace(evidence, views)];
+  const [dependencies, rate] = [new DependencyUse(), new ProcessingRate(evidence, views)];
   const steps = new Steps(views.liveness);
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];
   for (const event of evidence.source.runEvents()) {
-    for (const reader of [views, coverage, known, dependencies, pace, steps]) reader.read(event);
+    for (const reader of [views, coverage, known, dependencies, rate, steps]) reader.read(event);
     if (event.kind === "obstacle") obstacles.push(event);
     if (event.kind === "unsupported-request") warnings.push({ ...event, code: event.kind });
   }
@@ -89,7 +89,7 @@ export function readRun(
     deliveries,
     arrivals,
     doubts: doubts.concat(dependencies.doubts(checked), coverage.doubts(checked), checked.doubts),
-    warnings: [...warnings, ...pace.warnings()],
+    warnings: [...warnings, ...rate.warnings()],
   };
 }
 

@@ -112,7 +112,7 @@ const schema = (input(schemasOf(RUN_OPTIONS)) as z.ZodType<RunOptions>)
     error: "shard cannot split a plan, whose steps depend on each other. Remove one of them.",
   })
   .refine(({ ledger }) => ledger !== false, {
-    error: "the audit needs the ledger. Remove ledger: false.",
+    error: "the audit needs the ledger, in which the nodes record requests. Remove ledger: false.",
   });
 
 /** Checks the shape of the options. Throws INVALID_ARGUMENT with a message that starts with `subject`. */

@@ -16,7 +16,7 @@ export interface ForecastDependencies {
   readonly steps: Pick<Steps, "ended" | "running">;
   readonly faults: Pick<FaultPhase, "upcoming" | "endMs">;
   readonly likely: Pick<LikelyFindings, "current">;
-  readonly liveness: Pick<Liveness, "wait" | "goalName" | "lapseCount">;
+  readonly liveness: Pick<Liveness, "wait" | "goalName" | "expiredWaitCount">;
 }
 
 type ForecastConfig = Pick<RunConfig, "scenarios" | "outageMs" | "durationMs" | "bails">;
@@ -60,7 +60,7 @@ export class Forecast {
   #waitMsAt(nowMs: number): number {
     const { likely, liveness } = this.#dependencies;
     const awaited = likely.current?.awaited;
-    if (awaited === undefined || liveness.lapseCount > 0) return 0;
+    if (awaited === undefined || liveness.expiredWaitCount > 0) return 0;
     const wait = liveness.goalName === "catch-up" ? liveness.wait : null;
     return wait === null ? awaited.timeoutMs : Math.max(0, wait.deadlineMs - nowMs);
   }

@@ -1,6 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
 import { getOrCreate } from "../checks/evidence/collections.ts";
-import { withPlainJson } from "../checks/output/gist.ts";
+import { withPlainJson } from "../checks/output/summary.ts";
 import { isContinuation, kindOf, type MessageKind } from "../checks/output/messages.ts";
 import type { OutputLine } from "../timeline/run-events.ts";
 import type { EventSink } from "../timeline/writer.ts";

@@ -7,7 +7,7 @@ import type { RestartHooks } from "./combinations/types.ts";
 import { HOLD_MS } from "./held-output.ts";
 import type { StepContext } from "./step-context.ts";
 import { FLUSH_DELAY_MS } from "./steps.ts";
-import type { HeldRequest, HoldFate } from "./target.ts";
+import type { HeldRequest, HoldEnding } from "./target.ts";
 import type { Hold } from "./types.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
@@ -109,11 +109,11 @@ export async function restartApplication(
     await whileStopping?.(() => instance.hasExited());
     // Input that cannot be delivered again would be lost to any time limit of a shutdown, as to SIGKILL.
     const delayMs = hold !== null && application?.survivesKill === true ? holdMs : FLUSH_DELAY_MS;
-    const fate = (await within(delayMs, stopping)) === "exited" ? "discard" : "release";
-    await hold?.end(fate);
+    const ending = (await within(delayMs, stopping)) === "exited" ? "discard" : "release";
+    await hold?.end(ending);
     await session.releaseAll(null);
     await stopping;
-    logShutdown(context, instance, hold, fate);
+    logShutdown(context, instance, hold, ending);
     // Kafka Streams, static members and programs without a signal handler do not leave their groups.
     await session.expireClients({ clientPorts, abortsTransactions: true });
     await whileDown?.(instance.name, clientPorts);
@@ -125,11 +125,11 @@ function logShutdown(
   { log }: StepContext,
   { name }: InstanceControl,
   hold: Hold | null,
-  fate: HoldFate,
+  ending: HoldEnding,
 ): void {
-  if (hold !== null) log(hold.describe(fate));
+  if (hold !== null) log(hold.describe(ending));
   log(`The process "${name}" was stopped with SIGTERM.`);
-  if (hold !== null && fate === "discard") log("It exited without waiting for that output.");
+  if (hold !== null && ending === "discard") log("It exited without waiting for that output.");
 }
 
 /** `StepRun.handOver` documents it. */

@@ -2,7 +2,7 @@
 import type { EarlyCommit, OutputView } from "./application.ts";
 import type { CallFilter, CallRule, DependencyControl } from "./dependency.ts";
 import { COMMIT_WAIT_MS, SLOW_COMMIT_WAIT_MS, WRITES } from "./steps.ts";
-import type { HeldRequest, HoldFate } from "./target.ts";
+import type { HeldRequest, HoldEnding } from "./target.ts";
 import type { Hold, ScenarioRun } from "./types.ts";
 
 /** How long to wait for output to hold. */
@@ -40,8 +40,8 @@ export async function holdOutput(
 
 /** Returns `Hold.describe` for a subject such as "the writes to invoices-1". */
 export function describing(subject: string): Hold["describe"] {
-  return (fate: HoldFate) =>
-    `The application's output was held and then ${fate === "discard" ? "discarded" : "released"}: ${subject}.`;
+  return (ending: HoldEnding) =>
+    `The application's output was held and then ${ending === "discard" ? "discarded" : "released"}: ${subject}.`;
 }
 
 /**
@@ -214,8 +214,8 @@ async function holdNextInput(
     api: null,
     describe: describing(`a call to ${endpoint}`),
     isRetried: () => retries.hits.length > 0,
-    end(fate) {
-      for (const each of [first, retries]) each.end(fate);
+    end(ending) {
+      for (const each of [first, retries]) each.end(ending);
       return Promise.resolve();
     },
   };

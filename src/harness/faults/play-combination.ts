@@ -10,7 +10,7 @@ import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
 import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "./steps.ts";
 import { definitionOf } from "./table.ts";
-import type { HoldFate, TargetSession } from "./target.ts";
+import type { HoldEnding, TargetSession } from "./target.ts";
 import type { CallSummary } from "./traffic-summary.ts";
 import type { Hold } from "./types.ts";
 import { CALL_ERRORS } from "./combinations/faults.ts";
@@ -172,7 +172,7 @@ function stepRunOf(
         "dependency-hang",
         `One call to ${step.endpoint ?? "a dependency"} hung`,
       );
-      return { ...hold, end: (fate) => hold.end(fate).then(() => session.endDependencyFault()) };
+      return { ...hold, end: (how) => hold.end(how).then(() => session.endDependencyFault()) };
     },
     async sustain(fault) {
       const ids = await session.beginRequestFaults([fault]);
@@ -277,8 +277,8 @@ async function failCallsOfInput(
     filter && holdFurtherInputs(run, { ...filter, fault: action }),
     run.pause(RETRY_WAIT_MS, hold.isRetried),
   ]);
-  const end = async (fate: HoldFate): Promise<void> => {
-    await Promise.all([hold, ...others].map((each) => each.end(fate)));
+  const end = async (ending: HoldEnding): Promise<void> => {
+    await Promise.all([hold, ...others].map((each) => each.end(ending)));
     await session.endDependencyFault();
   };
   return { ...hold, end, describe: () => `${sentence}.` };

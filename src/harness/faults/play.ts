@@ -87,7 +87,7 @@ export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioR
       const describe = describing(
         api === "Produce" ? `the writes to ${partitionOf(request)}` : `its ${api} request`,
       );
-      return { clientPort, api, describe, end: (fate) => session.endHold(request, fate) };
+      return { clientPort, api, describe, end: (ending) => session.endHold(request, ending) };
     },
     allowTrafficUntilServed: (request) => session.releaseAll(request),
     async allowTraffic(durationMs = 0) {

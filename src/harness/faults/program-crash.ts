@@ -90,8 +90,8 @@ async function holdCall(
     const rule = dependencies.add({ ...filter, times: 1, fault: { action: "stall" } });
     const call = await rule.waitForHit(SEARCH_MS);
     if (call !== null && (await isOwn(call.clientPort))) {
-      const end: Hold["end"] = (fate) => {
-        rule.end(fate);
+      const end: Hold["end"] = (ending) => {
+        rule.end(ending);
         return Promise.resolve();
       };
       const describe = describing(`a call to ${call.endpoint}`);

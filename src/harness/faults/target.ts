@@ -99,7 +99,7 @@ export interface FailureOptions {
 }
 
 /** Whether held requests proceed, or never take effect. */
-export type HoldFate = "release" | "discard";
+export type HoldEnding = "release" | "discard";
 
 /** The options of `Target.open`. */
 export interface SessionOptions {
@@ -245,7 +245,7 @@ export interface TargetSession extends SessionSteps {
   /** Keeps a request held until `endHold`, whatever else is released. For a write, also the later ones to its partition. */
   keepHeld(request: HeldRequest): Promise<void>;
   /** Ends what `keepHeld` has begun, unless it has ended. Resolves when the requests have succeeded or failed. */
-  endHold(request: HeldRequest, fate: HoldFate): Promise<void>;
+  endHold(request: HeldRequest, ending: HoldEnding): Promise<void>;
   /** Puts faults in force until `endRequestFaults`, and resolves with their ids. Held requests stay held. */
   beginRequestFaults(faults: readonly LastingFault[]): Promise<readonly number[]>;
   endRequestFaults(ids: readonly number[]): Promise<void>;

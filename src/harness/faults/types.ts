@@ -2,7 +2,7 @@ import type { RequestAction } from "../../intercept/faults/action-types.ts";
 import type { ApplicationTimeouts, FeedControl, OutputView } from "./application.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { Capability } from "./faults.ts";
-import type { HeldCall, HeldRequest, HoldFate, SessionSteps, TriggerApi } from "./target.ts";
+import type { HeldCall, HeldRequest, HoldEnding, SessionSteps, TriggerApi } from "./target.ts";
 import type { FetchSummary } from "./traffic-summary.ts";
 
 /** A sequence of faults that is aimed at one request of the application. */
@@ -186,9 +186,9 @@ export interface Hold {
   /** Null for calls to a dependency. */
   readonly api: TriggerApi | null;
   /** Returns the sentence for a scenario's log that says what was held, and how the hold has ended. */
-  describe(fate: HoldFate): string;
+  describe(ending: HoldEnding): string;
   /** Lets them proceed or, with `discard`, closes their connections. Only the first call has an effect. */
-  end(fate: HoldFate): Promise<void>;
+  end(ending: HoldEnding): Promise<void>;
 }
 
 /** The requests at which a scenario aims, and how long it waits for one. */

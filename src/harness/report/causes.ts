@@ -1,11 +1,11 @@
 import type { CallName } from "../checks/calls.ts";
 import type { Cause, FlushPolicy } from "../checks/cause.ts";
-import type { FateCause } from "../checks/fate.ts";
+import type { NonDeliveryCause } from "../checks/non-delivery.ts";
 import type { Block } from "../checks/liveness/types.ts";
 import type { RepetitionCause } from "../checks/repetition.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
-import { describeFate } from "./fate.ts";
+import { describeNonDelivery } from "./non-delivery.ts";
 import { describeRepetition } from "./repetition.ts";
 import { acksConfig, formatList, list, quote, wordsOf, type WordsByCode } from "./text.ts";
 
@@ -20,7 +20,7 @@ const BLOCK_SIGNS: Readonly<Record<Block["sign"], string>> = {
 };
 
 /** The words for each cause. A code without them does not compile. */
-const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = {
+const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, string> = {
   "deposed-leader": ({ nodeId, successor, acks, isKafkaProfile }) =>
     `Node ${nodeId} had been replaced as the leader by node ${successor}, but did not know it yet. ` +
     `With ${acksConfig(acks)} it kept accepting records on its own, and truncated them when it rejoined as a follower. ` +
@@ -81,7 +81,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
     "With acks=0 there is no response, so the producer could neither notice the failure nor retry.",
 
   "ids-not-visible": () =>
-    "The cause is not known: the ledger is incomplete, or the ids were not found in the records.",
+    "The cause is not known: the nodes did not record all requests, or the ids were not found in the records.",
   "dual-write": () =>
     "The application writes each input to several places, one after the other. It failed in between, and neither completed nor undid the earlier write.",
   "dropped-too-large": () =>
@@ -155,7 +155,7 @@ const WORDS: WordsByCode<Exclude<Cause, FateCause | RepetitionCause>, string> = 
 
 /** Says why a finding happened, in terms of the configuration. */
 export function describeCause(cause: Cause): string {
-  if ("ending" in cause) return describeFate(cause);
+  if ("ending" in cause) return describeNonDelivery(cause);
   if ("between" in cause) return describeRepetition(cause);
   const text = wordsOf(WORDS, cause);
   return "acks" in cause && cause.acks === -1

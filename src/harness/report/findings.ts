@@ -15,7 +15,7 @@ import type { Finding, Trace } from "./types.ts";
 interface KindWords {
   /** The words of a title, as in "12 acknowledged records lost": what it counts, and what happened to those. */
   readonly noun: string;
-  readonly fate: string;
+  readonly condition: string;
   /** Says what happened. `place` is the finding's partition, such as "orders-0", or else its sink. */
   readonly message: (facts: Facts, place: string) => string;
 }
@@ -36,7 +36,7 @@ export function nounOf(
 export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
-    fate: "missing",
+    condition: "missing",
     message: ({ count, missingFrom = [], isPartial, unnamedTopic, isUnaccepted }) =>
       (isUnaccepted === true
         ? `${records(count, "unaccepted")} reached a sink, but`
@@ -49,14 +49,18 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   "wrong-output": {
     noun: "output",
-    fate: "wrong",
+    condition: "wrong",
     message: ({ wrongOutput }) =>
       `After the recovery, the command of --check ${wrongOutput === undefined ? "failed." : describeCheck(wrongOutput.result)}`,
   },
-  stalled: { noun: "record", fate: "pending in a stalled application", message: describeStall },
+  stalled: {
+    noun: "record",
+    condition: "pending in a stalled application",
+    message: describeStall,
+  },
   blocked: {
     noun: "record",
-    fate: "blocking the application",
+    condition: "blocking the application",
     message({ log, explanation: { cause } }, place) {
       if (cause.code !== "blocked") return "";
       const outcome = cause.isSkipped
@@ -67,7 +71,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   lost: {
     noun: "acknowledged record",
-    fate: "lost",
+    condition: "lost",
     message({ count, isEndToEnd, acks }, place) {
       if (isEndToEnd === true)
         return `The cluster lost ${records(count, "acknowledged input")} of ${place}. No change to the application prevents that.`;
@@ -78,25 +82,25 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   "read-then-lost": {
     noun: "record",
-    fate: "lost after delivery to a consumer",
+    condition: "lost after delivery to a consumer",
     message: ({ count }, place) =>
       `${records(count)} that a consumer had received ${agree(count, "is", "are")} no longer in ${place}.`,
   },
   skipped: {
     noun: "record",
-    fate: "skipped by a consumer group",
+    condition: "skipped by a consumer group",
     message: ({ count, group }, place) =>
       `Group ${quote(group ?? "")} committed past ${records(count)} of ${place} that it never fetched.`,
   },
   abandoned: {
     noun: "record",
-    fate: "abandoned by a producer",
+    condition: "abandoned by a producer",
     message: ({ count }, place) =>
       `${records(count)} for ${place} failed and ${agree(count, "was", "were")} never sent again.`,
   },
   duplicated: {
     noun: "record",
-    fate: "duplicated",
+    condition: "duplicated",
     message({ count, isEndToEnd, explanation }, place) {
       if (isEndToEnd === true)
         return `${records(count)} in ${place} ${agree(count, "repeats an id", "repeat ids")} that had already arrived.`;
@@ -109,7 +113,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   reordered: {
     noun: "record",
-    fate: "stored out of order",
+    condition: "stored out of order",
     message: ({ count, isEndToEnd }, place) =>
       isEndToEnd === true
         ? `${records(count)} in ${place} arrived behind records that were accepted later.`
@@ -117,7 +121,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   "aborted-read": {
     noun: "aborted record",
-    fate: "delivered to a consumer",
+    condition: "delivered to a consumer",
     message: ({ count, isEndToEnd }, place) =>
       isEndToEnd === true
         ? `${records(count, "aborted")} of ${place} reached the application's output.`
@@ -125,14 +129,14 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   "hanging-transaction": {
     noun: "record",
-    fate: "in a hanging transaction",
+    condition: "in a hanging transaction",
     message: ({ count, explanation: { cause } }, place) =>
       `A transaction with ${records(count)} is open beyond its timeout, and blocks read_committed ` +
       `consumers of ${place}${"firstOffset" in cause ? ` at offset ${cause.firstOffset}` : ""}.`,
   },
   overloaded: {
     noun: "interruption",
-    fate: "under a backlog",
+    condition: "under a backlog",
     message: ({ count, explanation: { cause } }) =>
       `Process ${quote("process" in cause ? cause.process : "")} ` +
       `${cause.code === "exit-under-backlog" ? "exited" : "was evicted from its group"} ` +
@@ -202,7 +206,7 @@ function describeLateArrival(
 
 /** For example "Likely finding: 3 accepted records missing after application-crash". */
 export function describeLikelyFinding({ kind, count, steps }: LikelyFinding): string {
-  const { noun, fate } = FINDING_WORDS[kind];
+  const { noun, condition } = FINDING_WORDS[kind];
   const time = steps.length === 0 ? "before any fault" : `after ${list(steps)}`;
-  return `Likely finding: ${countOf(count, noun)} ${fate} ${time}`;
+  return `Likely finding: ${countOf(count, noun)} ${condition} ${time}`;
 }

@@ -2,7 +2,7 @@
 import type { Arrivals } from "../checks/evidence/arrivals.ts";
 import { getOrCreate } from "../checks/evidence/collections.ts";
 import { readSends } from "../checks/evidence/sends.ts";
-import { gistOf, quotableLinesOf } from "../checks/output/gist.ts";
+import { summarizeMessage, quotableLinesOf } from "../checks/output/summary.ts";
 import { type LogMessage, type MessageKind, messagesIn } from "../checks/output/messages.ts";
 import { TIMES } from "../checks/times.ts";
 import { programOf } from "../timeline/run-events.ts";
@@ -127,7 +127,7 @@ export function quotesFor<Key>(
     new Set(arrivals?.deliveries.ids),
   );
   const quoteOf = ({ message: { timeMs, process, lines }, count }: Candidate): Quote => {
-    const { text, frame } = gistOf(lines.map(hideValues));
+    const { text, frame } = summarizeMessage(lines.map(hideValues));
     return { timeMs, originMs, process, text: shorten(text), count, ...(frame && { frame }) };
   };
   return new Map(selections.map(({ key, selection }) => [key, selection.best().map(quoteOf)]));
@@ -181,7 +181,7 @@ class Selection {
 }
 
 function patternOf({ process, kind, lines }: LogMessage): Pattern {
-  const { text, frame } = gistOf(lines);
+  const { text, frame } = summarizeMessage(lines);
   return {
     // A client also logs the exceptions that the application's handler throws.
     kind: frame ? "error" : kind,

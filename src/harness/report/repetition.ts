@@ -1,7 +1,7 @@
 // Composes the cause of a duplicate: a sentence for what happened to its first output, and one for what came next.
 import type { Repetition } from "../checks/repetition.ts";
 import { describeError } from "./errors.ts";
-import { nameOf } from "./fate.ts";
+import { nameOf } from "./non-delivery.ts";
 
 const EVENTS: Readonly<Record<Repetition["event"], (facts: Repetition) => string>> = {
   nothing: () => "",

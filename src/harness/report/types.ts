@@ -62,7 +62,7 @@ export interface Step extends StepFacts {
   readonly note: string;
 }
 
-/** Records of one partition and one client that met the same fate for the same reason. */
+/** Records of one partition and one client that suffered the same harm for the same reason. */
 export interface Finding extends Omit<CodedFinding, "cause"> {
   /** One sentence that says what happened. */
   readonly message: string;

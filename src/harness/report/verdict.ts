@@ -252,12 +252,12 @@ export function titlesOf(
   findings: readonly Pick<Finding, "kind" | "count" | "sameRecordsAs" | "isUnaccepted">[],
 ): string {
   const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
-    const { fate } = FINDING_WORDS[kind];
+    const { condition } = FINDING_WORDS[kind];
     const noun = nounOf(kind, group);
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
-    if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${fate}`;
-    if (kind === "wrong-output") return `${noun} ${fate} according to --check`;
+    if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${condition}`;
+    if (kind === "wrong-output") return `${noun} ${condition} according to --check`;
     return kind === "stalled" ? "application stalled" : [];
   });
   return titles.join(", ");

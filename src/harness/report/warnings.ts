@@ -1,4 +1,4 @@
-import { FULL_POLL_RECORDS } from "../checks/pace.ts";
+import { FULL_POLL_RECORDS } from "../checks/processing-rate.ts";
 import { TIMES } from "../checks/times.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import { describeFix } from "./advice.ts";

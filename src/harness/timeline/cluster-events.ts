@@ -2,7 +2,7 @@
 import { must } from "../../base/assert.ts";
 import type { LedgerSizes } from "../../intercept/ledger/host.ts";
 import type { ProcessId } from "./files.ts";
-import type { AuditSource, LedgerFault } from "./source.ts";
+import type { AuditSource, RecordedFault } from "./source.ts";
 
 /** An event with its time, in ms since the epoch. */
 export type ClusterEvent = ClusterFact & { readonly timeMs: number };
@@ -26,7 +26,7 @@ export type ClusterFact =
 
 /** An event of a fault. `faultNumber` counts the faults of the cluster from 0. */
 export type FaultFact = { readonly faultNumber: number } & (
-  | { readonly kind: "fault-begin"; readonly fault: LedgerFault }
+  | { readonly kind: "fault-begin"; readonly fault: RecordedFault }
   /** A request fault or disk fault has had its first hit on a node. */
   | { readonly kind: "fault-hit"; readonly nodeId: number }
   | { readonly kind: "fault-end" }
@@ -38,7 +38,7 @@ interface MeasuredSizes extends LedgerSizes {
 }
 
 /** One process of a broker, as the supervisor knows it. */
-export interface LedgerProcess extends ProcessId, MeasuredSizes {
+export interface RecordedProcess extends ProcessId, MeasuredSizes {
   /** Null if the process is still running. */
   readonly exitMs: number | null;
   /** Why the process has not recorded everything, as the end of a sentence, or null if it has. */
@@ -52,8 +52,8 @@ export class ClusterState {
   userConfigs: readonly string[] | undefined;
   hasEnded = false;
   readonly #endMs: number;
-  readonly #processes = new Map<number, LedgerProcess>();
-  readonly #faults = new Map<number, LedgerFault>();
+  readonly #processes = new Map<number, RecordedProcess>();
+  readonly #faults = new Map<number, RecordedFault>();
   #start: Extract<ClusterEvent, { kind: "cluster-start" }> | undefined;
 
   /** The faults are those at `endMs`. */
@@ -66,12 +66,12 @@ export class ClusterState {
   }
 
   /** Oldest first. */
-  get processes(): readonly LedgerProcess[] {
+  get processes(): readonly RecordedProcess[] {
     return [...this.#processes.values()];
   }
 
   /** Oldest first. */
-  get faults(): readonly LedgerFault[] {
+  get faults(): readonly RecordedFault[] {
     return [...this.#faults.values()].sort((a, b) => a.startMs - b.startMs);
   }
 
@@ -87,7 +87,7 @@ export class ClusterState {
     else this.hasEnded = true;
   }
 
-  #faultAfter(event: Extract<ClusterEvent, FaultFact>): LedgerFault {
+  #faultAfter(event: Extract<ClusterEvent, FaultFact>): RecordedFault {
     // A second beginning replaces the first: a kill turns out to be a power loss.
     if (event.kind === "fault-begin") return event.fault;
     const fault = must(this.#faults.get(event.faultNumber), "the fault has begun");
@@ -95,7 +95,7 @@ export class ClusterState {
     return { ...fault, endMs: fault.endMs ?? event.timeMs };
   }
 
-  #processAfter(event: Extract<ClusterEvent, { processId: number }>): LedgerProcess {
+  #processAfter(event: Extract<ClusterEvent, { processId: number }>): RecordedProcess {
     if (event.kind === "broker-start") {
       const empty = { eventBytes: 0, metadataBytes: 0, mayBeTorn: true };
       const { nodeId, processId } = event;

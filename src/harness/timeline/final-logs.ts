@@ -2,7 +2,7 @@ import { delay, SystemClock } from "../../base/clock.ts";
 import { Copier, NotFinalError, UnreadableError } from "./copier.ts";
 import type { AuditJob } from "./job.ts";
 import { TimelineReader } from "./reader.ts";
-import type { FinalLog, LedgerTopic } from "./source.ts";
+import type { FinalLog, RecordedTopic } from "./source.ts";
 
 // The log of a partition is final, as far as the events up to the audit's beginning go, when:
 //
@@ -24,7 +24,7 @@ export interface LogCopies {
   readonly logs: readonly FinalLog[];
   readonly problems: readonly string[];
   /** Behind a proxy, the topics as they were known when the logs were copied. */
-  readonly topics?: readonly LedgerTopic[] | undefined;
+  readonly topics?: readonly RecordedTopic[] | undefined;
 }
 
 /** One attempt to copy a partition's log. */

@@ -6,11 +6,11 @@ import type {
   TopicDurability,
 } from "../../intercept/ledger/metadata-changes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/topic-names.ts";
-import type { LedgerTopic, OffsetsTopic, PartitionState } from "./source.ts";
+import type { RecordedTopic, OffsetsTopic, PartitionState } from "./source.ts";
 
 /** The history of the topics, as far as any node has seen it. Only `offsetsTopic` is internal. */
 export interface MetadataHistory {
-  readonly topics: readonly LedgerTopic[];
+  readonly topics: readonly RecordedTopic[];
   readonly partitionStates: readonly PartitionState[];
   /** The most recent state of each partition whose topic still exists. */
   readonly currentStates: readonly PartitionState[];

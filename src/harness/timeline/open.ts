@@ -2,7 +2,7 @@ import { copyFinalLogs, type LogCopies } from "./final-logs.ts";
 import type { AuditJob } from "./job.ts";
 import { copyProxiedLogs } from "./proxied-logs.ts";
 import { TimelineReader } from "./reader.ts";
-import type { AuditSource, LedgerTopic } from "./source.ts";
+import type { AuditSource, RecordedTopic } from "./source.ts";
 import { findUsedPartitions, TopicResolver, type UsedPartition } from "./used-partitions.ts";
 import { traitsOf } from "./target-traits.ts";
 
@@ -62,7 +62,7 @@ export function sourceOf(timeline: TimelineReader, copies: LogCopies | null): Au
 /** Returns the part of a cluster that clients have used through the proxy. */
 function findUsed(timeline: TimelineReader): {
   readonly partitions: readonly UsedPartition[];
-  readonly topics: readonly LedgerTopic[];
+  readonly topics: readonly RecordedTopic[];
 } {
   const resolver = new TopicResolver(timeline.metadata().topics);
   const partitions = findUsedPartitions(timeline.events(), resolver);

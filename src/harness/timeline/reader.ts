@@ -1,7 +1,7 @@
 import type { Frame } from "../../intercept/ledger/frames.ts";
 import type { StoredEvent } from "../../intercept/ledger/host.ts";
 import type { MetadataChange } from "../../intercept/ledger/metadata-changes.ts";
-import { type ClusterEvent, ClusterState, type LedgerProcess } from "./cluster-events.ts";
+import { type ClusterEvent, ClusterState, type RecordedProcess } from "./cluster-events.ts";
 import type { EventOrigin, LedgerEvent, ProduceResultEvent } from "./events.ts";
 import {
   damaged,
@@ -135,7 +135,7 @@ export class TimelineReader {
   }
 
   /** Yields a process's events, and gives a result to each Produce request that has none by the end. */
-  *#eventsOfProcess(process: LedgerProcess): Generator<LedgerEvent> {
+  *#eventsOfProcess(process: RecordedProcess): Generator<LedgerEvent> {
     const endMs = this.endMs;
     const inFlight = new Map<number, EventOrigin>();
     function* endAll(outcome: Outcome, timeMs: number): Generator<LedgerEvent> {
@@ -161,13 +161,13 @@ export class TimelineReader {
     yield* endAll(isCertain ? "no-response" : "pending", Math.min(exitMs, endMs));
   }
 
-  #ledger(process: LedgerProcess, kind: "events" | "metadata"): Generator<Frame> {
+  #ledger(process: RecordedProcess, kind: "events" | "metadata"): Generator<Frame> {
     const name = ledgerFileName(process, kind);
     const subject = `The ledger ${this.files.pathOf(name)} of node ${process.nodeId}`;
     return this.frames(name, (problem) => this.#addProblem(process, `${subject} ${problem}.`));
   }
 
-  #addProblem({ processId }: LedgerProcess, problem: string): void {
+  #addProblem({ processId }: RecordedProcess, problem: string): void {
     if (!this.#problems.has(processId)) this.#problems.set(processId, problem);
   }
 

@@ -37,12 +37,12 @@ export interface AuditSource {
   /** The min ISR and fsync configs with which the user has always started every node, such as `min.insync.replicas=2`. */
   readonly userConfigs?: readonly string[] | undefined;
   /** Every topic that has existed, oldest first, except the brokers' internal topics. */
-  readonly topics: readonly LedgerTopic[];
+  readonly topics: readonly RecordedTopic[];
   /** The states of the partitions of `topics`, oldest first, starting with each one's first. */
   readonly partitionStates: readonly PartitionState[];
   readonly offsetsTopic: OffsetsTopic;
   /** Oldest first. */
-  readonly faults: readonly LedgerFault[];
+  readonly faults: readonly RecordedFault[];
   /**
    * The logs of the topics that still exist. A partition that is missing here belongs to a deleted
    * topic, or could not be read, which `incomplete` then reports. Its records are not lost.
@@ -64,7 +64,7 @@ export interface AuditSource {
 }
 
 /** One incarnation of a topic. */
-export interface LedgerTopic {
+export interface RecordedTopic {
   readonly topicId: string;
   readonly name: string;
   readonly createdMs: number;
@@ -75,7 +75,7 @@ export interface LedgerTopic {
 
 /** The history of `__consumer_offsets`. Its lists are oldest first, and empty if it does not exist. */
 export interface OffsetsTopic {
-  readonly configs: LedgerTopic["configs"];
+  readonly configs: RecordedTopic["configs"];
   readonly partitionStates: readonly PartitionState[];
 }
 
@@ -95,7 +95,7 @@ export interface PartitionState {
 }
 
 /** An injected fault, and the time for which it was in force. */
-export interface LedgerFault {
+export interface RecordedFault {
   /** The id of a request fault or disk fault. Null for any other. */
   readonly id: number | null;
   /**

@@ -1,6 +1,6 @@
 import { isInternalTopic } from "../../protocol/topic-names.ts";
 import type { LedgerEvent, PartitionRef, ProduceResultEvent } from "./events.ts";
-import type { LedgerTopic } from "./source.ts";
+import type { RecordedTopic } from "./source.ts";
 
 /** A partition that a client has used through the proxy. */
 export interface UsedPartition {
@@ -16,16 +16,16 @@ export interface UsedPartition {
  * seen gets its name as its id.
  */
 export class TopicResolver {
-  readonly #topics: LedgerTopic[];
+  readonly #topics: RecordedTopic[];
   readonly #names: Map<string, string>;
 
-  constructor(topics: readonly LedgerTopic[]) {
+  constructor(topics: readonly RecordedTopic[]) {
     this.#topics = [...topics];
     this.#names = new Map(topics.map(({ topicId, name }) => [topicId, name]));
   }
 
   /** The sampled topics, and those that only the resolved events name. */
-  get topics(): readonly LedgerTopic[] {
+  get topics(): readonly RecordedTopic[] {
     return this.#topics;
   }
 

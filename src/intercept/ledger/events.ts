@@ -2,7 +2,7 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 
 // What the brokers saw of the application. The test kit's own requests are not recorded.
 
-/** An entry of the ledger. */
+/** An entry of the ledger, which is a node's record of the clients' requests and their responses. */
 export type LedgerEvent =
   | ApiVersionsEvent
   | ProduceEvent

@@ -145,8 +145,8 @@ export function fenceReplicas(
       const isCopyLost = isLost && partition.completeReplicas.includes(brokerId);
       return isCopyLost ? { lostReplica: brokerId } : null;
     }
-    const fate = isLost ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
-    return { ...fate, bumpsLeaderEpoch: true };
+    const reason = isLost ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
+    return { ...reason, bumpsLeaderEpoch: true };
   });
   return { records, response: { lostReplicas } };
 }

@@ -228,7 +228,7 @@ export class ClusterNode {
     this.#dependencies.trace.add("power loss", this.machine);
     this.#end("power");
     for (const { path, survival } of this.disk.powerOff())
-      this.#dependencies.trace.add("fate", path, survival);
+      this.#dependencies.trace.add("survival", path, survival);
   }
 
   /** Shuts the process down cleanly, as on SIGTERM. */

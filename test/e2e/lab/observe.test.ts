@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { LedgerFault, PartitionState } from "../../../src/harness/timeline/source.ts";
+import type { RecordedFault, PartitionState } from "../../../src/harness/timeline/source.ts";
 import type { Replica } from "../../../src/lab/matrix/cells.ts";
 import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
 import { observe } from "./observe.ts";
@@ -40,7 +40,7 @@ function check(cell: string, { faultKind, states, acks, log } = RUN) {
   };
   const evidence = {
     startMs: 0,
-    faults: [{ kind: faultKind, startMs: 100, description: "Node 1 was killed" } as LedgerFault],
+    faults: [{ kind: faultKind, startMs: 100, description: "Node 1 was killed" } as RecordedFault],
     partitionStates: states.map(
       ([timeMs, leader, isr]) => ({ topic, timeMs, leader, isr }) as unknown as PartitionState,
     ),

@@ -42,7 +42,7 @@ export const HARMS = [
 ] as const;
 export type Harm = (typeof HARMS)[number];
 
-/** The fate of the accepted ids. Each of them is in one of the five counts that follow `accepted`. */
+/** The counts of the accepted ids, by their result. Each of them is in one of the five counts that follow `accepted`. */
 export interface Truth {
   readonly accepted: number;
   readonly arrived: number;
@@ -109,11 +109,11 @@ type Absence = "pending" | "unchecked" | "beforeStart" | "missing";
 type Pause = readonly [fromMs: number, toMs: number];
 
 /** An id in a store. Order is defined only among the ids of one partition. */
-interface Sighting extends StoredRecord {
+interface StoredId extends StoredRecord {
   readonly id: string;
 }
 
-type Sightings = ReadonlyMap<string, Sighting>;
+type StoredIds = ReadonlyMap<string, StoredId>;
 
 export function hasHarm(truth: Truth, harm: Harm): boolean {
   if (harm === "blocked") return truth.isBlocked === true;
@@ -130,8 +130,8 @@ export function truthOf({ inputs, form, mayStartAtEnd }: TruthSources, observed:
 
 function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const { inputs, outputs, firstStepMs, lastWaitMs, endMs, faults } = observed;
-  const accepted = firstOfEach(sightingsIn(inputs, validIds));
-  const all = outputs.map((records) => sightingsIn(records, fedIds));
+  const accepted = firstOfEach(storedIdsIn(inputs, validIds));
+  const all = outputs.map((records) => storedIdsIn(records, fedIds));
   const sinks = all.map((sink) => sink.filter(({ id }) => accepted.has(id)));
   const arrived = firstOfEach(sinks.flat());
   const committed = new Set(inputs.flatMap(({ key, value }) => fedIds(`${key} ${value}`)));
@@ -140,14 +140,14 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const delivered = [...accepted.values()].filter(({ id }) => arrived.has(id));
   const byPartition = groupBy(delivered, ({ partition }) => partition);
   // The ids of a feed grow, and a query returns its rows in any order.
-  const hasArrival = ({ partition, id }: Sighting, side: "before" | "after"): boolean =>
+  const hasArrival = ({ partition, id }: StoredId, side: "before" | "after"): boolean =>
     byPartition.get(partition)?.some((each) => each.id < id === (side === "before")) === true;
   const blocks = blocksOf(inputs, arrived);
   const isBlockedAtEnd = blocks.some(
     (each) =>
       each.endMs === null && endMs - each.startMs >= STALL_MS && isUnread(each.record, observed),
   );
-  const absenceOf = (input: Sighting): Absence => {
+  const absenceOf = (input: StoredId): Absence => {
     const isLate = input.timeMs >= lastWaitMs;
     if (mayStartAtEnd && input.timeMs < firstStepMs && !hasArrival(input, "before"))
       return "beforeStart";
@@ -197,11 +197,11 @@ function isUnread({ partition, offset }: StoredRecord, { commits }: Observed): b
 }
 
 /** Returns, for each invalid input, the time until a later input of its partition arrived. It may hold up all partitions. */
-function blocksOf(inputs: readonly StoredRecord[], arrived: Sightings) {
+function blocksOf(inputs: readonly StoredRecord[], arrived: StoredIds) {
   return inputs.flatMap((record, index) => {
     if (validIds(record.value ?? "").length > 0) return [];
     const later = inputs.slice(index).filter(({ partition }) => partition === record.partition);
-    const next = sightingsIn(later, validIds).find(({ id }) => arrived.has(id));
+    const next = storedIdsIn(later, validIds).find(({ id }) => arrived.has(id));
     return { record, startMs: record.timeMs, endMs: arrived.get(next?.id ?? "")?.timeMs ?? null };
   });
 }
@@ -219,15 +219,15 @@ function countsOfDue(accepted: number, missing: number) {
 }
 
 function truthOfOwnIds({ inputs, outputs, endMs, faults }: Observed): Truth {
-  const accepted = firstOfEach(sightingsIn(inputs, (value) => [value]));
+  const accepted = firstOfEach(storedIdsIn(inputs, (value) => [value]));
   const sinks = outputs.map((each) =>
-    sightingsIn(each, words).filter(({ id }) => accepted.has(id)),
+    storedIdsIn(each, words).filter(({ id }) => accepted.has(id)),
   );
   const arrived = firstOfEach(sinks.flat());
   // A producer that is stopped while it retries has not accepted the record, but may have stored it twice.
-  const stored = outputs.map((records) => sightingsIn(records, (value) => [value]));
-  const lastMsOf = (sightings: Sightings): number =>
-    [...sightings.values()].reduce(
+  const stored = outputs.map((records) => storedIdsIn(records, (value) => [value]));
+  const lastMsOf = (found: StoredIds): number =>
+    [...found.values()].reduce(
       (lastMs, { timeMs }) => (timeMs <= endMs ? Math.max(lastMs, timeMs) : lastMs),
       Math.min(endMs, inputs[0]?.timeMs ?? Infinity),
     );
@@ -263,17 +263,17 @@ function truthOfCount({ inputs, outputs }: Observed): Truth {
  * higher ids, and the truth reads no aborted record.
  */
 function truthOfLatest({ inputs, outputs }: Observed): Truth {
-  const keyed = sightingsIn(inputs, validIds).filter(({ key }) => key !== null);
+  const keyed = storedIdsIn(inputs, validIds).filter(({ key }) => key !== null);
   const committed = firstOfEach(keyed);
   const rows = new Map(
-    sightingsIn(outputs.flat(), fedIds).map(({ id, value }) => [value?.split("|")[0], id]),
+    storedIdsIn(outputs.flat(), fedIds).map(({ id, value }) => [value?.split("|")[0], id]),
   );
-  const isMissing = ({ key, id, timeMs }: Sighting): boolean => {
+  const isMissing = ({ key, id, timeMs }: StoredId): boolean => {
     const storedId = rows.get(key!);
     if (storedId === undefined) return true;
     return Number(id) > Number(storedId) && timeMs >= (committed.get(storedId)?.timeMs ?? Infinity);
   };
-  const countKeys = (sightings: Sighting[]) => new Set(sightings.map(({ key }) => key)).size;
+  const countKeys = (found: StoredId[]) => new Set(found.map(({ key }) => key)).size;
   return { ...AGGREGATE, ...countsOfDue(countKeys(keyed), countKeys(keyed.filter(isMissing))) };
 }
 
@@ -293,7 +293,7 @@ function decodeAvro(observed: Observed): Observed {
 }
 
 /** Returns the longest time for which a partition has had input, none of which has arrived. The others may go on. */
-function partitionIdleMsOf(accepted: Sightings, arrived: Sightings, endMs: number): number {
+function partitionIdleMsOf(accepted: StoredIds, arrived: StoredIds, endMs: number): number {
   const lastArrivalsMs = new Map<number, number>();
   const waitingSinceMs = new Map<number, number>();
   for (const { id, partition, timeMs } of accepted.values()) {
@@ -309,7 +309,7 @@ function partitionIdleMsOf(accepted: Sightings, arrived: Sightings, endMs: numbe
 }
 
 /** Returns, for each input that has arrived, the time in which it waited while nothing of its partition arrived. */
-function pausesOf(accepted: Sightings, arrived: Sightings): Pause[] {
+function pausesOf(accepted: StoredIds, arrived: StoredIds): Pause[] {
   const inOrder = [...accepted.values()]
     .filter(({ id }) => arrived.has(id))
     .map(({ id, partition, timeMs }) => ({ partition, timeMs, arrivalMs: arrived.get(id)!.timeMs }))
@@ -333,17 +333,17 @@ function isStall([fromMs, toMs]: Pause, obstacles: readonly Obstacle[]): boolean
 }
 
 /** Only a value counts: a record with the right key may have another input's value. */
-function sightingsIn(
+function storedIdsIn(
   records: readonly StoredRecord[],
   idsOf: (value: string) => string[],
-): Sighting[] {
+): StoredId[] {
   return records.flatMap((record) =>
     idsOf(record.value ?? "").map((id) => Object.assign({ id }, record)),
   );
 }
 
 /** An id ends with its sequence number. The part before that names the process that has created it. */
-function countReordered(sink: readonly Sighting[], accepted: Sightings): number {
+function countReordered(sink: readonly StoredId[], accepted: StoredIds): number {
   const highest = new Map<string, number>();
   let count = 0;
   for (const { id, partition } of firstOfEach(sink).values()) {
@@ -355,13 +355,13 @@ function countReordered(sink: readonly Sighting[], accepted: Sightings): number 
   return count;
 }
 
-function countCopies(sinks: readonly (readonly Sighting[])[]): number {
+function countCopies(sinks: readonly (readonly StoredId[])[]): number {
   return sinks.reduce((sum, sink) => sum + sink.length - firstOfEach(sink).size, 0);
 }
 
-function firstOfEach(sightings: readonly Sighting[]): Map<string, Sighting> {
-  const first = new Map<string, Sighting>();
-  for (const each of sightings) if (!first.has(each.id)) first.set(each.id, each);
+function firstOfEach(found: readonly StoredId[]): Map<string, StoredId> {
+  const first = new Map<string, StoredId>();
+  for (const each of found) if (!first.has(each.id)) first.set(each.id, each);
   return first;
 }
 

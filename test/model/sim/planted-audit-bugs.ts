@@ -71,7 +71,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: an absent id is not reported unless the application has stalled",
     file: "harness/checks/findings/missing.ts",
-    from: "missing.push(placed);",
+    from: "missing.push(located);",
     to: "continue;",
   },
   {
@@ -89,13 +89,13 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   {
     name: "miss: a wait that has run out is forgotten",
     file: "harness/checks/liveness/liveness.ts",
-    from: "this.#addLapse(status, silence);",
+    from: "this.#addExpiredWait(status, silence);",
     to: "",
   },
   {
     name: "false finding: the inputs that wait in a stuck partition count as missing",
     file: "harness/checks/findings/missing.ts",
-    from: " || trails.isAwaitingCommit(journey)",
+    from: " || hops.isAwaitingCommit(history)",
     to: "",
   },
   {

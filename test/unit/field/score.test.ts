@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { readRunFile } from "../../../src/cli/run/run-file.ts";
-import { ENDINGS, EVENTS } from "../../../src/harness/checks/fate.ts";
+import { ENDINGS, EVENTS } from "../../../src/harness/checks/non-delivery.ts";
 import { CODES } from "../../../src/harness/checks/repetition.ts";
 import { ABSENCE_TERMS } from "../../../src/harness/checks/types.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
@@ -77,12 +77,12 @@ describe("the corpus", () => {
   test("names only cause codes that exist", () => {
     const source = readFileSync("src/harness/checks/cause.ts", "utf8");
     const codes = ALL.flatMap((each) => (each.verdict === "failed" ? each.causeCodes : []));
-    const fates = ENDINGS.flatMap((ending) =>
+    const composed = ENDINGS.flatMap((ending) =>
       (ending === "exited" ? ["after-commit", "after-acceptance"] : Object.values(EVENTS)).map(
         (event) => `${ending}-${event}`,
       ),
     );
-    const named = codes.filter((code) => ![...fates, ...Object.values(CODES)].includes(code));
+    const named = codes.filter((code) => ![...composed, ...Object.values(CODES)].includes(code));
     expect(named.filter((code) => !new RegExp(` "?${code}"?:`).test(source))).toEqual([]);
   });
 

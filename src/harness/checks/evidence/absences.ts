@@ -7,7 +7,7 @@ import { getOrCreate } from "./collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";
-import { type IdSearch, journeysOf } from "./journeys.ts";
+import { type IdSearch, idHistoriesOf } from "./id-histories.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /**
@@ -60,7 +60,7 @@ export function explainAbsences(
     // The application may spread the inputs of one partition over several, each with its own open window.
     return deliveries.isOvertaken(input) && copies.every(isOvertaken) ? undefined : "unchecked";
   };
-  for (const [input, { copies }] of journeysOf(evidence, arrivals, inputs)) {
+  for (const [input, { copies }] of idHistoriesOf(evidence, arrivals, inputs)) {
     const absence = explain(input, copies);
     if (absence !== undefined) absences.set(input, absence);
   }
@@ -88,7 +88,7 @@ class ArrivedOffsets {
     const inputs = [...this.#arrivals.deliveries.ids.keys()].filter(
       (input) => sink.seenCount(input) >= sink.requiredCount,
     );
-    for (const [, { copies }] of journeysOf(this.#evidence, this.#arrivals, inputs)) {
+    for (const [, { copies }] of idHistoriesOf(this.#evidence, this.#arrivals, inputs)) {
       for (const { log, offset } of copies) {
         // Of several records of an input in one topic, a consumer need not have read each.
         if (copies.filter((each) => each.log.topicId === log.topicId).length > 1) continue;

@@ -11,7 +11,7 @@ import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { locationsOf } from "./id-location.ts";
 import { type IdFinder, IdMatcher, isSerial } from "./id-matcher.ts";
-import { type IdSearch, type Journey, journeysOf } from "./journeys.ts";
+import { type IdSearch, type IdHistory, idHistoriesOf } from "./id-histories.ts";
 import { InputOrder, type OrderedOutputs } from "./order.ts";
 
 const NO_ID = -1;
@@ -157,12 +157,12 @@ export class Arrivals implements IdSearch {
         .filter(({ topic, kinds }) => compacted.has(topic) && kinds.length > 0)
         .map((sink) => [sink, this.#countStoredKinds(sink, absent)]),
     );
-    for (const [input, journey] of journeysOf(evidence, this, absent)) {
+    for (const [input, history] of idHistoriesOf(evidence, this, absent)) {
       const countIn = (sink: SinkOutputs): number =>
         compacted.has(sink.topic)
           ? Math.max(
-              storedKinds.get(sink)?.get(input) ?? countStored(sink, journey),
-              isAnyLost(evidence, sink, journey) ? sink.finalCount(input) : sink.seenCount(input),
+              storedKinds.get(sink)?.get(input) ?? countStored(sink, history),
+              isAnyLost(evidence, sink, history) ? sink.finalCount(input) : sink.seenCount(input),
             )
           : sink.finalCount(input);
       if (this.deliveries.isComplete(countIn)) found.add(input);
@@ -179,8 +179,8 @@ export class Arrivals implements IdSearch {
         beginPass: () => (topic, records, index) =>
           topic === sink.topic ? finder.find(records.fieldsAt(index)) : [],
       };
-      for (const [input, journey] of journeysOf(this.#evidence, search, inputs))
-        counts.set(input, (counts.get(input) ?? 0) + Math.min(1, countStored(sink, journey)));
+      for (const [input, history] of idHistoriesOf(this.#evidence, search, inputs))
+        counts.set(input, (counts.get(input) ?? 0) + Math.min(1, countStored(sink, history)));
     }
     return counts;
   }
@@ -240,7 +240,7 @@ function isDelivered(deliveries: Deliveries, input: number): boolean {
 }
 
 /** Returns the number of different records that a sink's topic has stored outside of a transaction. */
-function countStored({ topic }: SinkOutputs, { attempts }: Journey): number {
+function countStored({ topic }: SinkOutputs, { attempts }: IdHistory): number {
   const stored = attempts.filter(
     ({ send, isMissing }) =>
       send.topic === topic && send.baseOffset >= 0 && !isMissing && send.transactionalId === null,
@@ -248,7 +248,7 @@ function countStored({ topic }: SinkOutputs, { attempts }: Journey): number {
   return new Set(stored.map(({ identity }) => identity)).size;
 }
 
-function isAnyLost({ logs }: Evidence, { topic }: SinkOutputs, { attempts }: Journey): boolean {
+function isAnyLost({ logs }: Evidence, { topic }: SinkOutputs, { attempts }: IdHistory): boolean {
   return attempts.some(
     ({ send, index, isMissing }) =>
       send.topic === topic &&

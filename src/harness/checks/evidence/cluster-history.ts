@@ -1,7 +1,7 @@
 import type { FaultKind } from "../../faults/faults.ts";
 import type {
   AuditSource,
-  LedgerFault,
+  RecordedFault,
   PartitionState,
   TopicDurability,
 } from "../../timeline/source.ts";
@@ -32,13 +32,13 @@ const NODE_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
 ]);
 
 /** Whether a fault takes records from a node: those in its page cache, or all of them. */
-export function destroysData({ kind }: LedgerFault): boolean {
+export function destroysData({ kind }: RecordedFault): boolean {
   return kind === "power-off" || kind === "wipe-disk";
 }
 
 /** Looks up the leaders, configs and faults that were in force at a given time. */
 export class ClusterHistory {
-  readonly faults: readonly LedgerFault[];
+  readonly faults: readonly RecordedFault[];
   /** Whether the states and configs are a proxy's samples, which `AuditSource` describes. */
   readonly isSampled: boolean;
   readonly #source: AuditSource;
@@ -130,7 +130,7 @@ export class ClusterHistory {
   }
 
   /** Returns the request fault with this id. */
-  requestFault(id: number | null): LedgerFault | undefined {
+  requestFault(id: number | null): RecordedFault | undefined {
     if (id === null) return undefined;
     return this.faults.find((fault) => fault.id === id && fault.kind !== "disk-fault");
   }
@@ -139,40 +139,40 @@ export class ClusterHistory {
    * Returns the fault that best explains why a node failed at `timeMs`: one that is in force before
    * one that has ended, one on that node before one on another, and then the most recent.
    */
-  faultBehind(nodeId: number | null, timeMs: number): LedgerFault | null {
+  faultBehind(nodeId: number | null, timeMs: number): RecordedFault | null {
     const recent = this.faults.filter(
       ({ kind, startMs, endMs }) =>
         NODE_FAULTS.has(kind) &&
         startMs <= timeMs + TIMES.recordingLagMs &&
         timeMs <= (endMs ?? Infinity) + TIMES.faultReachMs,
     );
-    const rank = ({ nodeIds, startMs, endMs }: LedgerFault): number =>
+    const rank = ({ nodeIds, startMs, endMs }: RecordedFault): number =>
       (nodeId !== null && nodeIds.includes(nodeId) ? 4 : 0) +
       (timeMs <= (endMs ?? Infinity) + 1000 ? 2 : -3) +
       (startMs <= timeMs ? 1 : 0);
-    return recent.reduce<LedgerFault | null>(
+    return recent.reduce<RecordedFault | null>(
       (best, fault) => (best === null || rank(fault) >= rank(best) ? fault : best),
       null,
     );
   }
 
   /** Returns the first fault between the two times that stopped, killed or froze a process of the application. */
-  applicationFault(fromMs: number, toMs: number): LedgerFault | null {
-    const matches = (fault: LedgerFault): boolean =>
+  applicationFault(fromMs: number, toMs: number): RecordedFault | null {
+    const matches = (fault: RecordedFault): boolean =>
       isOnApplication(fault) && fromMs <= fault.startMs && fault.startMs <= toMs;
     return this.faults.find(matches) ?? null;
   }
 
   /** Returns the most recent fault of one of these kinds that began between the two times. */
-  lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): LedgerFault | null {
-    const matches = ({ kind, startMs }: LedgerFault): boolean =>
+  lastFault(kinds: readonly FaultKind[], fromMs: number, toMs: number): RecordedFault | null {
+    const matches = ({ kind, startMs }: RecordedFault): boolean =>
       kinds.some((each) => each === kind) && fromMs <= startMs && startMs <= toMs;
     return this.faults.findLast(matches) ?? null;
   }
 }
 
 /** Whether a fault stops, kills or freezes a process of the application. */
-export function isOnApplication({ kind }: Pick<LedgerFault, "kind">): boolean {
+export function isOnApplication({ kind }: Pick<RecordedFault, "kind">): boolean {
   return kind.startsWith("application-");
 }
 

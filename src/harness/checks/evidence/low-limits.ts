@@ -1,4 +1,4 @@
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import type { Send } from "./sends.ts";
 
 /** Kafka's default for a topic without a `max.message.bytes` of its own. */
@@ -6,11 +6,11 @@ const DEFAULT_MAX_MESSAGE_BYTES = 1_048_588;
 
 /** A fault that has lowered a topic's `max.message.bytes`, and the time at which that was raised again. */
 export interface LowLimit {
-  readonly fault: LedgerFault;
+  readonly fault: RecordedFault;
   readonly endMs: number;
 }
 
-export function lowLimitsOf(faults: readonly LedgerFault[]): LowLimit[] {
+export function lowLimitsOf(faults: readonly RecordedFault[]): LowLimit[] {
   const limits = faults.flatMap((fault) => {
     const value = fault.change?.config["max.message.bytes"];
     return value === undefined ? [] : { fault, bytes: Number(value ?? DEFAULT_MAX_MESSAGE_BYTES) };

@@ -1,7 +1,7 @@
 import type { SinkContentsEvent } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "./evidence.ts";
-import type { IdSearch } from "./journeys.ts";
+import type { IdSearch } from "./id-histories.ts";
 import { readSends } from "./sends.ts";
 
 /** The first topic that has an input, and the partition and the hash of the key with which it was last sent there. */

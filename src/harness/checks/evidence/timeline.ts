@@ -1,6 +1,6 @@
 import { isDependencyFault } from "../../faults/plan.ts";
 import { isTimeOrigin } from "../../timeline/run-events.ts";
-import type { AuditSource, LedgerFault } from "../../timeline/source.ts";
+import type { AuditSource, RecordedFault } from "../../timeline/source.ts";
 import type { FaultEvent, Timeline } from "../types.ts";
 
 const MAX_BUCKETS = 1000;
@@ -38,7 +38,7 @@ export class TrafficMeter {
   }
 
   /** Whether the application was active while a fault was in force, or right before or after. */
-  hasMet({ kind, scenario, startMs, endMs }: LedgerFault): boolean {
+  hasMet({ kind, scenario, startMs, endMs }: RecordedFault): boolean {
     // These begin only at a request or a call. The application may then be silent because its request is held.
     if (scenario !== null || isDependencyFault({ kind })) return true;
     const first = this.#bucketOf(startMs - NEARBY_MS);
@@ -77,7 +77,7 @@ function originOf(source: AuditSource): number | undefined {
   return undefined;
 }
 
-export function toFaultEvent(fault: LedgerFault): FaultEvent {
+export function toFaultEvent(fault: RecordedFault): FaultEvent {
   const { description, scenario, nodeIds, startMs, endMs } = fault;
   // The supervisor records no other kind.
   const kind = fault.kind as FaultEvent["kind"];

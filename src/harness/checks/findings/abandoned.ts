@@ -13,11 +13,11 @@ import type { Send } from "../evidence/sends.ts";
 import { generalFix } from "./fix.ts";
 import { mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
-import { sightingOfSend } from "./writes.ts";
+import { lastEventOfSend } from "./writes.ts";
 import type { Library } from "../cause.ts";
-import { causeOf, type Fate } from "../fate.ts";
+import { causeOf, type NonDelivery } from "../non-delivery.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { traitsOf } from "../../timeline/target-traits.ts";
 
 /** The clients that limit their retries by default make at most this many attempts. */
@@ -153,8 +153,8 @@ function explain(
 ): Explanation {
   const fault = faultBehindFailure(evidence, last);
   const exit = isRetriable(last) ? interruptionOf(evidence, last, fault) : null;
-  const fate: Fate = {
-    ...sightingOfSend(evidence, last).facts,
+  const facts: NonDelivery = {
+    ...lastEventOfSend(evidence, last).facts,
     // A gap in the sequence numbers is only the effect of the preceding batch's error.
     error: evidence.producers.errorBehindGap(last) ?? last.error,
     releasedBy: "acceptance",
@@ -162,8 +162,8 @@ function explain(
       ? { ending: "dropped", retries: retriesOf(evidence, last, sends, maxAttempts) }
       : { ending: "exited" }),
   };
-  const fix = fixOf(evidence, fate, { producer: last.clientId, fault: exit });
-  return { fault: exit ?? fault, cause: causeOf(fate), fix };
+  const fix = fixOf(evidence, facts, { producer: last.clientId, fault: exit });
+  return { fault: exit ?? fault, cause: causeOf(facts), fix };
 }
 
 function retriesOf(
@@ -171,7 +171,7 @@ function retriesOf(
   last: Send,
   sends: readonly Send[],
   maxAttempts: number,
-): Fate["retries"] {
+): NonDelivery["retries"] {
   if (!isRetriable(last)) return "not-retriable";
   // No config is to blame if a producer has retried for minutes.
   if (last.resultMs - (sends[0] ?? last).arrivalMs >= TIMES.deliveryTimeoutMs) return undefined;
@@ -187,8 +187,8 @@ function retriesOf(
 function interruptionOf(
   evidence: Evidence,
   send: Send,
-  fault: LedgerFault | null,
-): LedgerFault | null {
+  fault: RecordedFault | null,
+): RecordedFault | null {
   const main = mainFaultOf(evidence, fault);
   return (
     evidence.cluster.applicationFault(send.arrivalMs, send.resultMs + USUAL_BACKOFF_MS) ??
@@ -200,7 +200,7 @@ function interruptionOf(
 function mayHaveTimedOut(
   { clients }: Evidence,
   sends: readonly Send[],
-  fault: LedgerFault | null,
+  fault: RecordedFault | null,
 ): boolean {
   const [first, last] = [sends[0], sends.at(-1)];
   if (first === undefined || last === undefined) return false;

@@ -2,7 +2,7 @@ import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { statusOf } from "../status.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import { isReadable, journeysOf } from "../evidence/journeys.ts";
+import { isReadable, idHistoriesOf } from "../evidence/id-histories.ts";
 import type { RunEvidence } from "./check.ts";
 import type { Findings, Incident } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -54,7 +54,7 @@ export function findAbortedOutputs(
     inputs.filter((input) => mayBeAborted && !isAborted(input)),
   );
   const arrived = new Set([...forbidden, ...others]);
-  for (const [index, { copies }] of journeysOf(evidence, arrivals, [...arrived])) {
+  for (const [index, { copies }] of idHistoriesOf(evidence, arrivals, [...arrived])) {
     for (const { log, offset } of copies) {
       const read = findings.tallyAt(log, "aborted-read", offset);
       const isCommittedToo = copies.some(

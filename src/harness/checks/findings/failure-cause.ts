@@ -1,6 +1,6 @@
 import { actionNamed } from "../../../intercept/faults/actions.ts";
 import { ERRORS } from "../../../protocol/errors/table.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { hasRejected, lowLimitsOf } from "../evidence/low-limits.ts";
 import { wasRejected } from "../evidence/rejections.ts";
@@ -12,7 +12,7 @@ import { clientFix } from "./fix.ts";
 export function faultBehindFailure(
   { cluster, producers }: Evidence,
   send: Send,
-): LedgerFault | null {
+): RecordedFault | null {
   const injected = cluster.requestFault(send.faultId);
   if (injected !== undefined) return injected;
   const onConnection = cluster.requestFault(producers.lastFaultIdOn(send.connectionId));

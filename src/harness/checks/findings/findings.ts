@@ -1,10 +1,10 @@
 import { groupBy } from "../../../base/group-by.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import type { WrongOutput } from "../aggregate.ts";
 import type { Call } from "../calls.ts";
 import type { Exit } from "../evidence/activity.ts";
 import type { Copy } from "../evidence/histories.ts";
-import type { LastSeen } from "../fate.ts";
+import type { LastSeen } from "../non-delivery.ts";
 import type { IrregularInput } from "../irregular-inputs.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -21,7 +21,7 @@ import {
 } from "../types.ts";
 import type { FindingSignature } from "../../timeline/known-entry.ts";
 
-/** Records of one partition and one client that met the same fate for the same reason. */
+/** Records of one partition and one client that suffered the same harm for the same reason. */
 export interface CodedFinding {
   readonly kind: FindingKind;
   readonly severity: Severity;
@@ -63,10 +63,10 @@ export interface CodedFinding {
 
 /** Why something happened to a record, and what prevents it. */
 export interface Explanation {
-  readonly fault: LedgerFault | null;
+  readonly fault: RecordedFault | null;
   readonly cause: Cause;
   readonly fix: Fix;
-  /** The input from whose trail the cause was read. The finding's trace follows it, and always shows the clues. */
+  /** The input from whose last hop the cause was read. The finding's trace follows it, and always shows the clues. */
   readonly proof?: { readonly input: number; readonly clues: readonly Clue[] };
 }
 

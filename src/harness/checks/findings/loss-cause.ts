@@ -1,4 +1,4 @@
-import type { LedgerFault, PartitionState, TopicDurability } from "../../timeline/source.ts";
+import type { RecordedFault, PartitionState, TopicDurability } from "../../timeline/source.ts";
 import { type ClusterHistory, destroysData } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { TIMES } from "../times.ts";
@@ -9,14 +9,14 @@ import type { Fix, GeneralChange, FlushPolicy } from "../cause.ts";
 import { explainSampledLoss } from "./sampled-loss-cause.ts";
 
 /** The partition at the time of a loss, and what happened to it until the offset was written again. */
-interface Scene extends Loss {
+interface LossContext extends Loss {
   readonly evidence: Evidence;
   readonly cluster: ClusterHistory;
   readonly profile: Evidence["source"]["profile"];
   readonly state: PartitionState;
   readonly config: TopicDurability;
   readonly laterStates: readonly PartitionState[];
-  readonly laterFaults: readonly LedgerFault[];
+  readonly laterFaults: readonly RecordedFault[];
 }
 
 /** Finds the fault that destroyed a record, and the configs that allowed it. */
@@ -27,7 +27,7 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
   const state = cluster.stateAt(log, timeMs);
   const config = cluster.configAt(log.topicId, timeMs);
   if (state === undefined || config === undefined) return unexplained(null);
-  const sceneUntil = (endMs: number): Scene => ({
+  const contextUntil = (endMs: number): LossContext => ({
     evidence,
     cluster,
     profile: source.profile,
@@ -45,9 +45,9 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
   const endMs = finalWriteMs > timeMs ? finalWriteMs : Infinity;
   const firstOverwriteMs = Math.min(overwrites.firstAfter(log, offset, timeMs), endMs);
   // What looks like an overwrite may be the acknowledgement of a retry of the record itself.
-  const scene = sceneUntil(endMs);
-  const found = explainScene(sceneUntil(firstOverwriteMs)) ?? explainScene(scene);
-  return found ?? unexplained(scene.laterFaults.at(-1) ?? null);
+  const context = contextUntil(endMs);
+  const found = explainInContext(contextUntil(firstOverwriteMs)) ?? explainInContext(context);
+  return found ?? unexplained(context.laterFaults.at(-1) ?? null);
 }
 
 /**
@@ -68,18 +68,18 @@ export function severityOfLoss(
   return isRequested ? "warning" : "error";
 }
 
-function explainScene(scene: Scene): Explanation | null {
+function explainInContext(context: LossContext): Explanation | null {
   return (
-    deposedLeader(scene) ??
-    uncleanElection(scene) ??
-    lostOnAllReplicas(scene) ??
-    unreplicatedTail(scene) ??
-    lostOnLeader(scene)
+    deposedLeader(context) ??
+    uncleanElection(context) ??
+    lostOnAllReplicas(context) ??
+    unreplicatedTail(context) ??
+    lostOnLeader(context)
   );
 }
 
-function deposedLeader(scene: Scene): Explanation | null {
-  const { cluster, log, state, nodeId, timeMs, acks, profile } = scene;
+function deposedLeader(context: LossContext): Explanation | null {
+  const { cluster, log, state, nodeId, timeMs, acks, profile } = context;
   if (state.leader === nodeId || state.leader === null) return null;
   const states = cluster.statesOf(log);
   const deposal =
@@ -93,47 +93,47 @@ function deposedLeader(scene: Scene): Explanation | null {
       successor: state.leader,
       isKafkaProfile: profile === "kafka",
     },
-    fix: fixFor(scene, acks === -1 ? ["no-unclean-election"] : []),
+    fix: fixFor(context, acks === -1 ? ["no-unclean-election"] : []),
   };
 }
 
-function uncleanElection(scene: Scene): Explanation | null {
-  const { cluster, log, laterStates, acks } = scene;
+function uncleanElection(context: LossContext): Explanation | null {
+  const { cluster, log, laterStates, acks } = context;
   const election = laterStates.find(({ isUnclean }) => isUnclean);
   if (election === undefined) return null;
   const isEnabled =
     cluster.configAt(log.topicId, election.timeMs)?.isUncleanElectionEnabled === true;
   // Without the config, a replica that restarted after a crash is elected as the last resort.
-  if (!isEnabled && scene.laterFaults.some(destroysData)) return null;
-  const fault = faultBehindElection(scene, election);
+  if (!isEnabled && context.laterFaults.some(destroysData)) return null;
+  const fault = faultBehindElection(context, election);
   return {
     fault,
     cause: { code: "unclean-election", acks, successor: election.leader, isEnabled },
-    fix: isEnabled ? fixFor(scene, ["no-unclean-election"]) : generalFix(),
+    fix: isEnabled ? fixFor(context, ["no-unclean-election"]) : generalFix(),
   };
 }
 
 /** Explains a loss for which every in-sync replica lost its page cache or its disk. */
-function lostOnAllReplicas(scene: Scene): Explanation | null {
-  const { state, config, acks } = scene;
-  const faults = scene.laterFaults.filter(
+function lostOnAllReplicas(context: LossContext): Explanation | null {
+  const { state, config, acks } = context;
+  const faults = context.laterFaults.filter(
     (fault) => destroysData(fault) && (fault.kind === "wipe-disk" || config.flushMessages !== 1),
   );
   const hits = state.isr.map((nodeId) =>
     faults.findLast(({ nodeIds }) => nodeIds.includes(nodeId)),
   );
   if (hits.includes(undefined)) return null;
-  const fault = firstOutage(scene, faults) ?? faults.findLast((each) => hits.includes(each));
+  const fault = firstOutage(context, faults) ?? faults.findLast((each) => hits.includes(each));
   if (fault === undefined) return null;
-  if (state.isr.length === 1) return lostOnOnlyReplica(scene, fault);
+  if (state.isr.length === 1) return lostOnOnlyReplica(context, fault);
   const nodeIds = state.isr.toSorted((a, b) => a - b);
   if (fault.kind === "wipe-disk") {
     return { fault, cause: { code: "all-disks-lost", acks, nodeIds }, fix: generalFix() };
   }
   return {
     fault,
-    cause: { code: "all-replicas-lost-power", acks, nodeIds, flush: flushPolicy(scene) },
-    fix: fixFor(scene, ["fsync"]),
+    cause: { code: "all-replicas-lost-power", acks, nodeIds, flush: flushPolicy(context) },
+    fix: fixFor(context, ["fsync"]),
   };
 }
 
@@ -142,9 +142,9 @@ function lostOnAllReplicas(scene: Scene): Explanation | null {
  * record that survives such an outage is on disk, so a later power loss cannot be the cause.
  */
 function firstOutage(
-  { cluster, log, state }: Scene,
-  faults: readonly LedgerFault[],
-): LedgerFault | undefined {
+  { cluster, log, state }: LossContext,
+  faults: readonly RecordedFault[],
+): RecordedFault | undefined {
   return faults.find(({ startMs: nowMs }) => {
     const downNodeIds = faults
       .filter(({ startMs, endMs }) => startMs <= nowMs && nowMs <= (endMs ?? Infinity))
@@ -154,31 +154,31 @@ function firstOutage(
   });
 }
 
-function lostOnOnlyReplica(scene: Scene, fault: LedgerFault): Explanation {
-  const { state, nodeId, acks } = scene;
+function lostOnOnlyReplica(context: LossContext, fault: RecordedFault): Explanation {
+  const { state, nodeId, acks } = context;
   const isOnlyReplica = state.replicas.length === 1;
-  const flush = fault.kind === "wipe-disk" ? null : flushPolicy(scene);
+  const flush = fault.kind === "wipe-disk" ? null : flushPolicy(context);
   return {
     fault,
     cause: { code: "only-in-sync-replica-failed", acks, nodeId, isOnlyReplica, flush },
-    fix: fixFor(scene, isOnlyReplica && flush !== null ? ["fsync"] : []),
+    fix: fixFor(context, isOnlyReplica && flush !== null ? ["fsync"] : []),
   };
 }
 
-function unreplicatedTail(scene: Scene): Explanation | null {
-  const { nodeId, acks, laterStates } = scene;
+function unreplicatedTail(context: LossContext): Explanation | null {
+  const { nodeId, acks, laterStates } = context;
   const successor = laterStates.find(({ leader }) => leader !== null && leader !== nodeId);
   if (acks === -1 || successor === undefined) return null;
   return {
-    fault: faultBehindElection(scene, successor),
+    fault: faultBehindElection(context, successor),
     cause: { code: "unreplicated-tail", acks, nodeId, successor: successor.leader },
-    fix: fixFor(scene, []),
+    fix: fixFor(context, []),
   };
 }
 
 /** Explains a loss on a leader that stayed the leader, or whose followers did not have the record. */
-function lostOnLeader(scene: Scene): Explanation | null {
-  const { nodeId, config, laterFaults, profile, acks } = scene;
+function lostOnLeader(context: LossContext): Explanation | null {
+  const { nodeId, config, laterFaults, profile, acks } = context;
   const onLeader = laterFaults.filter(({ nodeIds }) => nodeIds.includes(nodeId));
   const powerLoss = (onLeader.some(destroysData) ? onLeader : laterFaults).findLast(destroysData);
   if (powerLoss?.kind === "power-off" && config.flushMessages !== 1) {
@@ -187,30 +187,33 @@ function lostOnLeader(scene: Scene): Explanation | null {
       cause: {
         code: "leader-lost-power",
         acks,
-        flush: flushPolicy(scene),
+        flush: flushPolicy(context),
         isKafkaProfile: profile === "kafka",
       },
-      fix: fixFor(scene, ["fsync"]),
+      fix: fixFor(context, ["fsync"]),
     };
   }
   const fault = powerLoss ?? onLeader.at(-1);
-  if (fault === undefined || isReplicated(scene)) return null;
+  if (fault === undefined || isReplicated(context)) return null;
   return {
     fault,
     cause: { code: "only-copy-failed", acks, nodeId },
-    fix: fixFor(scene, fault.kind === "disk-fault" && config.flushMessages !== 1 ? ["fsync"] : []),
+    fix: fixFor(
+      context,
+      fault.kind === "disk-fault" && config.flushMessages !== 1 ? ["fsync"] : [],
+    ),
   };
 }
 
-function unexplained(fault: LedgerFault | null): Explanation {
+function unexplained(fault: RecordedFault | null): Explanation {
   return { fault, cause: { code: "unexplained-loss" }, fix: generalFix() };
 }
 
 /** Returns the fault that removed the leader before `election`. */
 function faultBehindElection(
-  { cluster, log }: Scene,
+  { cluster, log }: LossContext,
   election: PartitionState,
-): LedgerFault | null {
+): RecordedFault | null {
   const states = cluster.statesOf(log);
   const lastLed = states.findLastIndex(
     ({ leader, timeMs }) => leader !== null && timeMs < election.timeMs,
@@ -219,23 +222,23 @@ function faultBehindElection(
   return cluster.faultBehind(states[lastLed]?.leader ?? null, vacancy.timeMs);
 }
 
-function flushPolicy({ config: { flushMessages, flushMs } }: Scene): FlushPolicy {
+function flushPolicy({ config: { flushMessages, flushMs } }: LossContext): FlushPolicy {
   return { flushMessages, flushMs };
 }
 
 /** Returns the `specific` changes, and those that the record lacked to be replicated. */
-function fixFor(scene: Scene, specific: readonly GeneralChange[]): Fix {
-  const general = [...specific, ...replicationFixes(scene)];
-  if (scene.acks !== -1)
-    return clientFix(scene.evidence, scene.clientId ?? null, ["acks-all"], ...general);
+function fixFor(context: LossContext, specific: readonly GeneralChange[]): Fix {
+  const general = [...specific, ...replicationFixes(context)];
+  if (context.acks !== -1)
+    return clientFix(context.evidence, context.clientId ?? null, ["acks-all"], ...general);
   return generalFix(...general);
 }
 
-function isReplicated(scene: Scene): boolean {
-  return scene.acks === -1 && replicationFixes(scene).length === 0;
+function isReplicated(context: LossContext): boolean {
+  return context.acks === -1 && replicationFixes(context).length === 0;
 }
 
 /** Returns the topic configs with which every record that is acknowledged under acks=all is on at least two replicas. */
-function replicationFixes({ state, config }: Scene): GeneralChange[] {
+function replicationFixes({ state, config }: LossContext): GeneralChange[] {
   return state.replicas.length === 1 || config.minInsyncReplicas < 2 ? ["min-isr-2"] : [];
 }

@@ -1,35 +1,35 @@
-// Explains each missing record by its own trail.
+// Explains each missing record by what happened at its own last hop.
 import { partitionPoint } from "../evidence/collections.ts";
-import { journeysOf } from "../evidence/journeys.ts";
-import type { Trail, Trails } from "../evidence/trails.ts";
-import { causeOf, type Fate } from "../fate.ts";
+import { idHistoriesOf } from "../evidence/id-histories.ts";
+import type { LastHop, LastHops } from "../evidence/last-hops.ts";
+import { causeOf, type NonDelivery } from "../non-delivery.ts";
 import { explainTooLarge } from "./failure-cause.ts";
-import type { Reading } from "./fate.ts";
+import type { ObservedNonDelivery } from "./non-delivery.ts";
 import type { Explanation, Tally } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { fixOf } from "./principles.ts";
 import { explainRepetition } from "./repetition.ts";
 
 /** An input that has not arrived. */
-export interface Absentee extends Reading {
-  readonly trail: Trail;
+export interface MissingInput extends ObservedNonDelivery {
+  readonly hop: LastHop;
   /** The finding at the brokers that has the same record. */
   readonly known: Tally | undefined;
 }
 
 /** Returns a function that explains a missing record. */
 export function explainerOf(
-  trails: Trails,
+  hops: LastHops,
   areIdsVisible: boolean,
-): (absentee: Absentee) => Explanation {
-  const isReplaced = replacementTestOf(trails);
-  return (absentee) =>
-    explainWithoutTrail(trails, absentee, areIdsVisible) ??
-    explainByItself(trails, absentee) ??
-    explain(trails, isReplaced(absentee) ? asReplaced(absentee) : absentee);
+): (missing: MissingInput) => Explanation {
+  const isReplaced = replacementTestOf(hops);
+  return (missing) =>
+    explainWithoutLastHop(hops, missing, areIdsVisible) ??
+    explainByItself(hops, missing) ??
+    explain(hops, isReplaced(missing) ? asReplaced(missing) : missing);
 }
 
-function isUneventful({ event, ending }: Fate): boolean {
+function isUneventful({ event, ending }: NonDelivery): boolean {
   return ending !== "exited" && (event === "nothing" || event === "no-fault");
 }
 
@@ -37,21 +37,21 @@ function isUneventful({ event, ending }: Fate): boolean {
  * Returns a function that tells whether a sink has another record in the place of a missing one: a neighbour, or one of
  * the same offset commit, has arrived more than once, although no failure, restart or redelivery has repeated it.
  */
-function replacementTestOf(trails: Trails): (absentee: Absentee) => boolean {
-  const { evidence, arrivals } = trails;
+function replacementTestOf(hops: LastHops): (missing: MissingInput) => boolean {
+  const { evidence, arrivals } = hops;
   const repeated = arrivals.sinks
     .flatMap(({ repeats, topic }) =>
-      Array.from(journeysOf(evidence, arrivals, [...repeats.keys()])).flatMap(
-        ([input, journey]) => {
+      Array.from(idHistoriesOf(evidence, arrivals, [...repeats.keys()])).flatMap(
+        ([input, history]) => {
           const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
-          const reason = explainRepetition(evidence, { input, acceptedMs }, journey, topic);
+          const reason = explainRepetition(evidence, { input, acceptedMs }, history, topic);
           return reason === undefined && !arrivals.deliveries.repeated.has(input) ? input : [];
         },
       ),
     )
     .sort((a, b) => a - b);
-  const commitsMs = new Set(repeated.flatMap((input) => trails.fedRecordOf(input)?.commitMs ?? []));
-  return ({ known, trail: { input, source, previous = input, next = input } }) =>
+  const commitsMs = new Set(repeated.flatMap((input) => hops.fedRecordOf(input)?.commitMs ?? []));
+  return ({ known, hop: { input, source, previous = input, next = input } }) =>
     known?.incident.kind !== "lost" &&
     source?.commitMs !== undefined &&
     source.fetchesMs.length > 0 &&
@@ -60,43 +60,46 @@ function replacementTestOf(trails: Trails): (absentee: Absentee) => boolean {
 }
 
 /** The copy shows what has become of the record, so a fault at that time is a coincidence. */
-function asReplaced(absentee: Absentee): Absentee {
-  const fate = { lastSeen: "fetched", event: "replaced", ending: "committed" } as const;
-  const clues = absentee.clues.filter((clue) => "timeMs" in clue);
-  return { ...absentee, fate, clues, fault: null, known: undefined };
+function asReplaced(missing: MissingInput): MissingInput {
+  const facts = { lastSeen: "fetched", event: "replaced", ending: "committed" } as const;
+  const clues = missing.clues.filter((clue) => "timeMs" in clue);
+  return { ...missing, facts, clues, fault: null, known: undefined };
 }
 
 /** An oversized record may be dropped on purpose, so it has its own finding, which the option `known` can name. */
-function explainByItself({ evidence }: Trails, { trail: { write } }: Absentee): Explanation | null {
+function explainByItself(
+  { evidence }: LastHops,
+  { hop: { write } }: MissingInput,
+): Explanation | null {
   return write === undefined ? null : explainTooLarge(evidence, write.send);
 }
 
-function explain(trails: Trails, absentee: Absentee): Explanation {
-  const [{ evidence, arrivals }, { trail, known, fault, clues }] = [trails, absentee];
-  const { input, source, write } = trail;
-  const atBrokers = known?.incident.explanation ?? explainLateStart(trails, absentee);
+function explain(hops: LastHops, missing: MissingInput): Explanation {
+  const [{ evidence, arrivals }, { hop, known, fault, clues }] = [hops, missing];
+  const { input, source, write } = hop;
+  const atBrokers = known?.incident.explanation ?? explainLateStart(hops, missing);
   if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;
   const hasFewerOutputs =
-    isUneventful(absentee.fate) &&
+    isUneventful(missing.facts) &&
     arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
-  const fate: Fate = {
-    ...absentee.fate,
+  const facts: NonDelivery = {
+    ...missing.facts,
     retries: atBrokers && "retries" in atBrokers.cause ? atBrokers.cause.retries : undefined,
     hasFewerOutputs,
   };
-  const fix = fixOf(evidence, fate, {
+  const fix = fixOf(evidence, facts, {
     consumer: source?.clientId,
     progress: source?.progress,
     producer: write?.send.clientId,
     fault,
   });
-  return { fault, cause: causeOf(fate), fix, proof: { input, clues } };
+  return { fault, cause: causeOf(facts), fix, proof: { input, clues } };
 }
 
 /** A group that has not committed yet has no `skipped` finding. */
 function explainLateStart(
-  { evidence }: Trails,
-  { trail: { source } }: Absentee,
+  { evidence }: LastHops,
+  { hop: { source } }: MissingInput,
 ): Explanation | undefined {
   if (source?.fetchesMs.length !== 0) return undefined;
   const clientId = evidence.consumers.clientThatJumpedPast(source.log, source.offset);
@@ -105,15 +108,15 @@ function explainLateStart(
   return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
 }
 
-/** Returns the explanation of a record whose trail cannot be trusted or is beside the point, and otherwise undefined. */
-function explainWithoutTrail(
-  { arrivals }: Trails,
-  { trail: { input }, fate, fault, known }: Absentee,
+/** Returns the explanation of a record whose last hop is uncertain or is not the cause, and otherwise undefined. */
+function explainWithoutLastHop(
+  { arrivals }: LastHops,
+  { hop: { input }, facts, fault, known }: MissingInput,
   areIdsVisible: boolean,
 ): Explanation | undefined {
   // The application has reported the failure, so no retry or flush closes the gap between its two writes.
   if (arrivals.statusOf(input).reason === "dual-write" && known?.incident.kind !== "lost")
     return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
-  if (areIdsVisible || fate.lastSeen !== "accepted" || !isUneventful(fate)) return undefined;
+  if (areIdsVisible || facts.lastSeen !== "accepted" || !isUneventful(facts)) return undefined;
   return { fault, cause: { code: "ids-not-visible" }, fix: generalFix() };
 }

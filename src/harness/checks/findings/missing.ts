@@ -4,14 +4,14 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import { getOrCreate } from "../evidence/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Attempt } from "../evidence/histories.ts";
-import { isReadable, type Journey, journeysOf } from "../evidence/journeys.ts";
+import { isReadable, type IdHistory, idHistoriesOf } from "../evidence/id-histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
-import { type Trail, Trails } from "../evidence/trails.ts";
+import { type LastHop, LastHops } from "../evidence/last-hops.ts";
 import type { Stall } from "../liveness/types.ts";
 import { findPassedOver } from "./blocked.ts";
 import type { RunEvidence } from "./check.ts";
 import { explainTooLarge } from "./failure-cause.ts";
-import { readFate } from "./fate.ts";
+import { readNonDelivery } from "./non-delivery.ts";
 import {
   type Explanation,
   Findings,
@@ -20,14 +20,15 @@ import {
   type Tally,
 } from "./findings.ts";
 import { explainLoss, severityOfLoss } from "./loss-cause.ts";
-import { type Absentee, explainerOf } from "./missing-cause.ts";
+import { type MissingInput, explainerOf } from "./missing-cause.ts";
 import { tallyOfStall } from "./stalled.ts";
 
 /** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
 const SAMPLE_COUNT = 20;
 
-/** An absent input, and the place at which it was lost in the terms of a finding. */
-interface Placed extends Absentee, Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
+/** A missing input, and the location at which it was lost in the terms of a finding. */
+interface LocatedInput
+  extends MissingInput, Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
   readonly timeMs: number;
 }
@@ -61,15 +62,15 @@ export function findLikelyLosses(
     (input) => isFinal && !uncertain.has(input) && deliveries.isLongOvertaken(input),
   );
   if (inputs.length === 0) return [];
-  const [trails, likely] = [new Trails(evidence, arrivals), new Findings()];
-  const explain = explainerOf(trails, areIdsVisible(trails, inputs));
+  const [hops, likely] = [new LastHops(evidence, arrivals), new Findings()];
+  const explain = explainerOf(hops, areIdsVisible(hops, inputs));
   // An application may keep its offsets elsewhere.
   const { logs, consumers, transactions } = evidence;
   const hasCommits = logs.all.some((log) => consumers.progressOn(log, transactions).length > 0);
-  for (const [input, journey] of journeysOfAbsent(trails, inputs)) {
-    if (hasCommits && trails.isAwaitingCommit(journey)) continue;
-    const placed = place(trails, input, journey, findings);
-    addMissing(arrivals, { failOn: [] }, { ...placed, explanation: explain(placed) }, likely);
+  for (const [input, history] of historiesOfAbsent(hops, inputs)) {
+    if (hasCommits && hops.isAwaitingCommit(history)) continue;
+    const located = locate(hops, input, history, findings);
+    addMissing(arrivals, { failOn: [] }, { ...located, explanation: explain(located) }, likely);
   }
   return likely.finish(() => "error");
 }
@@ -91,20 +92,20 @@ function excuseSkippedProbes(
 }
 
 /** Leaves out the records that are in a sink: they do not show what became of an id's other outputs. */
-function withoutArrived(arrivals: Arrivals, journey: Journey): Journey {
-  const arrived = journey.copies.filter(
+function withoutArrived(arrivals: Arrivals, history: IdHistory): IdHistory {
+  const arrived = history.copies.filter(
     (copy) => isReadable(copy) && arrivals.isSinkTopic(copy.log.topic),
   );
   const identities = arrived.map(({ log, offset }) => log.identityAt(offset));
   return {
-    ...journey,
-    attempts: journey.attempts.filter(({ identity }) => !identities.includes(identity)),
-    copies: journey.copies.filter((copy) => !arrived.includes(copy)),
+    ...history,
+    attempts: history.attempts.filter(({ identity }) => !identities.includes(identity)),
+    copies: history.copies.filter((copy) => !arrived.includes(copy)),
   };
 }
 
-function* journeysOfAbsent({ evidence, arrivals }: Trails, inputs: readonly number[]) {
-  for (const [input, whole] of journeysOf(evidence, arrivals, inputs)) {
+function* historiesOfAbsent({ evidence, arrivals }: LastHops, inputs: readonly number[]) {
+  for (const [input, whole] of idHistoriesOf(evidence, arrivals, inputs)) {
     const isPartial = arrivals.deliveries.sinks.some((sink) => sink.finalCount(input) > 0);
     yield [input, isPartial ? withoutArrived(arrivals, whole) : whole] as const;
   }
@@ -121,36 +122,36 @@ function addAbsentIds(
     (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input) && !unawaited.has(input),
   );
   if (certain.length === 0) return;
-  const trails = new Trails(evidence, arrivals);
+  const hops = new LastHops(evidence, arrivals);
   const stallTallies = new Map<Stall, Tally>();
-  const missing: Placed[] = [];
-  for (const [input, journey] of journeysOfAbsent(trails, certain)) {
-    const placed = place(trails, input, journey, findings);
-    if (addIfLostInput(trails, placed.trail, findings)) continue;
-    const stall = stallOf(trails, run, placed, journey);
-    if (stall === undefined) missing.push(placed);
+  const missing: LocatedInput[] = [];
+  for (const [input, history] of historiesOfAbsent(hops, certain)) {
+    const located = locate(hops, input, history, findings);
+    if (addIfLostInput(hops, located.hop, findings)) continue;
+    const stall = stallOf(hops, run, located, history);
+    if (stall === undefined) missing.push(located);
     else {
       const tally = getOrCreate(stallTallies, stall, () =>
         tallyOfStall(evidence, run, stall, findings),
       );
-      tally.addId(deliveries.ids[input], null, placed.timeMs);
+      tally.addId(deliveries.ids[input], null, located.timeMs);
       findings.byInput.set(input, tally);
     }
   }
   if (missing.length === 0) return;
-  const explain = explainerOf(trails, areIdsVisible(trails, certain));
+  const explain = explainerOf(hops, areIdsVisible(hops, certain));
   for (const each of missing)
     addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
 }
 
 /** Whether requests or calls have shown any id, so that their silence about another means something. */
-function areIdsVisible({ evidence, arrivals }: Trails, absent: readonly number[]): boolean {
+function areIdsVisible({ evidence, arrivals }: LastHops, absent: readonly number[]): boolean {
   const sample = [absent, ...arrivals.sinks.map(({ inputs }) => inputs)].flatMap((inputs) =>
     inputs.slice(0, SAMPLE_COUNT),
   );
   return (
     !evidence.source.hasMissingEvents &&
-    [...journeysOf(evidence, arrivals, sample)].some(
+    [...idHistoriesOf(evidence, arrivals, sample)].some(
       ([input, { attempts }]) => attempts.length + evidence.activity.callsOf(input).length > 0,
     )
   );
@@ -158,10 +159,10 @@ function areIdsVisible({ evidence, arrivals }: Trails, absent: readonly number[]
 
 /** Returns the stall in which an absent input is pending, if it is. */
 function stallOf(
-  trails: Trails,
+  hops: LastHops,
   { stalls, lagStalls }: RunEvidence,
-  { trail: { input }, known, group }: Placed,
-  journey: Journey,
+  { hop: { input }, known, group }: LocatedInput,
+  history: IdHistory,
 ): Stall | undefined {
   if (known?.incident.kind === "lost") return undefined;
   const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
@@ -173,21 +174,26 @@ function stallOf(
   if (ended !== undefined) return ended;
   const lasting = onHealthyCluster.find(({ resumedAt }) => resumedAt === undefined);
   if (lasting !== undefined) {
-    const isPending = input > trails.arrivals.newestArrived || trails.isAwaitingCommit(journey);
+    const isPending = input > hops.arrivals.newestArrived || hops.isAwaitingCommit(history);
     return isPending ? lasting : undefined;
   }
-  return lagStalls.find((each) => each.group === group && trails.isAwaitingCommit(journey));
+  return lagStalls.find((each) => each.group === group && hops.isAwaitingCommit(history));
 }
 
-function place(trails: Trails, input: number, journey: Journey, findings: Findings): Placed {
-  const trail = trails.of(input, journey);
-  const reading = readFate(trails, trail);
-  const [{ source, write }, { ending, event }] = [trail, reading.fate];
-  const nowhere: Placed = {
-    ...reading,
-    trail,
-    timeMs: trail.acceptedMs,
-    unnamedTopic: trails.unnamedTopicOf(journey),
+function locate(
+  hops: LastHops,
+  input: number,
+  history: IdHistory,
+  findings: Findings,
+): LocatedInput {
+  const hop = hops.of(input, history);
+  const observed = readNonDelivery(hops, hop);
+  const [{ source, write }, { ending, event }] = [hop, observed.facts];
+  const nowhere: LocatedInput = {
+    ...observed,
+    hop,
+    timeMs: hop.acceptedMs,
+    unnamedTopic: hops.unnamedTopicOf(history),
     log: null,
     offset: null,
     clientId: null,
@@ -196,10 +202,10 @@ function place(trails: Trails, input: number, journey: Journey, findings: Findin
   };
   const isCommitted = source?.commitMs !== undefined && source.fetchesMs.length > 0;
   const isInterrupted =
-    reading.fault !== null && (ending === "exited" || event === "second-attempt");
+    observed.fault !== null && (ending === "exited" || event === "second-attempt");
   // A write that an interruption has cut off did not lose the record: the commit of its input did.
   if (write !== undefined && !(isCommitted && isInterrupted && lacksResponse(write.send)))
-    return { ...nowhere, ...placeOfWrite(trails.evidence, write, findings) };
+    return { ...nowhere, ...locateWrite(hops.evidence, write, findings) };
   if (source === undefined) return nowhere;
   const { log, offset, clientId, progress } = source;
   const known = findings.tallyAt(log, "skipped", offset);
@@ -210,7 +216,7 @@ function lacksResponse({ outcome, error }: Send): boolean {
   return outcome !== "acknowledged" && error === null;
 }
 
-function placeOfWrite(evidence: Evidence, { send, index, isMissing }: Attempt, findings: Findings) {
+function locateWrite(evidence: Evidence, { send, index, isMissing }: Attempt, findings: Findings) {
   const [{ clientId, arrivalMs: timeMs }, log] = [send, evidence.logs.of(send) ?? null];
   const isAcknowledged = send.outcome === "acknowledged";
   const hasFinding = isAcknowledged ? isMissing : explainTooLarge(evidence, send) === null;
@@ -228,20 +234,20 @@ function placeOfWrite(evidence: Evidence, { send, index, isMissing }: Attempt, f
 function addMissing(
   arrivals: Arrivals,
   { failOn }: Pick<RunEvidence, "failOn">,
-  placed: Placed & { readonly explanation: Explanation },
+  located: LocatedInput & { readonly explanation: Explanation },
   findings: Findings,
 ): void {
-  const { trail, fate, log, clientId, group, offset, timeMs, unnamedTopic, explanation } = placed;
-  const [id, lacking] = [arrivals.deliveries.ids[trail.input], arrivals.sinksLacking(trail.input)];
-  const { reason } = arrivals.statusOf(trail.input);
+  const { hop, facts, log, clientId, group, offset, timeMs, unnamedTopic, explanation } = located;
+  const [id, lacking] = [arrivals.deliveries.ids[hop.input], arrivals.sinksLacking(hop.input)];
+  const { reason } = arrivals.statusOf(hop.input);
   // An application may give up the write of an input that it does not accept. The harm of a dual write is the other write.
-  const known = explanation.cause.code === "dual-write" ? undefined : placed.known?.incident;
+  const known = explanation.cause.code === "dual-write" ? undefined : located.known?.incident;
   const severity = "error";
   const tally = findings.tally({
     kind: "missing",
     severity,
     isEndToEnd: true,
-    lastSeen: fate.lastSeen,
+    lastSeen: facts.lastSeen,
     isUnaccepted: reason === "dual-write",
     sameRecordsAs: known?.kind,
     log,
@@ -249,19 +255,19 @@ function addMissing(
     group,
     explanation,
     missingFrom: lacking.map(({ name }) => name),
-    isPartial: lacking.some((sink) => sink.finalCount(trail.input) > 0),
+    isPartial: lacking.some((sink) => sink.finalCount(hop.input) > 0),
     unnamedTopic,
   });
   tally.addId(id, offset, timeMs);
-  findings.byInput.set(trail.input, tally);
+  findings.byInput.set(hop.input, tally);
   if (known?.kind !== "abandoned" || failOn.includes("abandoned")) return;
   findings.tally({ ...known, severity, explanation, isEndToEnd: true }).addId(id, null, timeMs);
 }
 
 /** Adds an input that the cluster has lost after it had acknowledged the feed's write. */
 function addIfLostInput(
-  { evidence, arrivals }: Trails,
-  { input, write }: Trail,
+  { evidence, arrivals }: LastHops,
+  { input, write }: LastHop,
   findings: Findings,
 ): boolean {
   const log = write && evidence.logs.of(write.send);

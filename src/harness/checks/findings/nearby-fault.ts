@@ -4,7 +4,7 @@ import type { Exit } from "../evidence/activity.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { TIMES } from "../times.ts";
 
 // Inside the application, only time ties a fault to its effect.
@@ -21,7 +21,7 @@ const LOCAL_FAULTS: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether a fault makes the application drop the work that it holds in memory. */
-export function isInterruption(fault: LedgerFault): boolean {
+export function isInterruption(fault: RecordedFault): boolean {
   const { kind } = fault;
   return (
     isOnApplication(fault) ||
@@ -40,7 +40,7 @@ export function faultsTouching(
   log: LogIndex | undefined,
   fromMs: number,
   toMs: number,
-): LedgerFault[] {
+): RecordedFault[] {
   const hasChanged =
     log === undefined ||
     cluster.statesOf(log).some(({ timeMs }) => fromMs <= timeMs && timeMs <= toMs);
@@ -51,7 +51,7 @@ export function faultsTouching(
 }
 
 /** Returns the kill or the shutdown that has ended a process. */
-export function faultBehindExit({ cluster }: Evidence, { timeMs }: Exit): LedgerFault | null {
+export function faultBehindExit({ cluster }: Evidence, { timeMs }: Exit): RecordedFault | null {
   return (
     cluster.faults.findLast((fault) => isOnApplication(fault) && overlaps(fault, timeMs, timeMs)) ??
     null
@@ -59,11 +59,11 @@ export function faultBehindExit({ cluster }: Evidence, { timeMs }: Exit): Ledger
 }
 
 /** Returns the fault that a call has got. A step that holds a call until another fault records only that other one. */
-export function faultBehindCall({ cluster }: Evidence, call: Call): LedgerFault | null {
+export function faultBehindCall({ cluster }: Evidence, call: Call): RecordedFault | null {
   if (call.fault === null) return null;
-  const fits = (fault: LedgerFault): boolean =>
+  const fits = (fault: RecordedFault): boolean =>
     isDependencyFault(fault) && !(isDelayed(call) && fault.kind === "dependency-error");
-  const isAwaited = (fault: LedgerFault): boolean =>
+  const isAwaited = (fault: RecordedFault): boolean =>
     call.fault === "stall" && isOnApplication(fault) && fault.startMs < call.timeMs;
   const faults = cluster.faults.filter((fault) => overlaps(fault, call.startMs, call.timeMs));
   // A fault is recorded after the first call that it fails, and a busy machine may take any time for that.
@@ -73,13 +73,13 @@ export function faultBehindCall({ cluster }: Evidence, call: Call): LedgerFault 
 }
 
 /** A fault is recorded just after its first effect. */
-function overlaps({ startMs, endMs }: LedgerFault, fromMs: number, toMs: number): boolean {
+function overlaps({ startMs, endMs }: RecordedFault, fromMs: number, toMs: number): boolean {
   return startMs <= toMs + TIMES.recordingLagMs && fromMs <= (endMs ?? Infinity);
 }
 
 /** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */
-export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | null {
-  let closest: LedgerFault | null = null;
+export function faultNear(evidence: Evidence, timeMs: number): RecordedFault | null {
+  let closest: RecordedFault | null = null;
   let minDistanceMs: number = TIMES.faultReachMs;
   for (const fault of evidence.cluster.faults) {
     const distanceMs = Math.max(0, fault.startMs - timeMs, timeMs - (fault.endMs ?? Infinity));
@@ -95,20 +95,23 @@ export function faultNear(evidence: Evidence, timeMs: number): LedgerFault | nul
  * another that lasts until it begins, as when it discards a write and then kills the application. It completes a
  * fault on the application by one within it, as when it discards the writes of a process that has exited.
  */
-export function mainFaultOf({ cluster }: Evidence, fault: LedgerFault | null): LedgerFault | null {
+export function mainFaultOf(
+  { cluster }: Evidence,
+  fault: RecordedFault | null,
+): RecordedFault | null {
   if (fault === null || fault.scenario === null) return fault;
   const { scenario, startMs, endMs } = fault;
   // A busy machine can delay a kill for any time, but no other fault comes in between.
   const next = cluster.faults.find((each) => each.startMs > startMs);
-  const isNextOnApplication = (later: LedgerFault): boolean =>
+  const isNextOnApplication = (later: RecordedFault): boolean =>
     later === next && isOnApplication(later) && !isOnApplication(fault);
-  const isPrepared = (later: LedgerFault): boolean =>
+  const isPrepared = (later: RecordedFault): boolean =>
     later.scenario === scenario &&
     later.kind !== fault.kind &&
     (isOnApplication(later) || !isOnApplication(fault)) &&
     startMs < later.startMs &&
     (later.startMs <= (endMs ?? Infinity) + PREPARATION_MS || isNextOnApplication(later));
-  const isCompleted = (outer: LedgerFault): boolean =>
+  const isCompleted = (outer: RecordedFault): boolean =>
     outer.scenario === scenario &&
     isOnApplication(outer) &&
     outer.startMs <= startMs &&

@@ -1,22 +1,22 @@
-// Chooses the fix for the principle that a fate shows to be broken. Without evidence, it has no changes.
+// Chooses the fix for the principle that a non-delivery shows to be broken. Without evidence, it has no changes.
 import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { type Fate, isConflict, isFailure } from "../fate.ts";
+import { type NonDelivery, isConflict, isFailure } from "../non-delivery.ts";
 import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
 
 /** The clients that have had the record, and the fault that has hit them. */
-export interface Holders {
+export interface InvolvedClients {
   readonly consumer?: string | null | undefined;
   readonly progress?: GroupProgress | undefined;
   readonly producer?: string | undefined;
-  readonly fault?: LedgerFault | null;
+  readonly fault?: RecordedFault | null;
 }
 
 /** The events that show the same mistake however they end. */
-const BY_EVENT: Partial<Record<Fate["event"], GeneralChange>> = {
+const BY_EVENT: Partial<Record<NonDelivery["event"], GeneralChange>> = {
   "second-attempt": "repeatable-work",
   overtaken: "allow-late-rows",
   replaced: "copy-records",
@@ -24,7 +24,7 @@ const BY_EVENT: Partial<Record<Fate["event"], GeneralChange>> = {
 };
 
 /** The config that has ended a producer's attempts. */
-const RETRY_LIMITS: Partial<Record<NonNullable<Fate["retries"]>, ClientChange>> = {
+const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientChange>> = {
   none: "retries",
   "used-up": "retries",
   "timed-out": "delivery-timeout",
@@ -33,32 +33,36 @@ const RETRY_LIMITS: Partial<Record<NonNullable<Fate["retries"]>, ClientChange>> 
 /** The SQLSTATE classes "data exception" and "integrity constraint violation". */
 const DATA_ERROR = /^2[23]...$/;
 
-export function fixOf(evidence: Evidence, fate: Fate, holders: Holders = {}): Fix {
-  if (fate.isJoin === true) return generalFix("durable-state");
-  if (fate.markedBy !== undefined) return generalFix("keep-stored");
-  if (fate.ending === "exited") return fixOfExit(evidence, fate, holders);
-  const change = BY_EVENT[fate.event] ?? (isConflict(fate.error) ? "repeatable-work" : undefined);
+export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients = {}): Fix {
+  if (facts.isJoin === true) return generalFix("durable-state");
+  if (facts.markedBy !== undefined) return generalFix("keep-stored");
+  if (facts.ending === "exited") return fixOfExit(evidence, facts, clients);
+  const change = BY_EVENT[facts.event] ?? (isConflict(facts.error) ? "repeatable-work" : undefined);
   if (change !== undefined) return generalFix(change);
   // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
-  if (DATA_ERROR.test(fate.error ?? "")) return generalFix();
-  if (fate.stalls !== undefined) return fixOfStall(fate);
-  return isFailure(fate) ? fixOfFailure(evidence, fate, holders) : fixOfDrop(evidence, fate);
+  if (DATA_ERROR.test(facts.error ?? "")) return generalFix();
+  if (facts.stalls !== undefined) return fixOfStall(facts);
+  return isFailure(facts) ? fixOfFailure(evidence, facts, clients) : fixOfDrop(evidence, facts);
 }
 
-function fixOfExit(evidence: Evidence, fate: Fate, { progress, producer, fault }: Holders): Fix {
-  if (fate.releasedBy === "commit" && progress !== undefined) return commitFix(evidence, progress);
-  if (fate.lastSeen === "stored") return generalFix("keep-stored");
-  if (fate.releasedBy === "own-position") return generalFix("position-with-output");
+function fixOfExit(
+  evidence: Evidence,
+  facts: NonDelivery,
+  { progress, producer, fault }: InvolvedClients,
+): Fix {
+  if (facts.releasedBy === "commit" && progress !== undefined) return commitFix(evidence, progress);
+  if (facts.lastSeen === "stored") return generalFix("keep-stored");
+  if (facts.releasedBy === "own-position") return generalFix("position-with-output");
   // A process that is killed cannot flush.
   if (fault?.kind === "application-crash") return generalFix("wait-for-ack");
   const clientId = producer ?? typicalProducer(evidence);
   return clientFix(evidence, clientId, ["flush-on-exit"], "wait-for-ack");
 }
 
-function fixOfFailure(evidence: Evidence, fate: Fate, holders: Holders): Fix {
-  const [{ call, releasedBy, retries }, { consumer = null, producer = null }] = [fate, holders];
+function fixOfFailure(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
+  const [{ call, releasedBy, retries }, { consumer = null, producer = null }] = [facts, clients];
   const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
-  if (fate.lastSeen === "transaction") {
+  if (facts.lastSeen === "transaction") {
     if (releasedBy === "own-position") return generalFix("position-with-output");
     return clientFix(evidence, consumer, early, "repeat-transaction");
   }
@@ -69,7 +73,7 @@ function fixOfFailure(evidence: Evidence, fate: Fate, holders: Holders): Fix {
   return clientFix(evidence, producer, [...(limit ? [limit] : []), "check-results", ...early]);
 }
 
-function fixOfDrop(evidence: Evidence, { lastSeen, event, hasFewerOutputs }: Fate): Fix {
+function fixOfDrop(evidence: Evidence, { lastSeen, event, hasFewerOutputs }: NonDelivery): Fix {
   if (lastSeen === "topic" || hasFewerOutputs === true) return generalFix();
   if (event === "rebalance") return generalFix("keep-across-rebalance");
   if (event === "no-fault") return generalFix("drop-nothing");
@@ -80,7 +84,7 @@ function fixOfDrop(evidence: Evidence, { lastSeen, event, hasFewerOutputs }: Fat
   return clientFix(evidence, clientId, lacksAcks ? ["acks-all"] : [], "wait-for-ack");
 }
 
-function fixOfStall({ ending, stalls = [] }: Fate): Fix {
+function fixOfStall({ ending, stalls = [] }: NonDelivery): Fix {
   const hasEnded = ending === "silent" && stalls.every(({ downNode }) => downNode === undefined);
   return hasEnded ? generalFix("resume-or-exit") : generalFix();
 }

@@ -10,7 +10,7 @@ import type { Send } from "../evidence/sends.ts";
 import { clientFix, generalFix } from "./fix.ts";
 
 /** The first position of a record in the partition to which it was first sent. */
-interface Landing {
+interface StoredRecord {
   readonly log: LogIndex;
   readonly offset: number;
   readonly first: Send;
@@ -31,8 +31,8 @@ export function findReordered(
 ): void {
   // A record that seems to be sent later may be the retry of a missing event.
   if (evidence.source.hasMissingEvents) return;
-  const landings = [
-    ...histories.single.flatMap(landingOf),
+  const records = [
+    ...histories.single.flatMap(storedRecordOf),
     ...neighbors.flatMap((send) => {
       const log = evidence.logs.of(send);
       const isStored = log?.slotAt(send.baseOffset) === "committed";
@@ -41,12 +41,12 @@ export function findReordered(
         : [];
     }),
   ];
-  const pipelines = new Map<string, Landing[]>();
-  for (const landing of landings) {
-    const { log, first, stored } = landing;
+  const pipelines = new Map<string, StoredRecord[]>();
+  for (const record of records) {
+    const { log, first, stored } = record;
     for (const connectionId of new Set([first.connectionId, stored.connectionId])) {
       getOrCreate(pipelines, `${connectionId}/${log.topicId}/${log.partition}`, () => []).push(
-        landing,
+        record,
       );
     }
   }
@@ -90,7 +90,7 @@ export function doubtOrder({ producers, cluster, logs }: Evidence): CodedDoubt[]
   ];
 }
 
-function landingOf(history: RecordHistory): Landing[] {
+function storedRecordOf(history: RecordHistory): StoredRecord[] {
   const first = history.attempts[0]?.send;
   // After an abort, the application may send a transaction's records in any other order.
   if (first === undefined || first.transactionalId !== null) return [];
@@ -106,7 +106,7 @@ function landingOf(history: RecordHistory): Landing[] {
 }
 
 /** Returns the retried records of one connection and partition that a later batch has overtaken. */
-function overtakenIn(evidence: Evidence, pipeline: Landing[]): Landing[] {
+function overtakenIn(evidence: Evidence, pipeline: StoredRecord[]): StoredRecord[] {
   // Most recently sent first. Within one send the offsets descend, so its records overtake no other.
   pipeline.sort(
     (a, b) =>
@@ -114,19 +114,19 @@ function overtakenIn(evidence: Evidence, pipeline: Landing[]): Landing[] {
       b.first.requestId - a.first.requestId ||
       b.offset - a.offset,
   );
-  const overtaken: Landing[] = [];
-  // Of the landings so far, the one with the min offset: overall, and by the connection of `first`.
-  let lowest: Landing | undefined;
-  const lowestByConnection = new Map<string, Landing>();
-  for (const landing of pipeline) {
-    const { connectionId } = landing.first;
+  const overtaken: StoredRecord[] = [];
+  // Of the records so far, the one with the min offset: overall, and by the connection of `first`.
+  let lowest: StoredRecord | undefined;
+  const lowestByConnection = new Map<string, StoredRecord>();
+  for (const record of pipeline) {
+    const { connectionId } = record.first;
     const lowestOnConnection = lowestByConnection.get(connectionId);
     const candidates = [lowest, lowestOnConnection];
-    if (landing.isRetried && candidates.some((each) => each && overtakes(evidence, each, landing)))
-      overtaken.push(landing);
-    if (landing.offset < (lowest?.offset ?? Infinity)) lowest = landing;
-    if (landing.offset < (lowestOnConnection?.offset ?? Infinity))
-      lowestByConnection.set(connectionId, landing);
+    if (record.isRetried && candidates.some((each) => each && overtakes(evidence, each, record)))
+      overtaken.push(record);
+    if (record.offset < (lowest?.offset ?? Infinity)) lowest = record;
+    if (record.offset < (lowestOnConnection?.offset ?? Infinity))
+      lowestByConnection.set(connectionId, record);
   }
   return overtaken;
 }
@@ -135,7 +135,7 @@ function overtakenIn(evidence: Evidence, pipeline: Landing[]): Landing[] {
  * Whether `later`, which arrived after `retried`, was also sent after it and is stored before it. It
  * may have been sent first, in an attempt that never reached a broker.
  */
-function overtakes({ cluster }: Evidence, later: Landing, retried: Landing): boolean {
+function overtakes({ cluster }: Evidence, later: StoredRecord, retried: StoredRecord): boolean {
   if (later.offset >= retried.offset || later.stored === retried.stored) return false;
   const [a, b] = [later.first, retried.first];
   const isSameProducer = a.producerId === b.producerId && a.producerEpoch === b.producerEpoch;

@@ -5,10 +5,10 @@ import { type Call, hasFailed, isDelayed, nameOf } from "../calls.ts";
 import type { Fix } from "../cause.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { attemptBehind } from "../evidence/histories.ts";
-import { isReadable, type Journey } from "../evidence/journeys.ts";
+import { isReadable, type IdHistory } from "../evidence/id-histories.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import type { Send } from "../evidence/sends.ts";
-import type { Trail } from "../evidence/trails.ts";
+import type { LastHop } from "../evidence/last-hops.ts";
 import { causeOfRepetition, type Repetition } from "../repetition.ts";
 import { TIMES } from "../times.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
@@ -47,12 +47,12 @@ export interface ConsumerExplanation extends Explanation {
 /** Explains a duplicate in a sink by the first stage on its way at which anything came between two outputs, if there is one. */
 export function explainRepetition(
   evidence: Evidence,
-  { input, acceptedMs }: Pick<Trail, "input" | "acceptedMs">,
-  journey: Journey,
+  { input, acceptedMs }: Pick<LastHop, "input" | "acceptedMs">,
+  history: IdHistory,
   sinkTopic: string | null,
 ): ConsumerExplanation | undefined {
-  const redeliveries = redeliveriesOf(evidence, journey, sinkTopic);
-  const written = pairsInTopics(evidence, journey, sinkTopic);
+  const redeliveries = redeliveriesOf(evidence, history, sinkTopic);
+  const written = pairsInTopics(evidence, history, sinkTopic);
   const inSink = written.find(({ send }) => send?.topic === sinkTopic)?.send;
   // Two fetches stand for outputs that nothing has seen, and for those of two members that had the record at once.
   const fetched = redeliveries.map(({ fromMs, toMs }): Pair => ({
@@ -157,11 +157,11 @@ export function withNeighbour(evidence: Evidence, pair: Pair, sinceMs: number): 
 }
 
 /** A topic without a consumer, such as a changelog, is not on the way to the sink. */
-function pairsInTopics(evidence: Evidence, journey: Journey, sinkTopic: string | null): Pair[] {
-  const sends = journey.copies
+function pairsInTopics(evidence: Evidence, history: IdHistory, sinkTopic: string | null): Pair[] {
+  const sends = history.copies
     .filter(isReadable)
     .filter(({ log }) => log.topic === sinkTopic || evidence.consumers.readersOf(log).length > 0)
-    .flatMap((copy) => attemptBehind(journey, copy)?.send ?? [])
+    .flatMap((copy) => attemptBehind(history, copy)?.send ?? [])
     .filter(({ clientId }) => clientId !== FEED_CLIENT_ID)
     .sort((a, b) => a.arrivalMs - b.arrivalMs);
   return successive([...new Set(sends)], ({ topic }) => topic).map(([first, second]) =>
@@ -195,7 +195,7 @@ function pairsOfCalls(evidence: Evidence, input: number): Pair[] {
 
 function redeliveriesOf(
   evidence: Evidence,
-  { copies }: Journey,
+  { copies }: IdHistory,
   sinkTopic: string | null,
 ): Redelivery[] {
   const { fetches, consumers, activity, transactions } = evidence;

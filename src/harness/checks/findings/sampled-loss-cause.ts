@@ -1,5 +1,5 @@
 import type { Evidence } from "../evidence/evidence.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { TIMES } from "../times.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import type { TopicChange } from "../cause.ts";
@@ -39,7 +39,7 @@ function faultBehind(
   { cluster }: Evidence,
   { nodeId, timeMs }: Loss,
   successorMs = Infinity,
-): LedgerFault | null {
+): RecordedFault | null {
   const untilMs = Math.max(timeMs, successorMs) + TIMES.recordingLagMs;
   const candidates = cluster.faults.filter(
     ({ nodeIds, startMs, endMs }) =>

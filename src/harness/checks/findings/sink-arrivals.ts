@@ -2,7 +2,7 @@ import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import type { Arrivals, SinkArrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Copy } from "../evidence/histories.ts";
-import { type Journey, journeysOf } from "../evidence/journeys.ts";
+import { type IdHistory, idHistoriesOf } from "../evidence/id-histories.ts";
 import { causeOfRepetition } from "../repetition.ts";
 import type { RunEvidence } from "./check.ts";
 import { generalFix } from "./fix.ts";
@@ -32,7 +32,7 @@ interface Arrival {
   readonly sink: SinkArrivals;
   readonly index: number;
   readonly positions: readonly number[];
-  readonly journey: Journey;
+  readonly history: IdHistory;
 }
 
 /** Finds the outputs that an input has beyond those that are required. */
@@ -47,15 +47,15 @@ export function findRepeatedArrivals(
     const { repeats } = sink;
     // Any output of an aborted input is an `aborted-read` instead.
     const inputs = [...repeats.keys()].filter((each) => variants.get(each) !== "aborted");
-    for (const [index, journey] of journeysOf(evidence, arrivals, inputs)) {
+    for (const [index, history] of idHistoriesOf(evidence, arrivals, inputs)) {
       // If the feed has supplied an input twice, only an idempotent application must deliver it once.
       const minCount = repeated.has(index) ? 2 : 1;
       const fedCount = guarantee.includes("idempotent")
         ? 1
-        : Math.max(minCount, countFedCopies(journey));
+        : Math.max(minCount, countFedCopies(history));
       const excusedCount = (fedCount - 1) * sink.requiredCount;
       const positions = repeats.get(index)?.slice(excusedCount) ?? [];
-      report(evidence, arrivals, { kind: "duplicated", sink, index, positions, journey }, findings);
+      report(evidence, arrivals, { kind: "duplicated", sink, index, positions, history }, findings);
     }
   }
 }
@@ -73,9 +73,9 @@ export function findLateArrivals(
       sink,
       acceptedAfterRetry(evidence, arrivals, sink),
     );
-    for (const [index, journey] of journeysOf(evidence, arrivals, [...latePositions.keys()])) {
+    for (const [index, history] of idHistoriesOf(evidence, arrivals, [...latePositions.keys()])) {
       const positions = [latePositions.get(index) ?? 0];
-      report(evidence, arrivals, { kind: "reordered", sink, index, positions, journey }, findings);
+      report(evidence, arrivals, { kind: "reordered", sink, index, positions, history }, findings);
     }
   }
 }
@@ -98,7 +98,7 @@ function acceptedAfterRetry(
     else if (latePositions.has(index)) minLateIndex = index;
   }
   const found = new Set<number>();
-  for (const [index, { attempts }] of journeysOf(evidence, arrivals, ahead)) {
+  for (const [index, { attempts }] of idHistoriesOf(evidence, arrivals, ahead)) {
     const retry = attempts
       .filter(({ send }) => send.topic === sink.topic)
       .slice(1)
@@ -109,7 +109,7 @@ function acceptedAfterRetry(
   return found;
 }
 
-function countFedCopies({ attempts, copies }: Journey): number {
+function countFedCopies({ attempts, copies }: IdHistory): number {
   const fed = attempts.filter(({ send }) => send.clientId === FEED_CLIENT_ID);
   return copies.filter(({ log, offset }) =>
     fed.some(({ identity }) => identity === log.identityAt(offset)),
@@ -122,7 +122,7 @@ function report(
   arrival: Arrival,
   findings: Findings,
 ): void {
-  const { kind, sink, index, positions, journey } = arrival;
+  const { kind, sink, index, positions, history } = arrival;
   const sender = senderOf(deliveries, arrival);
   for (const position of positions) {
     const log = evidence.logs.all.find(
@@ -130,7 +130,7 @@ function report(
     );
     const offset = sink.offsets[position] ?? null;
     const inSink = log === undefined || offset === null ? [] : [{ log, offset }];
-    const known = replaceAtBrokers(findings, kind, [...journey.copies, ...inSink]);
+    const known = replaceAtBrokers(findings, kind, [...history.copies, ...inSink]);
     const explanation = explain(evidence, deliveries, arrival, known?.explanation);
     const tally = findings.tally({
       kind,
@@ -147,8 +147,8 @@ function report(
 }
 
 /** Returns the last send to the sink. For a sink outside Kafka, the time is that of the input. */
-function senderOf({ acceptedMs }: Arrivals["deliveries"], { sink, index, journey }: Arrival) {
-  const last = journey.attempts.findLast(({ send }) => send.topic === sink.topic);
+function senderOf({ acceptedMs }: Arrivals["deliveries"], { sink, index, history }: Arrival) {
+  const last = history.attempts.findLast(({ send }) => send.topic === sink.topic);
   return last?.send ?? { arrivalMs: acceptedMs[index] ?? 0, clientId: null };
 }
 
@@ -171,15 +171,15 @@ function replaceAtBrokers(
 function explain(
   evidence: Evidence,
   deliveries: Arrivals["deliveries"],
-  { kind, index: input, journey, sink }: Arrival,
+  { kind, index: input, history, sink }: Arrival,
   known: Explanation | undefined,
 ): ConsumerExplanation {
   const acceptedMs = deliveries.acceptedMs[input] ?? 0;
-  if (kind === "reordered") return known ?? explainLate(evidence, journey, acceptedMs);
+  if (kind === "reordered") return known ?? explainLate(evidence, history, acceptedMs);
   if (deliveries.repeated.has(input)) return REPEATED;
   if (known?.cause.code === "repeated-by-producer") return known;
   return (
-    explainRepetition(evidence, { input, acceptedMs }, journey, sink.topic) ??
+    explainRepetition(evidence, { input, acceptedMs }, history, sink.topic) ??
     explainByGap(evidence, deliveries, input)
   );
 }
@@ -201,7 +201,7 @@ function explainByGap(
   };
 }
 
-function explainLate(evidence: Evidence, { attempts }: Journey, acceptedMs: number): Explanation {
+function explainLate(evidence: Evidence, { attempts }: IdHistory, acceptedMs: number): Explanation {
   const sends = attempts
     .map(({ send }) => send)
     .filter(({ clientId }) => clientId !== FEED_CLIENT_ID);

@@ -1,20 +1,20 @@
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { hasFailed } from "../calls.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { journeysOf } from "../evidence/journeys.ts";
-import { type Trail, Trails } from "../evidence/trails.ts";
-import { causeOf, type Fate, isConflict } from "../fate.ts";
+import { idHistoriesOf } from "../evidence/id-histories.ts";
+import { type LastHop, LastHops } from "../evidence/last-hops.ts";
+import { causeOf, type NonDelivery, isConflict } from "../non-delivery.ts";
 import type { Stall } from "../liveness/types.ts";
 import { TIMES } from "../times.ts";
 import type { RunEvidence } from "./check.ts";
-import { flightOf, lastSeenOf } from "./fate.ts";
+import { inFlightPeriodOf, lastSeenOf } from "./non-delivery.ts";
 import type { Explanation, Findings, Tally } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 import { faultsTouching, mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
-import { failedWriteOf, secondAttemptOf, type Sighting } from "./writes.ts";
+import { failedWriteOf, secondAttemptOf, type LastEvent } from "./writes.ts";
 
 /** The cause of each stall in which no record is known to wait. */
 const WITHOUT_RECORD = {
@@ -71,7 +71,7 @@ export function tallyOfStall(
   });
 }
 
-/** A stall has the fate of the first record that waits in it. */
+/** The cause of a stall is that of the first record that waits in it. */
 function explain(
   evidence: Evidence,
   arrivals: Arrivals | null,
@@ -80,59 +80,62 @@ function explain(
 ): Explanation {
   const { pending } = stall;
   if (pending === "expected-output" || pending === "membership" || pending === "check") {
-    const fault = mainFaultOf(evidence, sightingOfProcess(evidence, stall).fault);
+    const fault = mainFaultOf(evidence, lastEventOfProcess(evidence, stall).fault);
     const fix = pending === "membership" ? generalFix("resume-or-exit") : generalFix();
     return { fault, cause: { code: WITHOUT_RECORD[pending], stalls }, fix };
   }
-  const trails = arrivals && new Trails(evidence, arrivals);
-  const trail = trails && firstWaitingOf(trails, stall);
+  const hops = arrivals && new LastHops(evidence, arrivals);
+  const hop = hops && firstWaitingOf(hops, stall);
   const { facts, fault, clues } =
-    trails && trail ? sightingOf(trails, trail, stall) : sightingOfProcess(evidence, stall);
-  const fate = { ...facts, ending: endingOf(evidence, stall, trail), stalls };
+    hops && hop ? lastEventOf(hops, hop, stall) : lastEventOfProcess(evidence, stall);
+  const nonDelivery = { ...facts, ending: endingOf(evidence, stall, hop), stalls };
   return {
     fault: mainFaultOf(evidence, fault),
-    cause: causeOf(fate),
-    fix: fixOf(evidence, fate),
-    ...(trail && { proof: { input: trail.input, clues } }),
+    cause: causeOf(nonDelivery),
+    fix: fixOf(evidence, nonDelivery),
+    ...(hop && { proof: { input: hop.input, clues } }),
   };
 }
 
-/** Returns its trail up to the end of the stall. A pending input that a later one has passed is lost, not waiting. */
-function firstWaitingOf(trails: Trails, { inputs = [], endMs }: Stall): Trail | null {
-  const all = Array.from(journeysOf(trails.evidence, trails.arrivals, inputs), ([input, whole]) => {
+/**
+ * Returns the last hop of the first waiting input, up to the end of the stall. A pending input that a later one has passed
+ * is lost, not waiting.
+ */
+function firstWaitingOf(hops: LastHops, { inputs = [], endMs }: Stall): LastHop | null {
+  const all = Array.from(idHistoriesOf(hops.evidence, hops.arrivals, inputs), ([input, whole]) => {
     const attempts = whole.attempts.filter(({ send }) => send.arrivalMs <= endMs);
-    const copies = whole.copies.filter(({ log }) => !trails.arrivals.isSinkTopic(log.topic));
-    return trails.of(input, { ...whole, attempts, copies });
+    const copies = whole.copies.filter(({ log }) => !hops.arrivals.isSinkTopic(log.topic));
+    return hops.of(input, { ...whole, attempts, copies });
   });
-  const trail = all.find(({ passedMs }) => passedMs > endMs) ?? all[0];
-  if (trail === undefined) return null;
-  const { source, calls } = trail;
+  const hop = all.find(({ passedMs }) => passedMs > endMs) ?? all[0];
+  if (hop === undefined) return null;
+  const { source, calls } = hop;
   return {
-    ...trail,
+    ...hop,
     source: source && { ...source, fetchesMs: source.fetchesMs.filter((each) => each <= endMs) },
     calls: calls.filter(({ timeMs }) => timeMs <= endMs),
   };
 }
 
-function sightingOf(trails: Trails, trail: Trail, stall: Stall): Sighting {
-  const { evidence } = trails;
-  const failure = failedWriteOf(evidence, trail);
+function lastEventOf(hops: LastHops, hop: LastHop, stall: Stall): LastEvent {
+  const { evidence } = hops;
+  const failure = failedWriteOf(evidence, hop);
   const conflict = isConflict(failure?.facts.error)
-    ? secondAttemptOf(evidence, trail, failure)
+    ? secondAttemptOf(evidence, hop, failure)
     : undefined;
-  const sighting = conflict ?? failure ?? sightingOfWait(evidence, trail, stall);
+  const lastEvent = conflict ?? failure ?? lastEventOfWait(evidence, hop, stall);
   // A consumer that a fault has stopped still finishes the records that it has.
-  const sinceMs = flightOf(trails, trail)[0] - TIMES.likelyLossMs;
-  const untilMs = sighting.facts.event === "offset-gap" ? sighting.timeMs : stall.endMs;
-  const faults = faultsTouching(evidence, trail.source?.log, sinceMs, untilMs);
-  return { ...sighting, fault: sighting.fault ?? closestTo(sighting.timeMs, faults) };
+  const sinceMs = inFlightPeriodOf(hops, hop)[0] - TIMES.likelyLossMs;
+  const untilMs = lastEvent.facts.event === "offset-gap" ? lastEvent.timeMs : stall.endMs;
+  const faults = faultsTouching(evidence, hop.source?.log, sinceMs, untilMs);
+  return { ...lastEvent, fault: lastEvent.fault ?? closestTo(lastEvent.timeMs, faults) };
 }
 
-/** For a record without a failed write. */
-function sightingOfWait(evidence: Evidence, trail: Trail, stall: Stall): Sighting {
-  const [{ source, acceptedMs }, lastSeen] = [trail, lastSeenOf(trail)];
+/** Returns the last event of a waiting record that has no failed write. */
+function lastEventOfWait(evidence: Evidence, hop: LastHop, stall: Stall): LastEvent {
+  const [{ source, acceptedMs }, lastSeen] = [hop, lastSeenOf(hop)];
   const [{ facts }, timeMs] = [
-    sightingOfProcess(evidence, stall),
+    lastEventOfProcess(evidence, stall),
     source?.fetchesMs[0] ?? acceptedMs,
   ];
   // A transactional application leaves gaps all the time, so only one in the feed's topic stands out.
@@ -144,7 +147,7 @@ function sightingOfWait(evidence: Evidence, trail: Trail, stall: Stall): Sightin
 }
 
 /** Input waits from a restart on. If the scenario then hits the new process, that fault is the one that it has not survived. */
-function closestTo(timeMs: number, faults: readonly LedgerFault[]): LedgerFault | null {
+function closestTo(timeMs: number, faults: readonly RecordedFault[]): RecordedFault | null {
   const closest =
     faults.findLast(({ startMs }) => startMs <= timeMs + TIMES.recordingLagMs) ?? faults[0];
   if (closest === undefined) return null;
@@ -154,7 +157,7 @@ function closestTo(timeMs: number, faults: readonly LedgerFault[]): LedgerFault 
 }
 
 /** Without ids, only the last request of the process shows what has happened. */
-function sightingOfProcess(evidence: Evidence, stall: Stall): Sighting {
+function lastEventOfProcess(evidence: Evidence, stall: Stall): LastEvent {
   const { lastRequest, pending, lastProgressMs: timeMs } = stall;
   const [lastSeen, error] = [
     pending === "write" ? "write" : "topic",
@@ -169,14 +172,18 @@ function sightingOfProcess(evidence: Evidence, stall: Stall): Sighting {
   };
 }
 
-function endingOf({ activity }: Evidence, stall: Stall, trail: Trail | null): Fate["ending"] {
+function endingOf(
+  { activity }: Evidence,
+  stall: Stall,
+  hop: LastHop | null,
+): NonDelivery["ending"] {
   const recurs = (events: readonly { readonly timeMs: number }[] = []): boolean =>
     events.filter(({ timeMs }) => stall.lastProgressMs < timeMs && timeMs <= stall.endMs).length >
     1;
   if (activity.isCrashing(stall.lastProgressMs, stall.endMs)) return "crashing";
   const isLooping =
     stall.failureCount !== undefined ||
-    recurs(trail?.calls.filter(hasFailed)) ||
-    recurs(trail?.source?.fetchesMs.map((timeMs) => ({ timeMs })));
+    recurs(hop?.calls.filter(hasFailed)) ||
+    recurs(hop?.source?.fetchesMs.map((timeMs) => ({ timeMs })));
   return isLooping ? "looping" : "silent";
 }

@@ -1,19 +1,19 @@
 // What happened to a record in its own calls and Produce requests.
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { type Call, endOf, hasFailed, nameOf } from "../calls.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
-import type { Trail } from "../evidence/trails.ts";
-import { type Fate, isConflict } from "../fate.ts";
+import type { LastHop } from "../evidence/last-hops.ts";
+import { type NonDelivery, isConflict } from "../non-delivery.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
 import type { Clue } from "./findings.ts";
 import { faultBehindCall } from "./nearby-fault.ts";
 
-/** The first two facts of a fate, with the time, the fault and the evidence of the event. */
-export interface Sighting {
-  readonly facts: Omit<Fate, "ending">;
+/** The last event that a record has met and where, with the time, the fault and the evidence of that event. */
+export interface LastEvent {
+  readonly facts: Omit<NonDelivery, "ending">;
   readonly timeMs: number;
-  readonly fault: LedgerFault | null;
+  readonly fault: RecordedFault | null;
   readonly clues: readonly Clue[];
 }
 
@@ -21,23 +21,26 @@ export const READS: ReadonlySet<string> = new Set(["SELECT", "GET", "HEAD"]);
 const CHANGES: ReadonlySet<string> = new Set(["UPDATE", "DELETE"]);
 
 /** Returns the last write that has failed or was rolled back, and that the application has not repeated with success. */
-export function failedWriteOf(evidence: Evidence, { calls, write }: Trail): Sighting | undefined {
+export function failedWriteOf(
+  evidence: Evidence,
+  { calls, write }: LastHop,
+): LastEvent | undefined {
   const failed = calls.findLast(
     (call) =>
       (hasFailed(call) || isConflict(call.status) || isRolledBack(call, calls)) &&
       call === calls.findLast((later) => isSameOperation(call, later)),
   );
-  const ofCall = failed && sightingOfCall(evidence, failed);
-  const ofSend = write && sightingOfSend(evidence, write.send);
+  const ofCall = failed && lastEventOfCall(evidence, failed);
+  const ofSend = write && lastEventOfSend(evidence, write.send);
   return (ofCall?.timeMs ?? 0) > (ofSend?.timeMs ?? 0) ? ofCall : ofSend;
 }
 
 /** Recognizes a record that has met the traces of its own first attempt. `failure` is its failed write, if it has one. */
 export function secondAttemptOf(
   evidence: Evidence,
-  { calls, source }: Trail,
-  failure: Sighting | undefined,
-): Sighting | undefined {
+  { calls, source }: LastHop,
+  failure: LastEvent | undefined,
+): LastEvent | undefined {
   const [firstMs, lastMs] = spanOf(source?.fetchesMs);
   const exit = evidence.activity.exits.find(({ timeMs }) => firstMs < timeMs && timeMs < lastMs);
   const restart = evidence.cluster.applicationFault(firstMs, lastMs);
@@ -59,7 +62,7 @@ function repeatedCallOf(
   evidence: Evidence,
   calls: readonly Call[],
   fetchedMs: number,
-): Sighting | undefined {
+): LastEvent | undefined {
   const call = calls.findLast(({ status }) => isConflict(status)) ?? calls.at(-1);
   if (call === undefined) return undefined;
   const earlier = calls.slice(0, calls.lastIndexOf(call));
@@ -77,7 +80,7 @@ function repeatedCallOf(
 }
 
 /** Returns the call that has stored a record, if that was its last. The relay cannot tell that for TCP. */
-export function storingCallOf({ calls }: Pick<Trail, "calls">): Call | undefined {
+export function storingCallOf({ calls }: Pick<LastHop, "calls">): Call | undefined {
   const call = calls.findLast(({ operation }) => !READS.has(operation));
   return call?.effect === "applied" && call.protocol !== "tcp" && !hasFailed(call)
     ? call
@@ -85,7 +88,7 @@ export function storingCallOf({ calls }: Pick<Trail, "calls">): Call | undefined
 }
 
 /** Returns the last statement that has changed or deleted a record after it was stored, if that has taken effect. */
-export function markingCallOf({ calls }: Trail): Call | undefined {
+export function markingCallOf({ calls }: LastHop): Call | undefined {
   const call = calls.findLast(({ operation }) => CHANGES.has(operation));
   if (call === undefined) return undefined;
   const writes = calls.filter(
@@ -100,12 +103,12 @@ export function markingCallOf({ calls }: Trail): Call | undefined {
 }
 
 /** Recognizes a transaction that wrote its rows before that of a neighbouring input did, and committed after it. */
-export function lateWriteOf(evidence: Evidence, trail: Trail): Sighting | undefined {
-  const call = storingCallOf(trail);
-  const written = trail.calls.findLast(({ effect }) => effect === "uncommitted");
+export function lateWriteOf(evidence: Evidence, hop: LastHop): LastEvent | undefined {
+  const call = storingCallOf(hop);
+  const written = hop.calls.findLast(({ effect }) => effect === "uncommitted");
   if (call === undefined || written === undefined) return undefined;
   // An input is numbered when it is accepted, which may be after its commit.
-  const overtaker = [trail.previous, trail.next]
+  const overtaker = [hop.previous, hop.next]
     .flatMap((input) => evidence.activity.callsOf(input ?? -1))
     .find(
       (other) =>
@@ -123,7 +126,7 @@ export function lateWriteOf(evidence: Evidence, trail: Trail): Sighting | undefi
   };
 }
 
-export function sightingOfCall(evidence: Evidence, call: Call): Sighting {
+export function lastEventOfCall(evidence: Evidence, call: Call): LastEvent {
   const isOpen = call.effect === "uncommitted" && !hasFailed(call);
   const isUndone = isOpen || (call.operation === "COMMIT" && call.effect !== "applied");
   const event = call.status === null ? "no-response" : "error";
@@ -139,12 +142,12 @@ export function sightingOfCall(evidence: Evidence, call: Call): Sighting {
   };
 }
 
-/** For a send whose record no consumer can read. */
-export function sightingOfSend(evidence: Evidence, send: Send): Sighting {
+/** Returns the last event of a send whose record no consumer can read. */
+export function lastEventOfSend(evidence: Evidence, send: Send): LastEvent {
   const { outcome, error, transactionalId, arrivalMs, resultMs: timeMs } = send;
   const clues = [{ timeMs: arrivalMs }, { timeMs }];
   if (outcome === "acknowledged") {
-    const facts: Sighting["facts"] =
+    const facts: LastEvent["facts"] =
       transactionalId === null
         ? { lastSeen: "topic", event: "nothing" }
         : { lastSeen: "transaction", event: "rollback", api: "Produce" };

@@ -1,5 +1,5 @@
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { type Call, hasFailed, nameOf } from "../calls.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -62,7 +62,7 @@ function explainLateWrite(
 }
 
 /** An aggregate has no ids, so only the faults since it was last right are known. */
-function explainByFaults(evidence: Evidence, since: readonly LedgerFault[]): Explanation {
+function explainByFaults(evidence: Evidence, since: readonly RecordedFault[]): Explanation {
   const faults = [...new Set(since.flatMap((fault) => mainFaultOf(evidence, fault) ?? []))];
   const suspects = [...new Set(faults.map(({ scenario, kind }) => scenario ?? kind))];
   const fault = suspects.length === 1 ? (faults[0] ?? null) : null;

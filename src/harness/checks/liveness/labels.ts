@@ -7,7 +7,7 @@ import type { Work } from "./work.ts";
 export const IDLE = { state: "recovered", isIdle: true } as const;
 
 /** The input that a wait has not got. */
-interface Shortfall {
+interface AwaitedInput {
   readonly inputs: readonly number[];
   /** The groups that are behind. */
   readonly groups: readonly string[];
@@ -19,7 +19,7 @@ interface Shortfall {
 export function labelInputs(
   work: Work,
   silence: Silence,
-  { inputs, groups, isStuck }: Shortfall,
+  { inputs, groups, isStuck }: AwaitedInput,
 ): WaitStatus {
   const [{ irregular }, [group = null]] = [work.deliveries, [...groups, ...work.groupsWithLag]];
   const isInTopic =

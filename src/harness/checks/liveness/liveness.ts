@@ -8,7 +8,7 @@ import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
 import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from "./labels.ts";
-import { type GoalName, Lapses } from "./lapses.ts";
+import { type GoalName, ExpiredWaits } from "./expired-waits.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
 import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
@@ -61,7 +61,7 @@ export class Liveness {
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
-  readonly #lapses: Lapses;
+  readonly #expiredWaits: ExpiredWaits;
   /** Whether an entry of the option `known` may match a loss or a stall. */
   readonly #mayHarmBeKnown: (run: RunBeginEvent) => boolean;
   /** The inputs and the partitions that have had a whole timeout, and get no second one. */
@@ -87,7 +87,7 @@ export class Liveness {
     this.#mayHarmBeKnown = mayHarmBeKnown;
     this.#work = new Work(traffic, deliveries);
     this.#completion = new Completion(this.#work);
-    this.#lapses = new Lapses(this.#work);
+    this.#expiredWaits = new ExpiredWaits(this.#work);
     this.#blocks = new Blocks(deliveries);
   }
 
@@ -102,14 +102,14 @@ export class Liveness {
   }
 
   /** The number of waits that have run out, not counting blocks and the option `check`. */
-  get lapseCount(): number {
-    return this.#lapses.count;
+  get expiredWaitCount(): number {
+    return this.#expiredWaits.count;
   }
 
   /** Whether a wait for a service has run out with a loss or a stall that no entry of the option `known` can match. */
   get hasFailed(): boolean {
     const work = this.#work;
-    return this.#lapses.hasHarm && work.run.isService && !this.#mayHarmBeKnown(work.run);
+    return this.#expiredWaits.hasHarm && work.run.isService && !this.#mayHarmBeKnown(work.run);
   }
 
   /** Whether the run has cut a wait short although the application was not working again. */
@@ -126,7 +126,9 @@ export class Liveness {
     if (wait === null || !this.hasFailed) return Infinity;
     if (this.#isAbandoned || this.#lacksOnlyOvertaken(wait.goal)) return -Infinity;
     // After a restart, the group may wait for the session of the old process to expire.
-    const rejoinMs = this.#lapses.isRestarting ? this.#work.traffic.memberTimeouts.sessionMs : 0;
+    const rejoinMs = this.#expiredWaits.isRestarting
+      ? this.#work.traffic.memberTimeouts.sessionMs
+      : 0;
     const neededMs = Math.max(TIMES.retryMarginMs, 2 * this.#work.baselineLatencyMs) + rejoinMs;
     return Math.min(wait.clockStartMs + neededMs, wait.deadlineMs);
   }
@@ -137,7 +139,7 @@ export class Liveness {
     if (this.hasRecovered || this.#isBlind) return false;
     if (status.state !== "unknown") return "stalls" in status;
     // A second restart would lead only to the same doubt again, after another timeout.
-    if (this.#lapses.doubtCount > 1) return false;
+    if (this.#expiredWaits.doubtCount > 1) return false;
     // No restart helps if the cluster rejects the input, or if the feed's credentials have expired.
     const { doubt } = status;
     return doubt.code === "input-rejected" && !doubt.isLockedOut && this.#work.inputTopic === null;
@@ -166,7 +168,7 @@ export class Liveness {
       else this.#end(wait.goal, silence);
     } else if (event.kind === "cluster-health" && event.problems.length > 0) {
       // The application is not to blame for the last wait if a node has failed by itself.
-      this.#lapses.withdraw(this.lastStatus);
+      this.#expiredWaits.withdraw(this.lastStatus);
       [this.#isBlind, this.hasRecovered] = [true, false];
     }
   }
@@ -174,7 +176,7 @@ export class Liveness {
   /** Returns the result after the last event. `sinks` is null if the run has none. */
   result(sinks: FinalSinks | null): LivenessResult {
     const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
-    const statuses = this.#lapses.finalStatuses(sinks);
+    const statuses = this.#expiredWaits.finalStatuses(sinks);
     const { isRight, last } = this.aggregate;
     if (this.#checkStall !== null && isRight && last !== null && hasAnswered(last))
       statuses.push({ state: "stalled", stalls: [this.#checkStall] });
@@ -185,7 +187,7 @@ export class Liveness {
       lagStalls: this.#lagStalls,
       blocks: this.#blocks.lasting,
       doubts: [...general, ...statuses.flatMap((each) => ("doubt" in each ? each.doubt : []))],
-      timedOutInputs: hasWorked ? this.#lapses.timedOutInputs : [],
+      timedOutInputs: hasWorked ? this.#expiredWaits.timedOutInputs : [],
       unawaitedInputs: this.#unawaitedInputs,
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#isBlind,
@@ -195,7 +197,7 @@ export class Liveness {
 
   #begin(event: WaitGoal, beginMs: number): void {
     // A stalled application gets another chance to recover only after a restart.
-    if (event.goal === "recovery" && this.isStalled) this.#lapses.noteRestart();
+    if (event.goal === "recovery" && this.isStalled) this.#expiredWaits.noteRestart();
     if (event.goal === "catch-up") this.#firstAfterCatchUp = this.#work.inputCount;
     this.goalName = event.goal;
     this.wait = new Wait(this.#work, this.#goalOf(event, beginMs), beginMs);
@@ -255,17 +257,20 @@ export class Liveness {
       name === "check" && !goal.isMet ? stallWithoutInput(this.#work, silence, "check") : null;
     // `Aggregate` decides what a failing command means.
     if (name === "check") return;
-    this.#addLapse(status, silence);
+    this.#addExpiredWait(status, silence);
     // A failover changes nothing else, because its node comes back. Nor does a silence, because the input does.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
   }
 
-  #addLapse(status: WaitStatus, silence: Silence): void {
+  #addExpiredWait(status: WaitStatus, silence: Silence): void {
     const inputs = this.#pendingThroughout(silence);
     const timedOut = stallOfInputs(this.#work, silence, inputs, null);
-    this.#lapses.add({ name: this.goalName, status, timedOut }, { wasWorking: this.hasRecovered });
+    this.#expiredWaits.add(
+      { name: this.goalName, status, timedOut },
+      { wasWorking: this.hasRecovered },
+    );
     // After a doubt, only another wait can tell whether the input is stalled or missing.
     if ("stalls" in status) for (const input of inputs) this.#overdueInputs.add(input);
   }
@@ -312,7 +317,7 @@ export class Liveness {
     this.#stuckPartitions = goal.stuckPartitions;
     if (!this.hasRecovered || !this.#work.run.isService) return;
     this.firstUnpassed = goal.backlog.firstNewInput;
-    this.#lapses.resumeAt(this.firstUnpassed);
+    this.#expiredWaits.resumeAt(this.firstUnpassed);
   }
 
   /** An application that has gone past some input still works. */

@@ -14,7 +14,7 @@ import {
   type Warning,
   TRACE_STEP_KINDS,
 } from "../../report/types.ts";
-import { LAST_SEEN } from "../../checks/fate.ts";
+import { LAST_SEEN } from "../../checks/non-delivery.ts";
 import { faultKind } from "../../faults/table.ts";
 import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 

@@ -78,8 +78,8 @@ export class Attempts implements Strategy {
   #endsRecovery(event: RunEvent): boolean {
     // A block ends the trial, so that no later point inherits it. It leaves nothing unknown about its own point.
     if (event.kind === "given-up") return true;
-    const { goalName, lastStatus, lapseCount } = this.#liveness;
+    const { goalName, lastStatus, expiredWaitCount } = this.#liveness;
     const isLastWait = event.kind === "wait-end" && goalName === this.#lastGoal;
-    return isLastWait && lastStatus.state === "recovered" && lapseCount === 0;
+    return isLastWait && lastStatus.state === "recovered" && expiredWaitCount === 0;
   }
 }

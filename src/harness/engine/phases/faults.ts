@@ -265,7 +265,7 @@ export class FaultPhase {
     const { liveness } = recovery;
     // A wait within the step may have run out already.
     const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
-    if (catchUp && liveness.lapseCount > 0) return false;
+    if (catchUp && liveness.expiredWaitCount > 0) return false;
     if (bails && liveness.hasFailed) return works && this.#bail();
     return works || (await recovery.restart(signal));
   }

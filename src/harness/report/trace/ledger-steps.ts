@@ -6,7 +6,7 @@ import { type ClusterHistory } from "../../checks/evidence/cluster-history.ts";
 import { getOrCreate } from "../../checks/evidence/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
-import type { IdentifiedAttempt, Journey } from "../../checks/evidence/journeys.ts";
+import type { IdentifiedAttempt, IdHistory } from "../../checks/evidence/id-histories.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
 import type { Send } from "../../checks/evidence/sends.ts";
 import type {
@@ -36,29 +36,29 @@ export function nameOf({ topic, partition }: Pick<PartitionRef, "topic" | "parti
   return `${topic}-${partition}`;
 }
 
-/** Returns the requests about each journey's record and their responses, from one pass over the ledger. */
+/** Returns the requests about the record of each history and their responses, from one pass over the ledger. */
 export function readLedgerSteps(
   evidence: Evidence,
-  journeys: ReadonlySet<Journey>,
-): Map<Journey, TraceStep[]> {
+  histories: ReadonlySet<IdHistory>,
+): Map<IdHistory, TraceStep[]> {
   const reader = new StepReader(evidence);
-  const lists = [...journeys].map((journey) => [journey, reader.watch(journey)] as const);
+  const lists = [...histories].map((history) => [history, reader.watch(history)] as const);
   reader.read();
-  return new Map(lists.map(([journey, steps]) => [journey, steps.flat()]));
+  return new Map(lists.map(([history, steps]) => [history, steps.flat()]));
 }
 
 class StepReader {
   readonly #evidence: Evidence;
   readonly #watches = new Map<LogIndex | undefined, Watch[]>();
-  /** The transactional sends whose transaction has not ended yet, each with the steps of its journey. */
+  /** The transactional sends whose transaction has not ended yet, each with the steps of its record. */
   #openSends: { readonly send: Send; readonly steps: TraceStep[] }[] = [];
 
   constructor(evidence: Evidence) {
     this.#evidence = evidence;
   }
 
-  /** Returns the lists of a journey's steps, which `read` completes. */
-  watch({ attempts, copies }: Journey): TraceStep[][] {
+  /** Returns the lists of a record's steps, which `read` completes. */
+  watch({ attempts, copies }: IdHistory): TraceStep[][] {
     const steps = attempts.flatMap((attempt) => stepsOfAttempt(attempt, this.#evidence.cluster));
     const places = copies.map((copy) => ({ ...copy, isDisplaced: false }));
     for (const { send, index, isMissing } of attempts) {

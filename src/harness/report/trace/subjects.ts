@@ -4,11 +4,11 @@ import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { IdentifiedBatch } from "../../checks/evidence/identity.ts";
 import {
-  emptyJourney,
-  fillJourneys,
+  emptyIdHistory,
+  fillIdHistories,
   type IdentifiedAttempt,
-  type Journey,
-} from "../../checks/evidence/journeys.ts";
+  type IdHistory,
+} from "../../checks/evidence/id-histories.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";
 import { readSends, type Send } from "../../checks/evidence/sends.ts";
 
@@ -23,7 +23,7 @@ export interface Subject {
   key: string | null;
   /** The attempt that the finding is about. A finding with ids needs none. */
   attempt: IdentifiedAttempt | undefined;
-  journey: Journey;
+  history: IdHistory;
 }
 
 /** Chooses a record of each finding, and follows it through the ledger in at most two passes. */
@@ -41,7 +41,7 @@ export function findSubjects(
       finding.sampleIds?.[0],
     key: null,
     attempt: undefined,
-    journey: emptyJourney(),
+    history: emptyIdHistory(),
   }));
   const unidentified = subjects.filter(
     ({ id, tally }) => id === undefined && tally.incident.log !== null,
@@ -66,17 +66,17 @@ export function findSubjects(
       }
     });
   }
-  const byId = new Map<number, Journey>();
-  const byIdentity = new Map<number, Journey>();
+  const byId = new Map<number, IdHistory>();
+  const byIdentity = new Map<number, IdHistory>();
   for (const subject of subjects) {
     const { id, attempt } = subject;
     const index = id === undefined ? undefined : arrivals?.matcher.indexOf(id);
-    if (index !== undefined) subject.journey = getOrCreate(byId, index, emptyJourney);
+    if (index !== undefined) subject.history = getOrCreate(byId, index, emptyIdHistory);
     else if (attempt !== undefined)
-      subject.journey = getOrCreate(byIdentity, attempt.identity, emptyJourney);
+      subject.history = getOrCreate(byIdentity, attempt.identity, emptyIdHistory);
   }
-  if (byId.size + byIdentity.size > 0) fillJourneys(evidence, arrivals, byId, byIdentity);
-  for (const subject of unidentified) subject.journey = ownJourneyOf(subject);
+  if (byId.size + byIdentity.size > 0) fillIdHistories(evidence, arrivals, byId, byIdentity);
+  for (const subject of unidentified) subject.history = ownHistoryOf(subject);
   return subjects;
 }
 
@@ -114,14 +114,14 @@ function indexOfUnstored(tally: Tally, send: Send, records: IdentifiedBatch): nu
 }
 
 /** Leaves out the other records with an equal payload, and adds a stored record that no request shows. */
-function ownJourneyOf({ tally, offset, id, attempt, journey }: Subject): Journey {
+function ownHistoryOf({ tally, offset, id, attempt, history }: Subject): IdHistory {
   const { log } = tally.incident;
   const copies = tally.isStored && log !== null && offset !== undefined ? [{ log, offset }] : [];
-  if (attempt === undefined) return { ...journey, copies };
-  const acknowledged = journey.attempts.filter(({ send }) => send.outcome === "acknowledged");
+  if (attempt === undefined) return { ...history, copies };
+  const acknowledged = history.attempts.filter(({ send }) => send.outcome === "acknowledged");
   const isRepeated =
     id === undefined &&
-    journey.omittedCount > 0 &&
-    acknowledged.length > journey.attempts.length / 2;
-  return isRepeated ? { attempts: [attempt], omittedCount: 0, copies } : journey;
+    history.omittedCount > 0 &&
+    acknowledged.length > history.attempts.length / 2;
+  return isRepeated ? { attempts: [attempt], omittedCount: 0, copies } : history;
 }

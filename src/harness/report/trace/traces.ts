@@ -4,7 +4,7 @@ import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
 import { faultsTouching } from "../../checks/findings/nearby-fault.ts";
 import { isDependencyFault } from "../../faults/plan.ts";
 import { stallsOf } from "../../checks/cause.ts";
-import { describeLastRequest } from "../fate.ts";
+import { describeLastRequest } from "../non-delivery.ts";
 import { list, quote } from "../text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
@@ -37,7 +37,7 @@ export function traceFindings(
   if (findings.length === 0) return [];
   const deliveries = arrivals?.deliveries ?? null;
   const subjects = findSubjects(evidence, findings, arrivals);
-  const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ journey }) => journey)));
+  const ledgerSteps = readLedgerSteps(evidence, new Set(subjects.map(({ history }) => history)));
   const inputOf = ({ id }: Subject) =>
     id === undefined ? undefined : arrivals?.matcher.indexOf(id);
   return subjects.map((subject) => {
@@ -48,7 +48,7 @@ export function traceFindings(
       { ...subject.tally.incident.explanation, input: index },
       [
         ...acceptanceOf(evidence, deliveries, index),
-        ...(ledgerSteps.get(subject.journey) ?? []),
+        ...(ledgerSteps.get(subject.history) ?? []),
         ...stallSteps(subject.tally),
         ...checkSteps(subject.tally),
       ],
@@ -157,8 +157,8 @@ function faultSteps(
 }
 
 /** Returns the election that followed each acknowledged write that is gone. */
-function leaderSteps({ cluster }: Evidence, { journey }: Subject): TraceStep[] {
-  const elections = journey.attempts.flatMap(({ send, isMissing }) => {
+function leaderSteps({ cluster }: Evidence, { history }: Subject): TraceStep[] {
+  const elections = history.attempts.flatMap(({ send, isMissing }) => {
     const epoch = cluster.stateAt(send, send.resultMs)?.leaderEpoch ?? -1;
     const next = cluster
       .statesOf(send)
@@ -186,7 +186,7 @@ function outcomeOf(
   deliveries: Deliveries | null,
   index: number | undefined,
 ): string {
-  const { omittedCount } = subject.journey;
+  const { omittedCount } = subject.history;
   const { kind } = subject.tally.incident;
   const sentences = describeLogs(evidence, subject);
   if (omittedCount > 0) sentences.push(`The trace leaves out ${omittedCount} of its attempts.`);
@@ -198,8 +198,8 @@ function outcomeOf(
   return [...new Set(sentences)].join(" ");
 }
 
-function describeLogs({ logs }: Evidence, { journey, tally, offset, id }: Subject): string[] {
-  const { attempts, copies } = journey;
+function describeLogs({ logs }: Evidence, { history, tally, offset, id }: Subject): string[] {
+  const { attempts, copies } = history;
   const sentences = copies.map(
     (copy) =>
       `${nameOf(copy.log)} has it at offset ${copy.offset}${SLOT_REMARKS[copy.log.slotAt(copy.offset)]}.`,

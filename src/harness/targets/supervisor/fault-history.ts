@@ -1,12 +1,12 @@
 import type { FaultFact } from "../../timeline/cluster-events.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { ACTIONS } from "../../../intercept/faults/actions.ts";
 import type { FaultKind } from "../../faults/faults.ts";
 import { sentenceOf } from "../../faults/table.ts";
 import type { FaultInfo, NodeState } from "../../control/api/types.ts";
 
 type Nodes = readonly { readonly id: number }[];
-type FaultSummary = Pick<LedgerFault, "description" | "nodeIds"> & { readonly kind: FaultKind };
+type FaultSummary = Pick<RecordedFault, "description" | "nodeIds"> & { readonly kind: FaultKind };
 
 type Beginning = Extract<FaultFact, { kind: "fault-begin" }>;
 
@@ -54,7 +54,7 @@ export class FaultHistory {
   }
 
   /** Records a change of a topic's configs, which has no duration either. */
-  onConfigChange({ topic, config }: NonNullable<LedgerFault["change"]>): void {
+  onConfigChange({ topic, config }: NonNullable<RecordedFault["change"]>): void {
     const [kind, change] = ["configure-topic", { topic, config }] as const;
     const startMs = this.#dependencies.nowMs();
     this.#add(
@@ -162,7 +162,7 @@ export class FaultHistory {
     this.#open.delete(key);
   }
 
-  #add(summary: FaultSummary, known: Partial<LedgerFault>): Beginning {
+  #add(summary: FaultSummary, known: Partial<RecordedFault>): Beginning {
     const { append, nowMs, scenario } = this.#dependencies;
     const defaults = { id: null, scenario: scenario(), startMs: nowMs(), endMs: null };
     const fault = { ...defaults, ...summary, ...known };

@@ -6,7 +6,7 @@ import {
   type FailureOptions,
   type HeldCall,
   type HeldRequest,
-  type HoldFate,
+  type HoldEnding,
   type RequestQuery,
   TRIGGER_APIS,
 } from "../../faults/target.ts";
@@ -136,12 +136,13 @@ export class SessionRequests {
     this.#dependencies.gate.setAside(filter);
   }
 
-  async endHold({ id, api }: HeldRequest, fate: HoldFate): Promise<void> {
+  async endHold({ id, api }: HeldRequest, ending: HoldEnding): Promise<void> {
     const { gate, cluster } = this.#dependencies;
     const filter = this.#holds.get(id);
     if (filter === undefined) return;
     // The connections close, so that the other instances do not wait for a response.
-    const fault = fate === "discard" ? await this.#reserve({ api, action: "drop-request" }) : null;
+    const fault =
+      ending === "discard" ? await this.#reserve({ api, action: "drop-request" }) : null;
     this.#holds.delete(id);
     const requests = gate.takeBack(filter);
     for (const each of requests) gate.release(each, fault?.hit(each.node));

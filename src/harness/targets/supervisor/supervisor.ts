@@ -3,7 +3,7 @@ import { assert } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
-import type { LedgerFault } from "../../timeline/source.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import { type ClusterFaultKind, type Injected, sentenceOf } from "../../faults/table.ts";
@@ -148,7 +148,7 @@ export class Supervisor implements Operations {
   }
 
   /** Every fault so far, oldest first. */
-  get faultHistory(): readonly LedgerFault[] {
+  get faultHistory(): readonly RecordedFault[] {
     return this.#timeline.writer.state.faults;
   }
 

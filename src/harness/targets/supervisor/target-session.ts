@@ -22,7 +22,7 @@ import {
   type FailureOptions,
   type HeldCall,
   type HeldRequest,
-  type HoldFate,
+  type HoldEnding,
   type LastingFault,
   type PartitionLeader,
   type PartitionReplicas,
@@ -128,8 +128,8 @@ export class ClusterSession implements TargetSession {
     return Promise.resolve();
   }
 
-  endHold(request: HeldRequest, fate: HoldFate): Promise<void> {
-    return this.#requests.endHold(request, fate);
+  endHold(request: HeldRequest, ending: HoldEnding): Promise<void> {
+    return this.#requests.endHold(request, ending);
   }
 
   releaseAll(request: HeldCall | null): Promise<void> {

@@ -6,7 +6,7 @@ import { TimelineFiles } from "../../../harness/timeline/files.ts";
 import { LogCopy } from "../../../harness/timeline/log-copy.ts";
 import { sourceOf } from "../../../harness/timeline/open.ts";
 import { TimelineReader } from "../../../harness/timeline/reader.ts";
-import type { AuditSource, FinalLog, LedgerFault } from "../../../harness/timeline/source.ts";
+import type { AuditSource, FinalLog, RecordedFault } from "../../../harness/timeline/source.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { SILENT_LOGGER } from "../../../base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
@@ -75,7 +75,7 @@ export class SimSupervisor {
   }
 
   /** Oldest first. */
-  get faults(): readonly LedgerFault[] {
+  get faults(): readonly RecordedFault[] {
     return this.#timeline.state.faults;
   }
 

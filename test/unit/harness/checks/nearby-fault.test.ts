@@ -5,13 +5,13 @@ import {
   faultBehindCall,
   mainFaultOf,
 } from "../../../../src/harness/checks/findings/nearby-fault.ts";
-import type { LedgerFault } from "../../../../src/harness/timeline/source.ts";
+import type { RecordedFault } from "../../../../src/harness/timeline/source.ts";
 
-function faultOf(kind: string, startMs: number, scenario = "application-crash"): LedgerFault {
+function faultOf(kind: string, startMs: number, scenario = "application-crash"): RecordedFault {
   return { id: null, kind, description: kind, scenario, nodeIds: [], startMs, endMs: startMs };
 }
 
-function mainKindOf(...faults: LedgerFault[]): string | undefined {
+function mainKindOf(...faults: RecordedFault[]): string | undefined {
   return mainFaultOf({ cluster: { faults } } as unknown as Evidence, faults[0]!)?.kind;
 }
 
@@ -23,7 +23,7 @@ test("a fault on a request has prepared the next kill of its scenario, however l
 
 test("a call that got an injected error belongs to the next fault, however late that is recorded", () => {
   const call = { fault: "error", startMs: 0, timeMs: 1 } as Call;
-  const behind = (...faults: LedgerFault[]) =>
+  const behind = (...faults: RecordedFault[]) =>
     faultBehindCall({ cluster: { faults } } as unknown as Evidence, call);
   const error = faultOf("dependency-error", 2_000, "dependency-error");
   expect(behind(error)).toBe(error);

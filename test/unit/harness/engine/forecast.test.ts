@@ -23,7 +23,7 @@ function forecastOf({ firstMs = 20_000, isSuspect = false, durationMs = 0, bails
     },
     faults: { upcoming: ["outage"], endMs: durationMs },
     likely: { current: isSuspect ? { kind: "missing", count: 1, steps: [], awaited } : null },
-    liveness: { wait: null, goalName: "recovery", lapseCount: 0 },
+    liveness: { wait: null, goalName: "recovery", expiredWaitCount: 0 },
   };
   return new Forecast(dependencies, { scenarios, outageMs: 35_000, durationMs, bails });
 }

@@ -110,7 +110,7 @@ export class FakeTarget implements Target {
       release: (request) => log(`release ${request === "held" ? request : request.id}`),
       failRequest: ({ id }, { action }) => log(`${action} ${id}`),
       keepHeld: ({ id }) => log(`hold ${id}`),
-      endHold: ({ id }, fate) => log(`${fate} held ${id}`),
+      endHold: ({ id }, ending) => log(`${ending} held ${id}`),
       releaseAll: () => log("release all"),
       waitForRequest: ({ id }, event) => log(`wait for the ${event} of ${id}`).then(() => true),
       inject: (fault) =>

@@ -127,7 +127,7 @@ test("application-crash stalls one input's calls to a dependency, and discards t
       return {
         hits: [call],
         waitForHit: () => Promise.resolve(call),
-        end: (fate) => void target.calls.push(`${fate} ${input}`),
+        end: (ending) => void target.calls.push(`${ending} ${input}`),
       };
     },
   };
@@ -149,7 +149,7 @@ test.for<[string, number, boolean, string]>([
   ["cannot get its input again, and exits at once", 0, false, "discard"],
 ])(
   "application-restart ends the hold of an instance that %s",
-  async ([, exitMs, survivesKill, fate]) => {
+  async ([, exitMs, survivesKill, ending]) => {
     const target = new FakeTarget(["Fetch", "OffsetCommit", "Produce"]);
     const instanceAt: ApplicationControl["instanceAt"] = async (port) => ({
       ...(await target.application.instanceAt(port))!,
@@ -162,9 +162,11 @@ test.for<[string, number, boolean, string]>([
       { instanceAt, survivesKill },
     );
     expect(calls).toContain(
-      `hold 2 | release held 1 | application-restart of worker#2 | ${fate} held 2`,
+      `hold 2 | release held 1 | application-restart of worker#2 | ${ending} held 2`,
     );
-    expect(sentences[0]).toMatch(new RegExp(`output was held and then ${fate}e?d: the writes to`));
+    expect(sentences[0]).toMatch(
+      new RegExp(`output was held and then ${ending}e?d: the writes to`),
+    );
   },
 );
 

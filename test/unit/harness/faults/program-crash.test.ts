@@ -46,7 +46,8 @@ test("discards the COMMIT of a program without a Kafka client, and lets that of 
         return {
           hits: [call],
           waitForHit: () => Promise.resolve(call),
-          end: (fate = "release") => void target.calls.push(`${fate} ${operation} ${clientPort}`),
+          end: (ending = "release") =>
+            void target.calls.push(`${ending} ${operation} ${clientPort}`),
         };
       },
     },

@@ -42,7 +42,7 @@ test.each<[string, string, Uuid, string, number?]>([
     unknownId,
     "logged",
   ],
-])("removeStrays handles %s", async (_what, name, topicId, fate, partitionIndex = 0) => {
+])("removeStrays handles %s", async (_what, name, topicId, expected, partitionIndex = 0) => {
   let found = "kept";
   const stored = {
     partitionsOnDisk: () => [{ topic: name, partitionIndex, topicId }],
@@ -58,5 +58,5 @@ test.each<[string, string, Uuid, string, number?]>([
   const logger: Logger = { ...SILENT_LOGGER, warn: () => (found = "logged") };
   const state = { image, removedTopicIds: new Set([deletedId]) };
   await removeStrays(stored, state, { nodeId: 1, logger });
-  expect(found).toBe(fate);
+  expect(found).toBe(expected);
 });

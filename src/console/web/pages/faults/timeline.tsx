@@ -1,4 +1,4 @@
-import type { LedgerFault } from "../../../../harness/timeline/source.ts";
+import type { RecordedFault } from "../../../../harness/timeline/source.ts";
 import type { Timeline } from "../../../api/types.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
@@ -59,7 +59,7 @@ function Lanes({ nowMs, faults }: Timeline) {
   const spanMs = SPANS_MS.find((each) => each >= ageMs) ?? MAX_SPAN_MS;
   const percentOf = (timeMs: number): number =>
     Math.max(100 - (100 * (nowMs - timeMs)) / spanMs, 0);
-  const bar = ({ kind, description, startMs, endMs }: LedgerFault) => (
+  const bar = ({ kind, description, startMs, endMs }: RecordedFault) => (
     <span
       key={`${startMs} ${description}`}
       title={`${description} at ${formatTime(startMs)}`}
@@ -94,8 +94,8 @@ function Lanes({ nowMs, faults }: Timeline) {
 }
 
 /** Distributes faults, oldest first, over tracks so that none hides another. There is always one track. */
-function tracksOf(faults: readonly LedgerFault[]): LedgerFault[][] {
-  const tracks: LedgerFault[][] = [[]];
+function tracksOf(faults: readonly RecordedFault[]): RecordedFault[][] {
+  const tracks: RecordedFault[][] = [[]];
   for (const fault of faults) {
     const free = tracks.find((track) =>
       track.every(({ endMs }) => endMs !== null && endMs <= fault.startMs),

@@ -12,8 +12,8 @@ import type {
   AuditSource,
   FinalBatch,
   FinalLog,
-  LedgerFault,
-  LedgerTopic,
+  RecordedFault,
+  RecordedTopic,
   PartitionState,
   TopicDurability,
 } from "../../../../../src/harness/timeline/source.ts";
@@ -90,10 +90,10 @@ export class Script {
   /** How the config of `__consumer_offsets` differs from the durable one. */
   offsetsConfig: Partial<TopicDurability> = {};
   readonly events: LedgerEvent[] = [];
-  readonly #topics: LedgerTopic[] = [];
+  readonly #topics: RecordedTopic[] = [];
   readonly #states: PartitionState[] = [];
   readonly #offsetsStates: PartitionState[] = [OFFSETS_STATE];
-  readonly #faults: LedgerFault[] = [];
+  readonly #faults: RecordedFault[] = [];
   #logs: { records: StoredRecord[]; startOffset: number }[] = [];
   #requestCount = 0;
   readonly #partitions: readonly number[];

@@ -161,7 +161,7 @@ export class ModelApplication {
     for (const [input, { isInvalid }] of this.#inputs.entries()) {
       if (isInvalid) continue;
       truth.accepted += 1;
-      truth[this.#fateOf(input)] += 1;
+      truth[this.#termOf(input)] += 1;
     }
     return truth;
   }
@@ -263,7 +263,7 @@ export class ModelApplication {
     return this.#design.feed === "topic" || (this.#isUp && !this.#isRejecting);
   }
 
-  #fateOf(input: number): Exclude<keyof Truth, "accepted"> {
+  #termOf(input: number): Exclude<keyof Truth, "accepted"> {
     const { id, queue, offset } = this.#inputs[input]!;
     if (this.#expected.every(({ written }) => written.includes(input))) return "arrived";
     if (this.#deadLetters?.written.includes(input) === true) return "deadLettered";

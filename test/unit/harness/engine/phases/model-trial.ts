@@ -66,7 +66,7 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
       .map((step) => steps[[...scenarios.keys()].indexOf(stepNameOf(step))]!),
     stepResults: report.steps?.map(({ result }) => result),
     /** The number of waits that have run out. */
-    timeoutCount: run.liveness.lapseCount,
+    timeoutCount: run.liveness.expiredWaitCount,
     stepCount: dependencies.faults.results.length,
     seconds: (state.nowMs - startMs) / 1_000,
   };

@@ -90,8 +90,8 @@ function applicationOf(target: FakeTarget, changes: Changes): ApplicationControl
       return {
         hits: [call],
         waitForHit: () => Promise.resolve(input === undefined ? null : call),
-        end(fate = "release") {
-          if (!hasEnded) target.calls.push(`${fate === "discard" ? fate : "end of"} ${name}`);
+        end(ending = "release") {
+          if (!hasEnded) target.calls.push(`${ending === "discard" ? ending : "end of"} ${name}`);
           hasEnded = true;
         },
       };

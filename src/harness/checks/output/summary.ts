@@ -2,7 +2,7 @@ import { exceptionIn } from "./messages.ts";
 import { ownFrameIn, type StackFrame } from "./stack-frames.ts";
 
 /** A log message as one line, and the application's own frame in its stack trace. */
-export interface Gist {
+export interface MessageSummary {
   readonly text: string;
   readonly frame: StackFrame | undefined;
 }
@@ -18,7 +18,7 @@ const ROUTINE_FIELD =
 const TIMESTAMP = /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d[\d.,:+Z-]*\]? +/;
 
 /** Reduces the lines of a message, which may be JSON, to the first one and the exception. */
-export function gistOf(printed: readonly string[]): Gist {
+export function summarizeMessage(printed: readonly string[]): MessageSummary {
   const lines = printed.flatMap((line) => (isJson(line) ? linesOfJson(line) : line));
   const first = (lines[0] ?? "").replace(TIMESTAMP, "").trim();
   const detail = (exceptionIn(lines) ?? (first.endsWith(":") ? lines[1] : ""))?.trim() ?? "";
@@ -29,14 +29,14 @@ export function gistOf(printed: readonly string[]): Gist {
   return { text: parts.filter(Boolean).join(" | ") || first, frame: ownFrameIn(lines) };
 }
 
-/** Returns the lines of a message from which its gist can take text. */
+/** Returns the lines of a message from which its summary can take text. */
 export function quotableLinesOf(lines: readonly string[]): string[] {
   return [...lines.slice(0, 2), exceptionIn(lines) ?? ""];
 }
 
 /**
  * Removes the needless escapes from a line of JSON, such as Gson's `\u003d` and PHP's `\/`. A secret with one would not be
- * recognized, and the gist would decode it.
+ * recognized, and the summary would decode it.
  */
 export function withPlainJson(line: string): string {
   if (!isJson(line)) return line;

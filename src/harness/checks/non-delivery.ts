@@ -1,5 +1,6 @@
-// The cause for a record that did not arrive is three facts about that record. findings/fate.ts reads them from its
-// trail, findings/principles.ts chooses the fix, and report/fate.ts has the words.
+// The cause for a record that did not arrive is three facts: where it was last seen, the event that it met there, and how
+// that ended. findings/non-delivery.ts reads them from the record's last hop, findings/principles.ts chooses the fix, and
+// report/non-delivery.ts has the words.
 import type { IrregularVariant } from "../timeline/variants.ts";
 import type { CallName } from "./calls.ts";
 import type { Stall } from "./liveness/types.ts";
@@ -42,8 +43,8 @@ export const EVENTS = {
 type Ending = (typeof ENDINGS)[number];
 export const ENDINGS = ["committed", "dropped", "exited", "looping", "crashing", "silent"] as const;
 
-/** The three facts, and their details. Records with equal fates share a finding, so it has no times or ids. */
-export interface Fate {
+/** How a record failed to arrive. Records with equal facts share a finding, so these include no times or ids. */
+export interface NonDelivery {
   readonly lastSeen: LastSeen;
   readonly event: keyof typeof EVENTS;
   readonly ending: Ending;
@@ -67,26 +68,29 @@ export interface Fate {
   readonly stalls?: readonly Stall[] | undefined;
 }
 
-/** A fate with its code, such as `committed-after-error`. */
-export interface FateCause extends Fate {
+/** A non-delivery with its code, such as `committed-after-error`. */
+export interface NonDeliveryCause extends NonDelivery {
   readonly code:
-    | `${Exclude<Ending, "exited">}-${(typeof EVENTS)[Fate["event"]]}`
+    | `${Exclude<Ending, "exited">}-${(typeof EVENTS)[NonDelivery["event"]]}`
     | `exited-after-${"commit" | "acceptance"}`;
 }
 
 /** The code leaves out what depends on the timing of a run, such as how far a record had come at a kill. */
-export function causeOf(fate: Fate): FateCause {
-  const { ending, event, releasedBy } = fate;
-  if (ending !== "exited") return { ...fate, code: `${ending}-${EVENTS[event]}` };
-  return { ...fate, code: `exited-after-${releasedBy === "acceptance" ? "acceptance" : "commit"}` };
+export function causeOf(facts: NonDelivery): NonDeliveryCause {
+  const { ending, event, releasedBy } = facts;
+  if (ending !== "exited") return { ...facts, code: `${ending}-${EVENTS[event]}` };
+  return {
+    ...facts,
+    code: `exited-after-${releasedBy === "acceptance" ? "acceptance" : "commit"}`,
+  };
 }
 
 /** Whether a write with the record has failed. */
-export function isFailure({ event }: Pick<Fate, "event">): boolean {
+export function isFailure({ event }: Pick<NonDelivery, "event">): boolean {
   return EVENTS[event] === "after-error";
 }
 
 /** Whether an SQLSTATE or an HTTP status says that the server already has the record. */
-export function isConflict(error: Fate["error"]): boolean {
+export function isConflict(error: NonDelivery["error"]): boolean {
   return error === "23505" || error === "409";
 }

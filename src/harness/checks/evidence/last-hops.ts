@@ -6,7 +6,7 @@ import { getOrCreate, partitionPoint } from "./collections.ts";
 import { commitPast, type GroupProgress, usualCommitGapMsOf } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import { attemptBehind, type Copy } from "./histories.ts";
-import { type IdentifiedAttempt, isReadable, type Journey } from "./journeys.ts";
+import { type IdentifiedAttempt, isReadable, type IdHistory } from "./id-histories.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /** A readable record, and what its consumer has done with it. */
@@ -21,15 +21,18 @@ export interface Consumption extends Copy {
   readonly process: string | undefined;
 }
 
-/** The last stage of the application that an input has reached, and what that stage has done with it. */
-export interface Trail {
+/**
+ * The last hop that an input has reached, and what happened to it there. A hop is one part of the application: it takes a
+ * record from a topic or from outside Kafka, and writes to the next topic or calls a dependency. A simple service has one.
+ */
+export interface LastHop {
   readonly input: number;
   readonly acceptedMs: number;
-  /** The record that brought it to the stage. Undefined if the stage has accepted it from outside Kafka. */
+  /** The record that brought it to the hop. Undefined if the hop has accepted it from outside Kafka. */
   readonly source: Consumption | undefined;
-  /** In a join, the record with the same id that the stage has committed before `source`. */
+  /** In a join, the record with the same id that the hop has committed before `source`. */
   readonly firstHalf: Consumption | undefined;
-  /** The stage's last attempt to write it to a topic. No consumer can read that record. */
+  /** The hop's last attempt to write it to a topic. No consumer can read that record. */
   readonly write: IdentifiedAttempt | undefined;
   readonly calls: readonly Call[];
   /** The closest inputs of its partition that have arrived. */
@@ -39,8 +42,8 @@ export interface Trail {
   readonly passedMs: number;
 }
 
-/** Makes trails from journeys. */
-export class Trails {
+/** Finds the last hop of an input, from the history of its id. */
+export class LastHops {
   readonly evidence: Evidence;
   readonly arrivals: Arrivals;
   readonly #progress = new Map<LogIndex, GroupProgress[]>();
@@ -63,11 +66,11 @@ export class Trails {
     this.#inputTopics = new Set([deliveries.source?.topic, ...read.map(({ topic }) => topic)]);
   }
 
-  of(input: number, journey: Journey): Trail {
+  of(input: number, history: IdHistory): LastHop {
     const [{ activity }, { deliveries }] = [this.evidence, this.arrivals];
-    const topic = this.#lastTopicOf(journey);
-    const stored = journey.copies.find((copy) => copy.log.topic === topic && isReadable(copy));
-    const [source, firstHalf] = this.#sourcesOf(journey, stored ?? this.#inputsOf(journey).at(-1));
+    const topic = this.#lastTopicOf(history);
+    const stored = history.copies.find((copy) => copy.log.topic === topic && isReadable(copy));
+    const [source, firstHalf] = this.#sourcesOf(history, stored ?? this.#inputsOf(history).at(-1));
     const arrived = this.#arrived.get(deliveries.partitionOf(input)) ?? [];
     const next = arrived[partitionPoint(arrived, (each) => each <= input)];
     return {
@@ -75,7 +78,7 @@ export class Trails {
       acceptedMs: deliveries.unaccepted.get(input)?.timeMs ?? deliveries.acceptedMs[input] ?? 0,
       source,
       firstHalf,
-      write: stored ? undefined : journey.attempts.findLast(({ send }) => send.topic === topic),
+      write: stored ? undefined : history.attempts.findLast(({ send }) => send.topic === topic),
       calls: this.#callsOf(input, source),
       previous: arrived[partitionPoint(arrived, (each) => each < input) - 1],
       next,
@@ -94,12 +97,12 @@ export class Trails {
   }
 
   /** Whether the id is in a topic from which the application can still receive it. */
-  isAwaitingCommit(journey: Journey): boolean {
-    return this.#inputsOf(journey).some((copy) => this.#consumptionOf(copy).commitMs === undefined);
+  isAwaitingCommit(history: IdHistory): boolean {
+    return this.#inputsOf(history).some((copy) => this.#consumptionOf(copy).commitMs === undefined);
   }
 
   /** Returns a topic that has the id, and that is neither a sink nor read by the application, as for dead letters. */
-  unnamedTopicOf({ copies }: Journey): string | undefined {
+  unnamedTopicOf({ copies }: IdHistory): string | undefined {
     return copies
       .filter(isReadable)
       .map(({ log }) => log.topic)
@@ -111,7 +114,7 @@ export class Trails {
       );
   }
 
-  /** Leaves out the calls of earlier stages. */
+  /** Leaves out the calls of earlier hops. */
   #callsOf(input: number, source: Consumption | undefined): readonly Call[] {
     const calls = this.evidence.activity.callsOf(input);
     if (source === undefined || source.log.topic === this.arrivals.deliveries.source?.topic)
@@ -119,12 +122,12 @@ export class Trails {
     return calls.filter(({ timeMs }) => timeMs >= (source.fetchesMs[0] ?? Infinity));
   }
 
-  #inputsOf({ copies }: Journey): Copy[] {
+  #inputsOf({ copies }: IdHistory): Copy[] {
     return copies.filter((copy) => this.#inputTopics.has(copy.log.topic) && isReadable(copy));
   }
 
   /** Returns the last topic on the way to a sink. One that has no consumer, such as a changelog, is not on it. */
-  #lastTopicOf({ attempts }: Journey): string | undefined {
+  #lastTopicOf({ attempts }: IdHistory): string | undefined {
     const topics = [...new Set(attempts.map(({ send }) => send.topic))];
     return (
       topics.findLast((topic) => this.arrivals.isSinkTopic(topic)) ??
@@ -134,13 +137,13 @@ export class Trails {
   }
 
   /** A group that reads an id from two topics joins them, unless it has written the second itself, as for a retry. */
-  #sourcesOf(journey: Journey, copy: Copy | undefined): Consumption[] {
+  #sourcesOf(history: IdHistory, copy: Copy | undefined): Consumption[] {
     if (copy === undefined) return [];
-    const [last, send] = [this.#consumptionOf(copy), attemptBehind(journey, copy)?.send];
+    const [last, send] = [this.#consumptionOf(copy), attemptBehind(history, copy)?.send];
     const writer = send && this.evidence.activity.processOf("Produce", send, send.resultMs);
     const isOwn = programOf(writer ?? "") === programOf(last.process ?? "");
     if (last.commitMs === undefined || isOwn) return [last];
-    const halves = this.#inputsOf(journey)
+    const halves = this.#inputsOf(history)
       .filter(({ log }) => log.topic !== copy.log.topic)
       .map((each) => this.#consumptionOf(each))
       .filter(

@@ -1,13 +1,13 @@
 // Composes the cause for a record that did not arrive: a sentence for what happened where, and one for what made it final.
 import type { CallName } from "../checks/calls.ts";
-import type { Fate } from "../checks/fate.ts";
+import type { NonDelivery } from "../checks/non-delivery.ts";
 import type { Stall } from "../checks/liveness/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
 import { list, quote } from "./text.ts";
 
-type Words<Key extends keyof Fate> = Readonly<
-  Record<Extract<Fate[Key], string>, (fate: Fate) => string>
+type Words<Key extends keyof NonDelivery> = Readonly<
+  Record<Extract<NonDelivery[Key], string>, (facts: NonDelivery) => string>
 >;
 
 const PLACES: Words<"lastSeen"> = {
@@ -29,11 +29,11 @@ const EVENTS: Words<"event"> = {
   error: describeFailure,
   "no-response": describeFailure,
   rollback: () => "",
-  "second-attempt": (fate) =>
+  "second-attempt": (facts) =>
     "The first attempt to process these records was interrupted halfway. " +
-    (fate.call === undefined
+    (facts.call === undefined
       ? "They were delivered again, and the application did not repeat their write."
-      : `The second stopped after its ${nameOf(fate)}, which ${fate.error ? `failed with ${describeError(fate.error)}: the record met its own earlier write` : "the first had already made"}.`),
+      : `The second stopped after its ${nameOf(facts)}, which ${facts.error ? `failed with ${describeError(facts.error)}: the record met its own earlier write` : "the first had already made"}.`),
   overtaken: () =>
     "Their transaction committed late: one that wrote its rows after them committed first.",
   rebalance: () => "Their partition was revoked or assigned in a rebalance at that time.",
@@ -45,7 +45,7 @@ const EVENTS: Words<"event"> = {
     variant ? `They are valid, but came beside ${IRREGULAR_INPUTS[variant]}.` : "",
 };
 
-const RETRIES: Readonly<Record<NonNullable<Fate["retries"]>, string>> = {
+const RETRIES: Readonly<Record<NonNullable<NonDelivery["retries"]>, string>> = {
   "not-retriable": ", which producers do not retry",
   none: ", and the producer did not retry it",
   "used-up": ", and the producer ran out of retries or of time",
@@ -53,7 +53,7 @@ const RETRIES: Readonly<Record<NonNullable<Fate["retries"]>, string>> = {
   omitted: ", and the producer gave up sooner than it did for other records",
 };
 
-const RELEASES: Readonly<Record<NonNullable<Fate["releasedBy"]>, string>> = {
+const RELEASES: Readonly<Record<NonNullable<NonDelivery["releasedBy"]>, string>> = {
   commit: "The group had already committed past them",
   acceptance: "The application had already accepted them",
   "own-position": "The application had moved its own position (outside Kafka) past them",
@@ -78,19 +78,19 @@ const ENDINGS: Words<"ending"> = {
 const FEWER_OUTPUTS =
   "Some of their outputs arrived, but fewer than each input must have (see --outputs-per-input).";
 
-export function describeFate(fate: Fate): string {
-  const { lastSeen, event, ending, hasFewerOutputs, markedBy, stalls = [] } = fate;
-  if (fate.isJoin === true) {
+export function describeNonDelivery(facts: NonDelivery): string {
+  const { lastSeen, event, ending, hasFewerOutputs, markedBy, stalls = [] } = facts;
+  if (facts.isJoin === true) {
     return (
       "Each of these ids comes in two records. The group had committed past the first, which was only in memory when " +
       `${ending === "exited" ? "the process ended" : "the group rebalanced"}. The second then found nothing to join.`
     );
   }
-  const happening = EVENTS[event](fate);
-  const end = markedBy === undefined ? ENDINGS[ending](fate) : describeMark(markedBy, ending);
+  const eventSentence = EVENTS[event](facts);
+  const end = markedBy === undefined ? ENDINGS[ending](facts) : describeMark(markedBy, ending);
   return [
-    PLACES[lastSeen](fate),
-    ...(event === "no-fault" ? [end, happening] : [happening, end]),
+    PLACES[lastSeen](facts),
+    ...(event === "no-fault" ? [end, eventSentence] : [eventSentence, end]),
     hasFewerOutputs === true ? FEWER_OUTPUTS : "",
     ...stalls.map(describeLastRequest),
   ]
@@ -98,7 +98,7 @@ export function describeFate(fate: Fate): string {
     .join(" ");
 }
 
-function describeMark(call: CallName, ending: Fate["ending"]): string {
+function describeMark(call: CallName, ending: NonDelivery["ending"]): string {
   return (
     `The application's ${nameOf({ call })} had changed them before their output was acknowledged, as when a row is marked as sent. ` +
     (ending === "exited"
@@ -118,17 +118,17 @@ export function describeLastRequest({ process, lastRequest, failureCount }: Stal
 }
 
 /** The failed request of a stalled process has a sentence of its own. */
-function describeFailure(fate: Fate): string {
-  const { lastSeen, call, api, error, retries, ending } = fate;
+function describeFailure(facts: NonDelivery): string {
+  const { lastSeen, call, api, error, retries, ending } = facts;
   if (call === undefined && api === undefined) return "";
   const result = error ? `failed with ${describeError(error)}` : "got no response";
-  if (lastSeen === "transaction") return `Its ${nameOf(fate)} ${result}, and it was not repeated.`;
-  if (lastSeen !== "write") return `At that time, its ${nameOf(fate)} ${result}.`;
-  const sequel = retries === undefined || ending === "exited" ? "" : RETRIES[retries];
-  return `The ${nameOf(fate)} with these records ${result}${sequel}.`;
+  if (lastSeen === "transaction") return `Its ${nameOf(facts)} ${result}, and it was not repeated.`;
+  if (lastSeen !== "write") return `At that time, its ${nameOf(facts)} ${result}.`;
+  const retryClause = retries === undefined || ending === "exited" ? "" : RETRIES[retries];
+  return `The ${nameOf(facts)} with these records ${result}${retryClause}.`;
 }
 
-export function nameOf({ call, api }: Pick<Fate, "call" | "api">): string {
+export function nameOf({ call, api }: Pick<NonDelivery, "call" | "api">): string {
   if (call === undefined) return `${api} request`;
   return `${call.operation === null ? "" : `${call.operation} `}call to ${call.endpoint}`;
 }

@@ -9,8 +9,11 @@ export interface IdentifiedAttempt extends Attempt {
   readonly identity: number;
 }
 
-/** The brokers' evidence about one id in all topics, or of one record without an id. */
-export interface Journey {
+/**
+ * The attempts to produce one id, and its stored copies, in all topics. It spans every record that contains the id, whereas
+ * a `RecordHistory` is about identical records. A trace also makes one for a single record without an id.
+ */
+export interface IdHistory {
   /** In the order of their responses. The first and the last are always kept. */
   attempts: IdentifiedAttempt[];
   /** The number of attempts beyond `MAX_ATTEMPTS`. */
@@ -26,64 +29,64 @@ export interface IdSearch {
 }
 
 const MAX_ATTEMPTS = 12;
-/** The max number of ids whose journeys are in memory at once. */
+/** The max number of ids whose histories are in memory at once. */
 const IDS_PER_PASS = 100_000;
 
-export function emptyJourney(): Journey {
+export function emptyIdHistory(): IdHistory {
   return { attempts: [], omittedCount: 0, copies: [] };
 }
 
-/** Yields the journey of each of these accepted ids, with one pass over the ledger for many of them. */
-export function* journeysOf(
+/** Yields the history of each of these accepted ids, with one pass over the ledger for many of them. */
+export function* idHistoriesOf(
   evidence: Evidence,
   search: IdSearch,
   indexes: readonly number[],
-): Generator<readonly [index: number, journey: Journey]> {
+): Generator<readonly [index: number, history: IdHistory]> {
   for (let start = 0; start < indexes.length; start += IDS_PER_PASS) {
     const share = indexes.slice(start, start + IDS_PER_PASS);
-    const byId = new Map(share.map((index) => [index, emptyJourney()]));
-    fillJourneys(evidence, search, byId, new Map());
+    const byId = new Map(share.map((index) => [index, emptyIdHistory()]));
+    fillIdHistories(evidence, search, byId, new Map());
     yield* byId;
   }
 }
 
-/** Fills empty journeys from the records that contain an id, and from those that have an identity. */
-export function fillJourneys(
+/** Fills empty histories from the records that contain an id, and from those that have an identity. */
+export function fillIdHistories(
   evidence: Evidence,
   search: IdSearch | null,
-  byId: ReadonlyMap<number, Journey>,
-  byIdentity: ReadonlyMap<number, Journey>,
+  byId: ReadonlyMap<number, IdHistory>,
+  byIdentity: ReadonlyMap<number, IdHistory>,
 ): void {
   // An attempt that failed may have stored its record at an offset that only the final log shows.
-  const unplaced = new Map<number, Journey[]>();
+  const unplaced = new Map<number, IdHistory[]>();
   const idsIn = byId.size === 0 ? undefined : search?.beginPass();
   readSends(evidence.source, (send, records) => {
     const log = evidence.logs.of(send);
     for (const [index, identity] of records.identities.entries()) {
       const ids = idsIn?.(send.topic, records, index) ?? [];
-      const journeys = ids.map((id) => byId.get(id));
-      if (byIdentity.size > 0) journeys.push(byIdentity.get(identity));
-      for (const journey of journeys) {
-        if (journey === undefined) continue;
+      const histories = ids.map((id) => byId.get(id));
+      if (byIdentity.size > 0) histories.push(byIdentity.get(identity));
+      for (const history of histories) {
+        if (history === undefined) continue;
         const isMissing = evidence.isMissing(send, index, identity);
-        addAttempt(journey, { send, index, identity, isMissing });
+        addAttempt(history, { send, index, identity, isMissing });
         const offset = send.baseOffset + index;
         if (send.baseOffset < 0) {
           const waiting = getOrCreate(unplaced, identity, () => []);
-          if (!waiting.includes(journey)) waiting.push(journey);
+          if (!waiting.includes(history)) waiting.push(history);
         } else if (
           log !== undefined &&
           (!isMissing || !evidence.isDisplaced(log, send, offset, identity))
         ) {
-          addCopy(journey, { log, offset });
+          addCopy(history, { log, offset });
         }
       }
     }
   });
   for (const log of unplaced.size === 0 ? [] : evidence.logs.all) {
     for (const [index, identity] of log.identities.entries()) {
-      for (const journey of unplaced.get(identity) ?? []) {
-        addCopy(journey, { log, offset: log.startOffset + index });
+      for (const history of unplaced.get(identity) ?? []) {
+        addCopy(history, { log, offset: log.startOffset + index });
       }
     }
   }
@@ -95,21 +98,21 @@ export function isReadable({ log, offset }: Copy): boolean {
   return slot === "committed" || slot === "absent";
 }
 
-function addAttempt(journey: Journey, attempt: IdentifiedAttempt): void {
-  const { attempts } = journey;
-  // The first push onto an empty array allocates 17 elements, and most journeys need one.
-  if (attempts.length === 0) journey.attempts = [attempt];
+function addAttempt(history: IdHistory, attempt: IdentifiedAttempt): void {
+  const { attempts } = history;
+  // The first push onto an empty array allocates 17 elements, and most histories need one.
+  if (attempts.length === 0) history.attempts = [attempt];
   else attempts.push(attempt);
   if (attempts.length <= MAX_ATTEMPTS) return;
   const middle = MAX_ATTEMPTS / 2;
   const failed = attempts.findIndex(({ send }, index) => index >= middle && send.baseOffset < 0);
   attempts.splice(failed === -1 || failed === MAX_ATTEMPTS ? middle : failed, 1);
-  journey.omittedCount += 1;
+  history.omittedCount += 1;
 }
 
-function addCopy(journey: Journey, copy: Copy): void {
-  const { copies } = journey;
+function addCopy(history: IdHistory, copy: Copy): void {
+  const { copies } = history;
   if (copies.some(({ log, offset }) => log === copy.log && offset === copy.offset)) return;
-  if (copies.length === 0) journey.copies = [copy];
+  if (copies.length === 0) history.copies = [copy];
   else copies[Math.min(copies.length, MAX_ATTEMPTS)] = copy;
 }

@@ -6,7 +6,7 @@ import type { Work } from "./work.ts";
 export type GoalName = WaitGoal["goal"];
 
 /** A wait that has run out, with a stall, overdue input or a doubt. */
-interface Lapse {
+interface ExpiredWait {
   readonly name: GoalName;
   readonly status: WaitStatus;
   /** The inputs that were seen to be pending for the whole timeout, described as a stall. */
@@ -17,9 +17,9 @@ interface Lapse {
 }
 
 /** The waits that have run out. Each stays in the result even if the application works again (rule `harm-stays`). */
-export class Lapses {
+export class ExpiredWaits {
   readonly #work: Work;
-  readonly #all: Lapse[] = [];
+  readonly #all: ExpiredWait[] = [];
 
   constructor(work: Work) {
     this.#work = work;
@@ -49,10 +49,10 @@ export class Lapses {
   }
 
   /** The first wait that runs out tells what has happened. Until the application works again, others only repeat it. */
-  add(lapse: Lapse, { wasWorking }: { wasWorking: boolean }): void {
-    const { status } = lapse;
+  add(wait: ExpiredWait, { wasWorking }: { wasWorking: boolean }): void {
+    const { status } = wait;
     const isRepeat = !wasWorking && this.#all.at(-1)?.status.state === status.state;
-    if (("stalls" in status || "doubt" in status) && !isRepeat) this.#all.push(lapse);
+    if (("stalls" in status || "doubt" in status) && !isRepeat) this.#all.push(wait);
   }
 
   /** Forgets the wait that has just ended with this status. */
@@ -60,7 +60,7 @@ export class Lapses {
     if (this.#all.at(-1)?.status === status) this.#all.pop();
   }
 
-  /** Notes that the run has restarted the application because of the last lapse. */
+  /** Notes that the run has restarted the application because the last wait has run out. */
   noteRestart(): void {
     const last = this.#all.at(-1);
     if (last !== undefined) last.isRestarted = true;
@@ -68,25 +68,28 @@ export class Lapses {
 
   /** Notes that the application works again, from this input on. */
   resumeAt(input: number): void {
-    for (const lapse of this.#all) lapse.resumedAt ??= input;
+    for (const wait of this.#all) wait.resumedAt ??= input;
   }
 
-  /** Returns what the lapses mean, now that it is known which of their inputs have arrived in the end. */
+  /** Returns what these waits mean, now that it is known which of their inputs have arrived in the end. */
   finalStatuses(sinks: { readonly isReadable: boolean } | null): WaitStatus[] {
-    return this.#all.flatMap(({ name, status, timedOut, ...sequel }): WaitStatus | WaitStatus[] => {
-      if (!("stalls" in status)) {
-        // To reject input is only a doubt, but to hold accepted input until a restart is a stall.
-        const held =
-          sequel.isRestarted && this.#finalStallOf(name, { ...timedOut, ...sequel }, false);
-        return held ? [status, held] : status;
-      }
-      const stalls = status.stalls.map((each) => ({ ...each, ...sequel }));
-      const [stall] = stalls;
-      if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
-      // A read that hangs reports its error only later.
-      if (!sinks.isReadable && sequel.resumedAt === undefined) return [];
-      return this.#finalStallOf(name, stall, status.state === "stalled") ?? [];
-    });
+    return this.#all.flatMap(
+      ({ name, status, timedOut, ...afterwards }): WaitStatus | WaitStatus[] => {
+        if (!("stalls" in status)) {
+          // To reject input is only a doubt, but to hold accepted input until a restart is a stall.
+          const held =
+            afterwards.isRestarted &&
+            this.#finalStallOf(name, { ...timedOut, ...afterwards }, false);
+          return held ? [status, held] : status;
+        }
+        const stalls = status.stalls.map((each) => ({ ...each, ...afterwards }));
+        const [stall] = stalls;
+        if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
+        // A read that hangs reports its error only later.
+        if (!sinks.isReadable && afterwards.resumedAt === undefined) return [];
+        return this.#finalStallOf(name, stall, status.state === "stalled") ?? [];
+      },
+    );
   }
 
   /** Input that has arrived only after its wait had run out, as after a restart or at the last stop, is a stall too. */

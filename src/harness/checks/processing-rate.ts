@@ -35,7 +35,7 @@ interface PartitionCommit {
 }
 
 /** Measures how fast the application works through a backlog, and how long it works without a commit. */
-export class Pace {
+export class ProcessingRate {
   readonly #evidence: Evidence;
   readonly #views: RunViews;
   readonly #commits: EarlyCommits;
