@@ -80,6 +80,13 @@ export default defineConfig({
       }),
       project("e2e/rehearsal", {
         ...SERIAL,
+        name: "rehearsal-npm",
+        include: ["test/e2e/rehearsal/npm-alone.test.ts"],
+        globalSetup: [BUILD, "test/e2e/rehearsal/npm-artifact.ts"],
+      }),
+      project("e2e/rehearsal", {
+        ...SERIAL,
+        include: ["test/e2e/rehearsal/all-targets.test.ts"],
         globalSetup: [BUILD, "test/e2e/artifacts/setup.ts", "test/e2e/docker/engine.ts"],
       }),
       project("e2e/docs", {

@@ -1,11 +1,16 @@
-// Run by `npm version X`, after it has changed package.json and before it commits. Builds read the version from
+// Run by `npm version X`, after it has changed package.json. Builds read the version from
 // package.json. This script updates the text that users copy, and names the release in the changelog.
 import { readFileSync, writeFileSync } from "node:fs";
 
-const FILES_THAT_SHOW_THE_VERSION = ["docs/testing/start-java.md", "examples/spring-junit/pom.xml"];
+const FILES_THAT_SHOW_THE_VERSION = [
+  "docs/testing/ci.md",
+  "docs/testing/start-java.md",
+  "examples/spring-junit/pom.xml",
+];
 
 const { npm_old_version: previous, npm_new_version: version } = process.env;
-if (previous === undefined) throw new Error("No new version is set. Run: npm version X.Y.Z");
+if (previous === undefined)
+  throw new Error("No new version is set. Set it as RELEASING.md describes.");
 
 const previousVersion = new RegExp(`(?<![\\d.])${previous.replaceAll(".", "\\.")}(?!\\d)`, "g");
 for (const file of FILES_THAT_SHOW_THE_VERSION) replaceIn(file, previousVersion, version);

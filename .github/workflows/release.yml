@@ -1,6 +1,6 @@
 name: Release
 
-# See RELEASING.md. A tag publishes everything. A manual run does all but publish.
+# See RELEASING.md. A manual run is the trial: it tests and builds. A tag publishes the files that its commit's trial built.
 on:
   push:
     tags: ["v[0-9]+.[0-9]+.[0-9]+"]
@@ -15,14 +15,20 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
+    outputs:
+      artifacts: ${{ steps.plan.outputs.artifacts }}
+      platforms: ${{ steps.plan.outputs.platforms }}
+      rehearsal: ${{ steps.plan.outputs.rehearsal }}
+      toolchains: ${{ steps.plan.outputs.toolchains }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
-      - uses: ./.github/actions/release-tools
-      - run: bash scripts/release/check.sh "$TAG"
+      - id: plan
+        run: bash scripts/release/plan.sh >> "$GITHUB_OUTPUT"
         env: &owner
           TAG: ${{ github.ref_type == 'tag' && github.ref_name || '' }}
           REPOSITORY_URL: ${{ github.server_url }}/${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
+          RELEASE_ON_GITHUB: ${{ vars.RELEASE_ON_GITHUB }}
           PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
           MAVEN_PORTAL_URL: ${{ vars.MAVEN_PORTAL_URL }}
           MAVEN_NAMESPACE: ${{ vars.MAVEN_NAMESPACE }}
@@ -34,17 +40,24 @@ jobs:
           OCI_NAMESPACE: ${{ vars.OCI_NAMESPACE }}
           OCI_USERNAME: ${{ vars.OCI_USERNAME }}
           OCI_PASSWORD: ${{ secrets.OCI_PASSWORD }}
+      - uses: ./.github/actions/release-tools
+        with:
+          artifacts: ${{ steps.plan.outputs.artifacts }}
+      - run: bash scripts/release/check.sh "$TAG"
+        env: *owner
 
   tests:
+    if: github.event_name == 'workflow_dispatch'
     needs: check
     uses: ./.github/workflows/ci.yml
 
   advisories:
+    if: github.event_name == 'workflow_dispatch'
     uses: ./.github/workflows/advisories.yml
 
-  # A platform is released only if its artifacts pass their tests on it. Only a required platform stops the release.
   build:
     name: ${{ matrix.platform }}
+    if: github.event_name == 'workflow_dispatch'
     needs: check
     continue-on-error: ${{ !matrix.required }}
     runs-on: ${{ matrix.runner }}
@@ -52,11 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { platform: linux-x64, runner: ubuntu-24.04, required: true }
-          - { platform: linux-arm64, runner: ubuntu-24.04-arm }
-          - { platform: darwin-x64, runner: macos-15-intel }
-          - { platform: darwin-arm64, runner: macos-15 }
+        include: ${{ fromJSON(needs.check.outputs.platforms) }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with:
@@ -66,23 +75,30 @@ jobs:
         with:
           node-version: "24"
           check-latest: true
-      - uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
+      - if: needs.check.outputs.artifacts == 'all'
+        uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
         with:
           distribution: temurin
           java-version: "17"
-      - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+      - if: needs.check.outputs.artifacts == 'all'
+        uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
         with:
           python-version: "3.12"
-      - uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
+      - if: needs.check.outputs.artifacts == 'all'
+        uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
         with:
           go-version: stable
           cache: false
       - run: npm ci
       # npm resolves the README's relative links against this address.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
-      - run: npm run artifacts
+      - if: needs.check.outputs.artifacts == 'npm'
+        run: npm run artifacts -- npm
+      - if: needs.check.outputs.artifacts == 'all'
+        run: npm run artifacts
       - name: Test the artifacts as a user without Node
-        # Ends a hang before the job's timeout, which would cancel the release.
+        if: needs.check.outputs.artifacts == 'all'
+        # Ends a hang before the job's timeout, which would cancel the trial.
         timeout-minutes: 40
         env:
           HOLDFAST_ARTIFACTS: artifacts
@@ -96,34 +112,34 @@ jobs:
           overwrite: true
 
   rehearsal:
-    needs: build
+    needs: [check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/toolchains
         with:
-          names: '["docker","kafka","micromamba","mounts"]'
+          names: ${{ needs.check.outputs.toolchains }}
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           name: platform-linux-x64
           path: artifacts
       - run: npm ci
-      - run: npm run test:nightly -- rehearsal
+      - run: npx vitest run --project "$PROJECT"
         env:
+          PROJECT: ${{ needs.check.outputs.rehearsal }}
           HOLDFAST_ARTIFACTS: artifacts
           HOLDFAST_BUILT: "1"
 
-  publish:
-    needs: [tests, advisories, rehearsal]
+  prepare:
+    needs: [check, tests, advisories, rehearsal]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
-    permissions:
-      contents: write
-      id-token: write # For npm's trusted publishing
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/release-tools
+        with:
+          artifacts: ${{ needs.check.outputs.artifacts }}
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           pattern: platform-*
@@ -131,7 +147,27 @@ jobs:
       # linux-x64 comes last, so its npm package and JUnit extension are published: the ones that were rehearsed.
       - run: bash scripts/release/prepare.sh release platforms/*
         env: *owner
-      # Maven Central is the strictest, so it goes first. The release on GitHub announces what the registries have.
-      - if: github.event_name == 'push'
-        run: bash scripts/release/publish.sh release maven pypi npm image chart github action
+      - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+        with:
+          name: release
+          path: release
+          overwrite: true
+
+  publish:
+    if: github.event_name == 'push'
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    permissions:
+      actions: read # For the trial's files
+      contents: write # For the release on GitHub
+      id-token: write # For npm's trusted publishing
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: ./.github/actions/release-tools
+        with:
+          artifacts: ${{ needs.check.outputs.artifacts }}
+      - run: bash scripts/release/download-trial.sh release
+        env: *owner
+      - run: bash scripts/release/publish.sh release
         env: *owner

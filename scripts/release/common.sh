@@ -17,6 +17,32 @@ fail() {
   exit 1
 }
 
+# add_target TARGET VARIABLE... adds the target to the release if all of its variables are set, and leaves it out if none is.
+add_target() {
+  local target=$1 name missing=()
+  shift
+  for name; do
+    [ -n "${!name:-}" ] || missing+=("$name")
+  done
+  case ${#missing[@]} in
+    0) targets+=("$target") ;;
+    "$#") ;;
+    *) fail "The target $target lacks ${missing[*]}. Set all of its values as RELEASING.md describes, or none to leave it out." ;;
+  esac
+}
+
+has_target() {
+  [[ " ${targets[*]} " == *" $1 "* ]]
+}
+
+# The targets, in the order of their uploads. npm is first, because its login cannot be checked in advance. Maven Central is
+# last, because it is the only one from which a version can never be withdrawn.
+targets=(npm)
+add_target pypi PYPI_TOKEN
+add_target image OCI_{NAMESPACE,USERNAME,PASSWORD}
+add_target github RELEASE_ON_GITHUB
+add_target maven MAVEN_{PORTAL_URL,NAMESPACE,DEVELOPER,USERNAME,PASSWORD} GPG_{PRIVATE_KEY,PASSPHRASE}
+
 import_signing_key() {
   gpg --batch --quiet --import <<< "$GPG_PRIVATE_KEY"
 }

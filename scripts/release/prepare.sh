@@ -11,7 +11,7 @@ collect_downloads() {
     (cd "$artifacts" && sha256sum --check --quiet SHA256SUMS)
     cp -R "$artifacts/." "$release/downloads"
   done
-  mv "$release/downloads/maven" "$scratch"
+  [ ! -d "$release/downloads/maven" ] || mv "$release/downloads/maven" "$scratch"
   (cd "$release/downloads" && sha256sum holdfast* > SHA256SUMS)
 }
 
@@ -45,22 +45,25 @@ package_chart() {
   helm package "$scratch/chart" --version "$version" --app-version "$version" --destination "$release/chart"
 }
 
-write_notes() {
-  cat > "$release/notes.md" << END
-See the [changelog]($REPOSITORY_URL/blob/v$version/CHANGELOG.md).
-
-- npm and PyPI: \`$package\`
-- Maven: \`$MAVEN_NAMESPACE:holdfast-junit:$version\`
-- Image: \`$OCI_NAMESPACE/holdfast:$version\`
-- Chart: \`oci://$OCI_NAMESPACE/charts/holdfast\`
-- Action: \`${REPOSITORY_URL#*://*/}@v${version%%.*}\`
-END
+release_notes() {
+  printf 'See the [changelog](%s).\n\n' "$REPOSITORY_URL/blob/v$version/CHANGELOG.md"
+  echo "- npm: \`$package\`"
+  echo "- Action: \`${REPOSITORY_URL#*://*/}@v$version\`"
+  if has_target pypi; then echo "- PyPI: \`$package\`"; fi
+  if has_target maven; then echo "- Maven: \`$MAVEN_NAMESPACE:holdfast-junit:$version\`"; fi
+  if has_target image; then
+    echo "- Image: \`$OCI_NAMESPACE/holdfast:$version\`"
+    echo "- Chart: \`oci://$OCI_NAMESPACE/charts/holdfast\`"
+  fi
 }
 
 mkdir "$release"
+echo "${targets[*]}" > "$release/targets"
 collect_downloads "$@"
-twine check --strict "$release"/downloads/*.whl
-bundle_for_maven_central
-build_image
-package_chart
-write_notes
+if has_target pypi; then twine check --strict "$release"/downloads/*.whl; fi
+if has_target image; then
+  build_image
+  package_chart
+fi
+if has_target github; then release_notes > "$release/notes.md"; fi
+if has_target maven; then bundle_for_maven_central; fi

@@ -141,6 +141,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         }),
         suite("readme", 15, { needs: ["kafka", "docker"] }),
         suite("artifacts", 12, { needs: ["kafka", "go"] }),
+        suite("rehearsal-npm", 3, { needs: ["mounts"] }),
         suite("rehearsal", 15, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
         score("sample", 6, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
         field("relays", 2),

@@ -1,6 +1,11 @@
 name: Release tools
 description: Puts npm and the tools of scripts/release/environment.yml on the PATH
 
+inputs:
+  artifacts:
+    description: The output of scripts/release/plan.sh. If it is npm, the other tools are left out.
+    required: true
+
 runs:
   using: composite
   steps:
@@ -8,8 +13,10 @@ runs:
     - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
       with:
         node-version: "24"
-    - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
-    - shell: bash
+    - if: inputs.artifacts == 'all'
+      uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+    - if: inputs.artifacts == 'all'
+      shell: bash
       run: |
         micromamba create --quiet --yes --prefix "$RUNNER_TEMP/tools" --file scripts/release/environment.yml
         echo "$RUNNER_TEMP/tools/bin" >> "$GITHUB_PATH"

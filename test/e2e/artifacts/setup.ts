@@ -11,8 +11,19 @@ declare module "vitest" {
   }
 }
 
-/** Vitest global setup that builds all artifacts, unless HOLDFAST_ARTIFACTS names a directory that has them. */
+/** Vitest global setup that provides all artifacts. */
 export function setup(project: TestProject): (() => void) | undefined {
+  return provideArtifacts(project, []);
+}
+
+/**
+ * Builds the named artifacts, or all if there is no name, unless HOLDFAST_ARTIFACTS is a directory that has them. Returns
+ * the teardown.
+ */
+export function provideArtifacts(
+  project: TestProject,
+  names: readonly string[],
+): (() => void) | undefined {
   const built = process.env["HOLDFAST_ARTIFACTS"];
   if (built !== undefined) {
     project.provide("artifactsDirectory", resolve(built));
@@ -22,7 +33,7 @@ export function setup(project: TestProject): (() => void) | undefined {
   const remove = () => rmSync(directory, { recursive: true, force: true });
   try {
     chmodSync(directory, 0o755);
-    execFileSync("npm", ["run", "--silent", "artifacts", "--", "--out", directory], {
+    execFileSync("npm", ["run", "--silent", "artifacts", "--", ...names, "--out", directory], {
       stdio: "inherit",
     });
   } catch (error) {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# install-tools.sh DIRECTORY installs the release's own tools and the registries, with their programs in DIRECTORY/bin.
+# install-tools.sh DIRECTORY installs the release's own tools and the registries of wheels and images in DIRECTORY/bin.
 set -euo pipefail
 tools=$1
 pins=$(cat "$0" scripts/release/environment.yml | sha256sum)
@@ -9,7 +9,6 @@ rm -rf "$tools"
 micromamba create --quiet --yes --prefix "$tools" --file scripts/release/environment.yml
 cd "$tools"
 bin/pip install --quiet 'pypiserver[passlib]==2.4.3'
-npm install --silent --global --prefix . verdaccio@6.8.0
 # The package is only unpacked. Installing it would start a service.
 apt-get download docker-registry || { apt-get update -qq && apt-get download docker-registry; }
 dpkg --extract docker-registry_*.deb debian

@@ -1,13 +1,16 @@
 // The registries of the rehearsal. Each listens on 127.0.0.1, keeps its files in a folder, and requires a login to upload.
 import { createHash } from "node:crypto";
-import { mkdir, writeFile } from "node:fs/promises";
+import { existsSync } from "node:fs";
+import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { outputOf, RunningProgram, runProgram } from "../../support/programs.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
 import { until } from "../../support/until.ts";
 import { createPortal } from "./portal.ts";
 
+/** The folder into which install-tools.sh installs. */
 export const TOOLS = join(PEERS_FOLDER, "rehearsal");
+const VERDACCIO = "verdaccio@6.8.0";
 const USERNAME = "owner";
 const PASSWORD = "rehearsal";
 const PASSWORD_BCRYPT = "$2b$04$bnlPgtnM5RbS/LHrTPWuYOidAxYnUEx4oGYsLla8T2aPb4SSvO7ZK";
@@ -35,7 +38,11 @@ export async function startVerdaccio(folder: string, port: number): Promise<Regi
       "**": { access: "$all", proxy: "usual" },
     },
   });
-  const stop = await serve(folder, url, "verdaccio", ["--config", config]);
+  const prefix = join(PEERS_FOLDER, VERDACCIO);
+  const program = join(prefix, "bin/verdaccio");
+  if (!existsSync(program))
+    await outputOf("npm", ["install", "--global", `--prefix=${prefix}`, VERDACCIO]);
+  const stop = await serve(folder, url, program, ["--config", config]);
   const response = await fetch(`${url}-/user/org.couchdb.user:${USERNAME}`, {
     method: "PUT",
     headers: { "content-type": "application/json" },
@@ -55,7 +62,7 @@ export async function startPypiserver(folder: string, port: number): Promise<Reg
   const storage = join(folder, "pypi");
   await mkdir(storage);
   const args = ["run", "--host=127.0.0.1", `--port=${port}`, `--passwords=${passwords}`, storage];
-  const stop = await serve(folder, url, "pypi-server", args);
+  const stop = await serve(folder, url, `${TOOLS}/bin/pypi-server`, args);
   const user = { PIP_INDEX_URL: `${url}simple/` };
   // pypiserver redirects to PyPI for a package that it lacks, and the release scripts cannot follow.
   const owner = { ...user, PIP_RETRIES: "0", TWINE_REPOSITORY_URL: url, PYPI_TOKEN: PASSWORD };
@@ -79,7 +86,14 @@ export async function startMavenDirectory(folder: string, port: number): Promise
     </profile></profiles></settings>`,
   );
   return {
-    owner: { MAVEN_PORTAL_URL: url, MAVEN_USERNAME: USERNAME, MAVEN_PASSWORD: PASSWORD },
+    owner: {
+      MAVEN_PORTAL_URL: url,
+      MAVEN_USERNAME: USERNAME,
+      MAVEN_PASSWORD: PASSWORD,
+      MAVEN_NAMESPACE: /<groupId>(.+?)</.exec(await readFile("packages/java/pom.xml", "utf8"))![1]!,
+      MAVEN_DEVELOPER: "Owner & Co",
+      ...(await createSigningKey(folder)),
+    },
     user: { MAVEN_OPTS: `-Duser.home=${folder}` },
     stop: () => portal.close(),
   };
@@ -105,18 +119,35 @@ export async function startDockerRegistry(folder: string, port: number): Promise
   const OCI_NAMESPACE = `${addr}/${USERNAME}`;
   const login = { OCI_USERNAME: USERNAME, OCI_PASSWORD: PASSWORD };
   return {
-    owner: { OCI_NAMESPACE, ...login, SSL_CERT_FILE: tls.certificate },
+    owner: {
+      OCI_NAMESPACE,
+      ...login,
+      SSL_CERT_FILE: tls.certificate,
+      // Otherwise the confined client, and not the Docker engine, would fetch the token for the base image.
+      BUILDKIT_NO_CLIENT_TOKEN: "true",
+    },
     user: { OCI_NAMESPACE, DOCKER_CONFIG: folder },
-    stop: await serve(folder, `https://${addr}/`, "docker-registry", ["serve", config]),
+    stop: await serve(folder, `https://${addr}/`, `${TOOLS}/bin/docker-registry`, [
+      "serve",
+      config,
+    ]),
   };
 }
 
+async function createSigningKey(folder: string): Promise<Variables> {
+  const GPG_PASSPHRASE = "a passphrase";
+  const flags = ["--batch", "--pinentry-mode=loopback", `--passphrase=${GPG_PASSPHRASE}`];
+  const gpg = (...args: string[]) => outputOf("gpg", [`--homedir=${folder}`, ...flags, ...args]);
+  await gpg("--quick-generate-key", "Owner", "ed25519");
+  return { GPG_PASSPHRASE, GPG_PRIVATE_KEY: await gpg("--armor", "--export-secret-keys") };
+}
+
 /** Starts a server, waits until it responds, and returns the function that stops it. */
-async function serve(folder: string, url: string, name: string, args: readonly string[]) {
-  const server = new RunningProgram(folder, join(TOOLS, "bin", name), args);
+async function serve(folder: string, url: string, program: string, args: readonly string[]) {
+  const server = new RunningProgram(folder, program, args);
   await until(
     async () => (await runProgram("curl", ["--insecure", url])).exitCode === 0,
-    `${name} responds`,
+    `${program} responds`,
     () => Promise.resolve(server.stdout + server.stderr),
   );
   return () => server.stop();

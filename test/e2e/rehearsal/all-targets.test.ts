@@ -1,47 +1,57 @@
-// Runs the scripts of the release workflow against local registries, and then installs from those as a new user.
-import { readdirSync, readFileSync } from "node:fs";
+// Runs the scripts of the release workflow for an owner who has configured every target, and then installs as a new user.
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import { afterAll, beforeAll, describe, expect, inject, onTestFinished, test } from "vitest";
-import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { codeBlocksOf } from "../../support/markdown.ts";
 import { outputOf } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { expectExcerpts } from "../docs/excerpts.ts";
-import { follow } from "../docs/follow.ts";
-import { type Rehearsal, REPOSITORY_URL, startRehearsal } from "./rehearsal.ts";
-
-const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { version: string };
+import {
+  startDockerRegistry,
+  startMavenDirectory,
+  startPypiserver,
+  startVerdaccio,
+  TOOLS,
+} from "./registries.ts";
+import { type Rehearsal, startRehearsal, version } from "./rehearsal.ts";
+import { expectStartPageToWork } from "./start-page.ts";
 
 let rehearsal: Rehearsal;
 
 beforeAll(async () => {
-  rehearsal = await startRehearsal();
-  const reserveName = codeBlocksOf("RELEASING.md").find(({ text }) => text.includes("npm publish"));
-  await rehearsal.asOwner(reserveName!.text, { TMPDIR: rehearsal.folder });
+  await outputOf("bash", ["test/e2e/rehearsal/install-tools.sh", TOOLS]);
+  const registries = [startVerdaccio, startPypiserver, startMavenDirectory, startDockerRegistry];
+  rehearsal = await startRehearsal(registries, {
+    PATH: `${TOOLS}/bin:${process.env["PATH"]}`,
+    RELEASE_ON_GITHUB: "true",
+  });
 });
 afterAll(() => rehearsal.stop());
 
-test("the release scripts have no network but loopback", async () => {
-  expect(await rehearsal.asOwner("ip -brief link show up")).toMatch(/^lo .*\n$/);
+test("the trial builds all artifacts, on four platforms", async () => {
+  const plan = await rehearsal.asOwner("bash scripts/release/plan.sh");
+  expect(plan).toContain("artifacts=all\n");
+  expect(plan.match(/"platform"/g)).toHaveLength(4);
 });
 
 describe("the check before a release", () => {
-  const check = (variables = {}) =>
-    rehearsal.asOwner('bash scripts/release/check.sh "$TAG"', variables);
+  const check = (variables = {}) => rehearsal.asOwner("bash scripts/release/check.sh", variables);
 
   test("passes with all of the owner's values", async () => {
-    expect(await check()).toContain(`Ready to release holdfast-kafka ${version}`);
+    expect(await check()).toContain(
+      `Ready to release holdfast-kafka ${version} to: npm pypi image github maven`,
+    );
+  });
+
+  test("leaves out a target that has none of its values", async () => {
+    expect(await check({ PYPI_TOKEN: "" })).toContain("to: npm image github maven");
   });
 
   test.each([
-    [{ PYPI_TOKEN: "", MAVEN_DEVELOPER: "" }, "Not set: PYPI_TOKEN MAVEN_DEVELOPER."],
-    [{ TAG: "v0.0.1" }, `The tag is v0.0.1, but package.json has version ${version}.`],
+    [{ MAVEN_DEVELOPER: "" }, "The target maven lacks MAVEN_DEVELOPER."],
     [{ MAVEN_NAMESPACE: "org.example" }, "MAVEN_NAMESPACE is org.example, but the group id is"],
     [{ OCI_NAMESPACE: "oci.example/Owner" }, "in lower case"],
     [{ GPG_PRIVATE_KEY: "wrong" }, "GPG_PRIVATE_KEY is not a key"],
     [{ GPG_PASSPHRASE: "wrong" }, "Check GPG_PASSPHRASE"],
-    [{ npm_config_offline: "true", npm_config_cache: "~/empty" }, "Reserve the name"],
     [{ OCI_PASSWORD: "wrong" }, "Check OCI_USERNAME and OCI_PASSWORD"],
     [{ MAVEN_PASSWORD: "wrong" }, "Check MAVEN_USERNAME and MAVEN_PASSWORD"],
   ])("rejects %o", async (variables, message) => {
@@ -50,24 +60,35 @@ describe("the check before a release", () => {
 });
 
 describe.runIf(inject("dockerProblem") === "")("a release", () => {
-  /** Publishes to every target but `github`, which has no local counterpart. Returns what was skipped. */
-  async function publish(): Promise<string[]> {
-    const command = "bash scripts/release/publish.sh ~/release maven pypi npm image chart action";
-    // The Docker engine is outside of the network namespace, so an upload must not go through it.
-    const output = await rehearsal.asOwner(command, { DOCKER_HOST: "unix:///dev/null" });
-    return output.match(/(?<=^Already published: the )\w+/gm) ?? [];
-  }
+  const skippedIn = (output: string) => output.match(/(?<=^Already published: the )\w+/gm);
+  let wasOnMavenAfterFailure: boolean;
+  let output: string;
 
   beforeAll(async () => {
-    const ARTIFACTS = inject("artifactsDirectory");
-    await rehearsal.asOwner('bash scripts/release/prepare.sh ~/release "$ARTIFACTS"', {
-      ARTIFACTS,
-    });
-    await publish();
+    await rehearsal.runTrial();
+    await expect(rehearsal.runTag({ PYPI_TOKEN: "expired" })).rejects.toThrow("403");
+    wasOnMavenAfterFailure = existsSync(join(rehearsal.folder, "maven"));
+    output = await rehearsal.runTag();
+  });
+
+  test("goes to Maven Central last, and not at all after a failed upload", () => {
+    expect(wasOnMavenAfterFailure).toBe(false);
+    expect(output.match(/(?<=^Publishing .*: )\w+/gm)?.at(-1)).toBe("maven");
+  });
+
+  test("continues with the upload that failed", () => {
+    expect(skippedIn(output)).toEqual(["npm"]);
   });
 
   test("can be run again, and then uploads nothing", async () => {
-    expect(await publish()).toEqual(["Maven", "wheel", "npm", "image", "chart"]);
+    expect(skippedIn(await rehearsal.runTag())).toEqual([
+      "npm",
+      "wheel",
+      "image",
+      "chart",
+      "GitHub",
+      "Maven",
+    ]);
   });
 
   test("has the files, signatures and metadata that Maven Central requires", async () => {
@@ -98,10 +119,14 @@ describe.runIf(inject("dockerProblem") === "")("a release", () => {
     }
   });
 
-  test("points the Action's major tag to the commit", async () => {
-    const tag = `refs/tags/v${Number.parseInt(version, 10)}`;
-    const commit = (await outputOf("git", ["rev-parse", "HEAD"])).trim();
-    expect(await rehearsal.asOwner(`git ls-remote ${REPOSITORY_URL} ${tag}`)).toContain(commit);
+  test("has the archive and its checksum on GitHub, with notes that name the image", async () => {
+    const release = `~/releases/v${version}`;
+    expect(await rehearsal.asOwner(`cd ${release}/files; sha256sum --check SHA256SUMS`)).toContain(
+      `holdfast-${version}-linux-${process.arch}.tar.gz: OK`,
+    );
+    expect(await rehearsal.asOwner(`cat ${release}/notes.md`)).toContain(
+      `${rehearsal.user["OCI_NAMESPACE"]}/holdfast:${version}`,
+    );
   });
 
   test("has a chart that names the published image", async () => {
@@ -126,21 +151,8 @@ describe.runIf(inject("dockerProblem") === "")("a release", () => {
       expect(await docker("exec", container, "holdfast", "--version")).toContain(version);
     });
 
-    test.each(["node", "python", "java"])("the start for %s works as shown", async (language) => {
-      const blocks = codeBlocksOf(`docs/testing/start-${language}.md`);
-      const prefix = join(rehearsal.folder, language);
-      await withTemporaryFolder(async (project) => {
-        const output = await follow(blocks, project, {
-          ...rehearsal.user,
-          npm_config_prefix: prefix,
-          PATH: `${prefix}/bin:${process.env["PATH"]}`,
-          HOLDFAST_CACHE_DIR: join(prefix, "cache"),
-        });
-        // The log is the source of the output that the page shows.
-        console.log(output);
-        expect(output).toMatch(/^FAILED: [^]*^PASSED: /m);
-        for (const block of blocks) if (block.language === "text") expectExcerpts(output, block);
-      });
-    });
+    test.each(["node", "python", "java"])("the start for %s works as shown", (language) =>
+      expectStartPageToWork(rehearsal, language),
+    );
   });
 });

@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# plan.sh prints what the trial must build and rehearse for the configured targets, as the outputs of a workflow step.
+source scripts/release/common.sh
+
+# A platform is released only if its artifacts pass their tests on it. Only a required platform stops the release.
+platforms='[
+  { "platform": "linux-x64", "runner": "ubuntu-24.04", "required": true },
+  { "platform": "linux-arm64", "runner": "ubuntu-24.04-arm" },
+  { "platform": "darwin-x64", "runner": "macos-15-intel" },
+  { "platform": "darwin-arm64", "runner": "macos-15" }
+]'
+
+if [ "${targets[*]}" = npm ]; then
+  # The npm package is the same for all platforms.
+  echo "artifacts=npm"
+  echo "platforms=$(jq --compact-output '.[:1]' <<< "$platforms")"
+  echo "rehearsal=rehearsal-npm"
+  echo 'toolchains=["mounts"]'
+else
+  echo "artifacts=all"
+  echo "platforms=$(jq --compact-output . <<< "$platforms")"
+  echo "rehearsal=rehearsal"
+  echo 'toolchains=["docker","kafka","micromamba","mounts"]'
+fi

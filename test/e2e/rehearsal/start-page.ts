@@ -1,0 +1,25 @@
+import { join } from "node:path";
+import { expect } from "vitest";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
+import { codeBlocksOf } from "../../support/markdown.ts";
+import { expectExcerpts } from "../docs/excerpts.ts";
+import { follow } from "../docs/follow.ts";
+import type { Rehearsal } from "./rehearsal.ts";
+
+/** Follows the start page of a language in an empty directory, as a user who installs from the rehearsal's registries. */
+export async function expectStartPageToWork(rehearsal: Rehearsal, language: string): Promise<void> {
+  const blocks = codeBlocksOf(`docs/testing/start-${language}.md`);
+  const prefix = join(rehearsal.folder, language);
+  await withTemporaryFolder(async (project) => {
+    const output = await follow(blocks, project, {
+      ...rehearsal.user,
+      npm_config_prefix: prefix,
+      PATH: `${prefix}/bin:${process.env["PATH"]}`,
+      HOLDFAST_CACHE_DIR: join(prefix, "cache"),
+    });
+    // The log is the source of the output that the page shows.
+    console.log(output);
+    expect(output).toMatch(/^FAILED: [^]*^PASSED: /m);
+    for (const block of blocks) if (block.language === "text") expectExcerpts(output, block);
+  });
+}
