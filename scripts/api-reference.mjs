@@ -11,6 +11,7 @@ const HEADER = `# API reference
 <!-- Generated from the doc comments by \`npm run generate\`. Do not edit. -->
 
 Everything that \`holdfast-kafka\` exports. For an introduction, see [the testing guide](../testing/clusters.md).
+Only [some names are stable](stability.md#node).
 
 `;
 

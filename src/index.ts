@@ -25,46 +25,17 @@ export {
   type ConnectOptions,
   startCluster,
 } from "./harness/control/client/start-cluster.ts";
-export type { FaultCoverage } from "./harness/checks/coverage.ts";
-export type { StepResult } from "./harness/checks/steps.ts";
-export type { MissedDependency } from "./harness/checks/doubt.ts";
-export type { DependencyScope } from "./harness/checks/dependency-use.ts";
 export type {
-  AbsenceTerm,
   AuditOptions,
-  AuditTotals,
-  ClientUse,
-  FaultEvent,
   FindingKind,
-  Severity,
   Guarantee,
-  OffsetRange,
-  PartitionChange,
-  Timeline,
+  Severity,
   Verdict,
 } from "./harness/checks/types.ts";
-export type { LastSeen } from "./harness/checks/non-delivery.ts";
-export type { Doubt } from "./harness/report/types.ts";
-export type {
-  Advice,
-  AuditReport,
-  SavedTrial,
-  Finding,
-  Warning,
-  Assumption,
-  Step,
-  Trace,
-  TraceStep,
-  Quote,
-} from "./harness/report/types.ts";
-export type { StackFrame } from "./harness/checks/output/stack-frames.ts";
+export type { Advice, AuditReport, Doubt, Finding, Warning } from "./harness/report/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
-export type {
-  DistinctFailure,
-  FaultPoint,
-  PointState,
-} from "./harness/report/exploration/types.ts";
-export type { Part, Reproduction, RunDetails, Shard } from "./harness/report/reporter.ts";
+export type { DistinctFailure } from "./harness/report/exploration/types.ts";
+export type { RunDetails } from "./harness/report/reporter.ts";
 export type { KnownEntry, FindingSignature } from "./harness/timeline/known-entry.ts";
 export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
 export type { DependencyOptions } from "./harness/application/dependency-option.ts";

@@ -8,5 +8,5 @@ prefix=${CACHE:-$HOME/.cache/holdfast-peers}/workflow-linters
 [ -x "$prefix/bin/actionlint" ] || micromamba create --quiet --yes --prefix "$prefix" --channel conda-forge "${tools[@]}"
 PATH=$prefix/bin:$PATH
 actionlint
-shellcheck scripts/action.sh scripts/artifacts/launcher.sh scripts/release/*.sh
+shellcheck scripts/action.sh scripts/artifacts/launcher.sh scripts/release/*.sh test/e2e/rehearsal/bin/gh
 echo "actionlint and shellcheck found no problem"
