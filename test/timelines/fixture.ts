@@ -1,4 +1,5 @@
 // A saved run as a small file, so that the checks can be tested on what real applications did. See README.md.
+import { statSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
 import { runChecks } from "../../src/harness/checks/audit.ts";
 import type { AuditOptions, Verdict } from "../../src/harness/checks/types.ts";
@@ -7,8 +8,11 @@ import { TIMELINE_VERSION } from "../../src/harness/timeline/files.ts";
 import type { RunEvent } from "../../src/harness/timeline/run-events.ts";
 import type { SavedTimeline } from "../../src/harness/timeline/saved.ts";
 import type { AuditSource, FinalBatch, FinalLog } from "../../src/harness/timeline/source.ts";
+import { IS_FULL } from "../support/volume.ts";
 
 export const FIXTURE_DIRECTORY = "test/timelines/fixtures";
+/** A larger fixture takes about a second, so only the nightly tier checks it. */
+const MAX_SAMPLED_BYTES = 250_000;
 
 export type Timeline = SavedTimeline<AuditOptions>;
 
@@ -29,6 +33,11 @@ interface Packed extends Pick<Timeline, "request"> {
 
 /** The directories of an absolute path, also behind `file:`. Those of a URL follow its host, and stay. */
 const DIRECTORIES = /(?<![\w./~-])(?:\/{2})?(?:\/[\w.@+-]+)+\/(?=[\w.@+-])/g;
+
+/** Whether a test that goes through many fixtures includes this one. */
+export function isSampled(path: string): boolean {
+  return IS_FULL || statSync(path).size <= MAX_SAMPLED_BYTES;
+}
 
 export async function outcomeOf({ source, request }: Timeline): Promise<Outcome> {
   const { verdict, findings, doubts } = await runChecks(source, request);
@@ -70,12 +79,9 @@ export function pack({ source, request }: Timeline, hidden: readonly string[]): 
 }
 
 export function unpack(fixture: Buffer): Timeline {
-  const json = brotliDecompressSync(fixture).toString();
-  const { version, request, source, events, runEvents, logs } = JSON.parse(
-    json,
-    (key, value: unknown) =>
-      key === "batch" ? Buffer.from((value as { bytes: string }).bytes, "latin1") : value,
-  ) as Packed;
+  const packed = JSON.parse(brotliDecompressSync(fixture).toString()) as Packed;
+  restoreBatches(packed);
+  const { version, request, source, events, runEvents, logs } = packed;
   if (version !== TIMELINE_VERSION)
     throw new Error(`The fixture has version ${version} of the timeline. Record it again.`);
   const finalLogs = logs.map((log) => ({ ...log, batches: () => log.batches }));
@@ -83,6 +89,16 @@ export function unpack(fixture: Buffer): Timeline {
     request,
     source: { ...source, finalLogs, events: () => events, runEvents: () => runEvents },
   };
+}
+
+/** Turns each `batch` back into a Buffer. A reviver of JSON.parse would take twice as long. */
+function restoreBatches(value: unknown): void {
+  if (typeof value !== "object" || value === null) return;
+  const fields = value as Record<string, unknown>;
+  for (const key of Object.keys(fields)) {
+    if (key !== "batch") restoreBatches(fields[key]);
+    else fields[key] = Buffer.from((fields[key] as { bytes: string }).bytes, "latin1");
+  }
 }
 
 /** The checks of a run need no time finer than a millisecond, and no correlation id. */

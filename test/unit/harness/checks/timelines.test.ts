@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
@@ -6,18 +6,20 @@ import { formatLines } from "../../../../src/harness/report/layout.ts";
 import { summaryOf } from "../../../../src/harness/report/summary.ts";
 import { errorsIn, groupFindings } from "../../../../src/harness/report/verdict.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
-import { IS_FULL } from "../../../support/volume.ts";
-import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "../../../timelines/fixture.ts";
+import {
+  FIXTURE_DIRECTORY,
+  isSampled,
+  outcomeOf,
+  pack,
+  unpack,
+} from "../../../timelines/fixture.ts";
 import { Script } from "./support/script.ts";
-
-/** A larger fixture takes about a second, so only the nightly tier checks it. */
-const MAX_SAMPLED_BYTES = 250_000;
 
 const names = new Set(readdirSync(FIXTURE_DIRECTORY).map((file) => file.replace(/\.\w+$/, "")));
 
 for (const name of names) {
   const path = join(FIXTURE_DIRECTORY, name);
-  if (!IS_FULL && statSync(`${path}.br`).size > MAX_SAMPLED_BYTES) continue;
+  if (!isSampled(`${path}.br`)) continue;
   const { knownWrong, ...expected } = JSON.parse(readFileSync(`${path}.json`, "utf8")) as {
     knownWrong?: string;
   };
@@ -32,7 +34,7 @@ test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async
   expectPitfall(await auditCluster(source, request), name);
 });
 
-test.for([
+const DECIDING_STEPS = [
   ["core-breaker-dedup", "repeatable-work", 'Client "sarama" fetched it again'],
   ["core-filter-buffer", "copy-records", "past this record"],
   ["core-inbox-commit", "repeat-transaction", "COMMIT at DATABASE_URL hung"],
@@ -43,7 +45,9 @@ test.for([
   ["redelivery-meets-its-own-row", "repeatable-work", "failed with duplicate key (23505)."],
   ["duplicate-after-offset-gap", "allow-offset-gaps", "just before it, has a record of an aborted"],
   ["outbox-row-marked-before-the-ack", "keep-stored", "UPDATE at DATABASE_URL succeeded"],
-] as const)(
+] as const;
+
+test.for(DECIDING_STEPS.filter(([name]) => isSampled(join(FIXTURE_DIRECTORY, `${name}.br`))))(
   "%s has one error, the fix %s, and its deciding step in the trace",
   async ([name, change, step]) => {
     const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));

@@ -8,7 +8,7 @@ import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { variantsOf } from "../../../field/support/cases.ts";
 import { readScores } from "../../../field/support/scores.ts";
 import { PITFALLS } from "../../../support/pitfalls.ts";
-import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
+import { FIXTURE_DIRECTORY, isSampled, unpack } from "../../../timelines/fixture.ts";
 
 type Change = Fix["changes"][number];
 
@@ -57,12 +57,12 @@ const ROWS = Object.entries(SHOWN_BY);
 /** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
-/** Returns the saved timeline of a variant or a pitfall, if it has one. */
+/** Returns the saved timeline of a variant or a pitfall, if it has one that this run checks. */
 function timelineOf(name: string): string | undefined {
   const [flat, folder] = [name.replace("/", "-"), name.replace(/\/buggy$/, "")];
   return [`core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder, flat]
     .map((each) => `${FIXTURE_DIRECTORY}/${each}.br`)
-    .find((path) => existsSync(path));
+    .find((path) => existsSync(path) && isSampled(path));
 }
 
 test("each change names the application that it has repaired", () => {

@@ -11,6 +11,7 @@ import {
   readBatchRecords,
 } from "../../../../src/protocol/records/record.ts";
 import { InlineOffload } from "../../../../src/server/process/offload.ts";
+import { volume } from "../../../support/volume.ts";
 
 const COMPRESSION_TYPES = ["none", "gzip", "snappy", "lz4", "zstd"] as const;
 const MAX_BYTES = 1024 * 1024;
@@ -102,7 +103,7 @@ describe("records", () => {
           expect((error as KafkaError).errorName).toBe("CORRUPT_MESSAGE");
         }
       }),
-      { numRuns: 5000 },
+      { numRuns: volume(5000) },
     );
   });
 

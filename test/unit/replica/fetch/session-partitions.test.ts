@@ -6,6 +6,7 @@ import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import { fc } from "../../../support/fast-check.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import { countPromises } from "../../../support/promise-count.ts";
+import { volume } from "../../../support/volume.ts";
 import { call, FakeContext } from "../../server/api/handlers/support.ts";
 import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
 import { assignmentOf, batch, Node, stateOf, TOPIC_ID } from "../support.ts";
@@ -192,6 +193,6 @@ test("skipping idle partitions changes neither the responses nor when they are s
     fc.asyncProperty(fc.array(fc.tuple(event, fc.nat(2)), { minLength: 40 }), async (steps) => {
       expect(await transcriptOf(steps, true)).toEqual(await transcriptOf(steps, false));
     }),
-    { numRuns: 40 },
+    { numRuns: volume(40) },
   );
 });

@@ -6,6 +6,7 @@ import {
   isTransactional,
 } from "../../../../src/protocol/records/batch.ts";
 import { fc } from "../../../support/fast-check.ts";
+import { volume } from "../../../support/volume.ts";
 import { OTHER_TOPIC_ID, TOPIC_ID } from "../../replica/support.ts";
 import { GroupWorld, member, offsetOf, watch } from "../coordinator/support/group-world.ts";
 import { MemoryLog } from "../coordinator/support/memory-log.ts";
@@ -308,6 +309,6 @@ test("the last committed record wins, in memory, after a reload and after compac
       compacted.commit();
       expect(await (await GroupWorld.open({}, compacted)).fetch()).toBe(expected);
     }),
-    { numRuns: 150 },
+    { numRuns: volume(150) },
   );
 });

@@ -3,9 +3,10 @@ import { randomBelow, SeededRandom } from "../../../../src/base/random.ts";
 import { batchBaseOffset } from "../../../../src/protocol/records/batch.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { diskWorld, LOG_DIRECTORY } from "../../../support/sim-world.ts";
+import { volume } from "../../../support/volume.ts";
 import { batchOf, CLIENT, CONFIG, split } from "../support/log-world.ts";
 
-const SEEDS = 30;
+const SEEDS = volume(40);
 const LIVES = 6;
 const DIRECTORY = `${LOG_DIRECTORY}/topic-0`;
 const LOG_CONFIG = {

@@ -11,6 +11,7 @@ import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
 import { LogManager } from "../../../../src/storage/manager/log-manager.ts";
 import { diskWorld, LOG_DIRECTORY, type SimWorld } from "../../../support/sim-world.ts";
+import { volume } from "../../../support/volume.ts";
 import { CONFIG, split } from "../support/log-world.ts";
 
 interface Sent {
@@ -32,7 +33,7 @@ interface Model {
 
 const LOG_CONFIG = { ...CONFIG, segmentBytes: 1_500, indexIntervalBytes: 150 };
 const PARTITIONS = 3;
-const SEEDS = 10;
+const SEEDS = volume(12);
 const OPTIONS = {
   logDirs: [LOG_DIRECTORY],
   nodeId: 1,

@@ -5,6 +5,7 @@ import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { batchNextOffset, stampBatch } from "../../../../src/protocol/records/batch.ts";
 import { Log } from "../../../../src/storage/log/log.ts";
 import { SLAB_BYTES, TailCache } from "../../../../src/storage/segment/tail-cache.ts";
+import { volume } from "../../../support/volume.ts";
 import {
   batchOf,
   CLIENT,
@@ -320,7 +321,7 @@ describe("a log with a tail cache", () => {
           await reopened.close();
         },
       ),
-      { numRuns: 40 },
+      { numRuns: volume(40) },
     );
   });
 

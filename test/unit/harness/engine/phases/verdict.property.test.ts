@@ -7,7 +7,7 @@ import type { Design, Handling, Reaction } from "./model-application.ts";
 import { playModel, type Step } from "./model-trial.ts";
 
 /** Each commit plays the same cases, whatever HOLDFAST_SEED is. */
-const RUNS = IS_FULL ? { numRuns: 200 } : { numRuns: 25, seed: 1 };
+const RUNS = IS_FULL ? { numRuns: 200 } : { numRuns: 8, seed: 1 };
 const MAX_BATCH_SIZE = 4;
 /** The recovery timeout, less the time in which a batch fills. */
 const MAX_DELAY_SECONDS = 90 - MAX_BATCH_SIZE;

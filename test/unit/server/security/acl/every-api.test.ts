@@ -8,6 +8,7 @@ import {
   type Right,
 } from "../../../../support/acls/clients.ts";
 import { PUBLIC_APIS, servedVersions, USAGES } from "../../../../support/acls/requests.ts";
+import { IS_FULL } from "../../../../support/volume.ts";
 import { startAclBroker, stateOf } from "./support.ts";
 
 test("every served API is either public or tested here, in every version", async () => {
@@ -29,7 +30,9 @@ test("every served API is either public or tested here, in every version", async
 test.each(USAGES)("$api.name is denied, and has no effect, without $rights", async (usage) => {
   const broker = await startAclBroker();
   const { admin, alice, requests } = broker;
-  const versions = await servedVersions(admin, usage);
+  const served = await servedVersions(admin, usage);
+  // The sample is the oldest and the newest version.
+  const versions = served.filter((_, at) => IS_FULL || at === 0 || at === served.length - 1);
   const grantOnly = async (rights: readonly Right[]) => {
     await revokeAll(admin);
     await grant(
