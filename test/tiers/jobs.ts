@@ -70,8 +70,6 @@ const COMMIT_JOB: Job = {
   name: "commit",
   lanes: [
     [
-      onNode("24", suite("smoke", 0.3)),
-      onNode("26", suite("smoke", 0.3)),
       suite("audit", 4, {
         files: testFilesIn("test/e2e/audit", [...LONG_AUDITS, AUDIT_MEMORY]),
         needs: ["kafka"],
@@ -87,6 +85,8 @@ const COMMIT_JOB: Job = {
       ...COMMIT_IN_ANY_LANE,
     ],
     [
+      onNode("24", suite("smoke", 0.3)),
+      onNode("26", suite("smoke", 0.3)),
       onNode("20.19", npmTest(7, "nice")),
       suite("run", 8.4, { files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]) }),
       ...COMMIT_IN_ANY_LANE,
