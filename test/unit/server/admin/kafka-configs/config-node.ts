@@ -17,34 +17,7 @@ import { call, FakeContext } from "../../api/handlers/support.ts";
 import { startNode } from "../../lifecycle/sim-node.ts";
 import { RecordingLogger } from "../../support/recording-logger.ts";
 import type { Case } from "./cases.ts";
-import type { ApiName } from "./record.ts";
-
-/** The config of the Kafka node that was recorded (test/bench/kafka/node.sh). */
-const PROPERTIES = {
-  "process.roles": "broker,controller",
-  "node.id": "1",
-  "controller.quorum.voters": "1@127.0.0.1:29092",
-  listeners: "PLAINTEXT://127.0.0.1:19092,CONTROLLER://127.0.0.1:29092",
-  "advertised.listeners": "PLAINTEXT://127.0.0.1:19092",
-  "inter.broker.listener.name": "PLAINTEXT",
-  "controller.listener.names": "CONTROLLER",
-  "listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
-  "num.network.threads": "3",
-  "num.io.threads": "8",
-  "socket.send.buffer.bytes": "102400",
-  "socket.receive.buffer.bytes": "102400",
-  "log.dirs": "/data/kafka",
-  "num.partitions": "1",
-  "num.recovery.threads.per.data.dir": "2",
-  "log.segment.bytes": "1073741824",
-  "log.retention.hours": "168",
-  "group.initial.rebalance.delay.ms": "0",
-  "offsets.topic.replication.factor": "1",
-  "transaction.state.log.replication.factor": "1",
-  "transaction.state.log.min.isr": "1",
-  "share.coordinator.state.topic.replication.factor": "1",
-  "share.coordinator.state.topic.min.isr": "1",
-};
+import { type ApiName, RECORDED_CONFIG } from "./record.ts";
 
 /**
  * A simulated node with only the metadata and config components, driven through encoded requests.
@@ -87,7 +60,7 @@ export class ConfigNode {
     world = new SimWorld(1),
     over: Readonly<Record<string, string>> = {},
   ): Promise<ConfigNode> {
-    const settings = Object.entries({ ...PROPERTIES, ...over }).map(([key, value]) => ({
+    const settings = Object.entries({ ...RECORDED_CONFIG, ...over }).map(([key, value]) => ({
       ...{ key, value, where: "test" },
     }));
     const { config } = resolveConfig(settings);
