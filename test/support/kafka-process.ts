@@ -1,6 +1,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Address } from "../../src/base/address.ts";
+import { must } from "../../src/base/assert.ts";
 import { randomUuid, SystemRandom } from "../../src/base/random.ts";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
 import type { Config } from "../../src/harness/control/api/types.ts";
@@ -77,13 +78,8 @@ export class KafkaProcess {
     folders: readonly string[],
     options: KafkaOptions = {},
   ): Promise<KafkaProcess[]> {
-    const kafka = await openDistribution({ kafkaVersion: options.version ?? process.env["KV"] });
-    const clusterId = randomUuid(new SystemRandom());
     for (let attempt = 1; ; attempt += 1) {
-      const nodes = (await layoutsOf(folders, options)).map(
-        (layout, index) => new KafkaProcess(kafka, folders[index]!, layout, options),
-      );
-      for (const node of nodes) await node.#format(clusterId);
+      const nodes = await KafkaProcess.formatCluster(folders, options);
       try {
         await Promise.all(nodes.map((node) => node.start()));
         return nodes;
@@ -95,6 +91,24 @@ export class KafkaProcess {
         for (const node of nodes) await rm(node.logDirectory, { recursive: true, force: true });
       }
     }
+  }
+
+  /** Like `createCluster`, but does not start the nodes. */
+  static async formatCluster(
+    folders: readonly string[],
+    options: KafkaOptions,
+  ): Promise<KafkaProcess[]> {
+    const kafka = await openDistribution({ kafkaVersion: options.version ?? process.env["KV"] });
+    const clusterId = randomUuid(new SystemRandom());
+    const nodes = (await layoutsOf(folders, options)).map(
+      (layout, index) => new KafkaProcess(kafka, folders[index]!, layout, options),
+    );
+    for (const node of nodes) await node.#format(clusterId);
+    return nodes;
+  }
+
+  get pid(): number {
+    return must(this.#jvm?.child.pid, "the node must have been started");
   }
 
   get logDirectory(): string {

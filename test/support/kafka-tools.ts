@@ -95,6 +95,8 @@ export class KafkaTools {
  */
 export interface ToolEvent {
   readonly name: string;
+  /** When the event occurred, in ms since the epoch. */
+  readonly timestamp: number;
   readonly key?: string | null;
   readonly value?: string;
   readonly partition?: number;

@@ -1,0 +1,58 @@
+// Generates the figures of the benchmark page.
+import assert from "node:assert/strict";
+import { type Results, type Row, TABLES } from "./results.ts";
+import { median } from "./statistics.ts";
+
+export const PAGE = "docs/studies/benchmarks.md";
+
+const START = "<!-- `npm run bench` replaces the text from here. -->";
+const END = "<!-- End of the text that `npm run bench` replaces. -->";
+
+const THREE_DIGITS = new Intl.NumberFormat("en-US", { maximumSignificantDigits: 3 });
+const TWO_DIGITS = new Intl.NumberFormat("en-US", {
+  minimumSignificantDigits: 2,
+  maximumSignificantDigits: 2,
+});
+
+/** Returns the page with the text between its markers replaced by the results. */
+export function withResults(page: string, results: Results): string {
+  const [start, end] = [page.indexOf(START), page.indexOf(END)];
+  assert(start >= 0 && end > start, `The benchmark page needs the lines ${START} and ${END}`);
+  const blocks = [page.slice(0, start) + START, summaryOf(results), tablesOf(results.rows)];
+  return [...blocks, page.slice(end)].join("\n\n");
+}
+
+/** Returns the Markdown tables, each under its heading. */
+export function tablesOf(rows: readonly Row[]): string {
+  return Object.entries(TABLES)
+    .map(([name, heading]) => {
+      const lines = rows.filter(({ table }) => table === name).map(lineOf);
+      const header = ["| Workload | Metric | Holdfast | Kafka | Ratio |", `${"| --- ".repeat(5)}|`];
+      return [`## ${heading}`, "", ...header, ...lines].join("\n");
+    })
+    .join("\n\n");
+}
+
+function summaryOf(results: Results): string {
+  const { date, commit, kafkaVersion, cores, memoryGiB, nodeVersion, javaVersion } = results;
+  return [
+    `Measured on ${date} at commit ${commit} against Apache Kafka ${kafkaVersion}, in ${results.durationMinutes} minutes.`,
+    `Clients and brokers shared ${cores} cores and ${memoryGiB} GiB, with Node ${nodeVersion} and Java ${javaVersion}.`,
+    "",
+    `Each figure is the median of ${results.rounds} rounds, followed by their min and max. The ratio is Holdfast's median divided by Kafka's.`,
+    "[`results.json`](../../test/bench/results.json) has the value of every round.",
+  ].join("\n");
+}
+
+function lineOf({ workload, metric, holdfast, kafka }: Row, index: number, rows: Row[]): string {
+  const title = rows[index - 1]?.workload === workload ? "" : workload;
+  const ratio = TWO_DIGITS.format(median(holdfast) / median(kafka));
+  return `| ${[title, metric, cellOf(holdfast), cellOf(kafka), ratio].join(" | ")} |`;
+}
+
+function cellOf(values: readonly number[]): string {
+  const [middle, min, max] = [median(values), Math.min(...values), Math.max(...values)].map(
+    (value) => THREE_DIGITS.format(value),
+  );
+  return `${middle} (${min}–${max})`;
+}

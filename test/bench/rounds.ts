@@ -1,0 +1,105 @@
+// The course of a benchmark: which workload runs on which cluster, and in which order.
+import { setTimeout as delay } from "node:timers/promises";
+import { type Cluster, residentMiBOf, setNice, withCluster } from "./cluster.ts";
+import { measureFailover } from "./failover.ts";
+import { measureLatency } from "./latency.ts";
+import { alternatingRounds, type Plan } from "./plan.ts";
+import { addRound, type Metrics, type Row, type System, type Workload } from "./results.ts";
+import { measureConsumer, measureProducer } from "./throughput.ts";
+import { createTopic, deleteTopic } from "./topics.ts";
+
+const WORKLOADS = {
+  oneNode: { table: "startup", workload: "One node" },
+  threeNodes: { table: "startup", workload: "Three nodes" },
+  firstLoad: { table: "latency", workload: "First load on new nodes" },
+  laterLoad: { table: "latency", workload: "Later load on warm nodes" },
+  fsyncProducer: { table: "throughput", workload: "Producer, with fsync" },
+  producer: { table: "throughput", workload: "Producer, without fsync" },
+  consumer: { table: "throughput", workload: "Consumer" },
+  pausedLeader: { table: "failover", workload: "The leader is paused" },
+  killedLeader: { table: "failover", workload: "The leader is killed" },
+} as const satisfies Record<string, Workload>;
+
+/** Receives the result of one workload. */
+type Report = (workload: Workload, metrics: Metrics) => void;
+
+/** Runs all workloads on both systems. Prints each result as soon as it is measured. */
+export async function runRounds(plan: Plan): Promise<Row[]> {
+  const rows: Row[] = [];
+  const recorderOf =
+    (system: System): Report =>
+    (workload, metrics) => {
+      log(system, workload, metrics);
+      addRound(rows, system, workload, metrics);
+    };
+  for (const system of alternatingRounds(plan.rounds)) {
+    await runOnNewClusters(system, plan, recorderOf(system));
+  }
+  await withWarmCluster("kafka", plan, (kafka) =>
+    withWarmCluster("holdfast", plan, async (holdfast) => {
+      for (const system of alternatingRounds(plan.rounds)) {
+        await runOnWarmCluster({ kafka, holdfast }[system], plan, recorderOf(system));
+      }
+    }),
+  );
+  return rows;
+}
+
+/** Runs the workloads that need a cold cluster, or leave it without a node. */
+async function runOnNewClusters(system: System, plan: Plan, report: Report): Promise<void> {
+  await withCluster(system, 1, async (cluster) => {
+    report(WORKLOADS.oneNode, await measureStartup(cluster, plan));
+  });
+  await withCluster(system, 3, async (cluster) => {
+    report(WORKLOADS.threeNodes, await measureStartup(cluster, plan));
+    report(WORKLOADS.firstLoad, await measureLatency(cluster, plan.latency));
+    report(WORKLOADS.pausedLeader, await measureFailover(cluster, "SIGSTOP"));
+    report(WORKLOADS.killedLeader, await measureFailover(cluster, "SIGKILL"));
+  });
+}
+
+async function measureStartup(cluster: Cluster, { idleSeconds }: Plan): Promise<Metrics> {
+  await delay(idleSeconds * 1000);
+  return { "ms to Metadata": cluster.startupMs, "idle MiB": residentMiBOf(cluster) };
+}
+
+/** Runs `use` with a cluster whose JIT compilers have seen all workloads of `runOnWarmCluster`. */
+function withWarmCluster(
+  system: System,
+  plan: Plan,
+  use: (cluster: Cluster) => Promise<void>,
+): Promise<void> {
+  return withCluster(system, 3, async (cluster) => {
+    for (let pass = 0; pass < plan.warmUpPasses[system]; pass += 1) {
+      await runOnWarmCluster(cluster, plan, (...result) => log(`${system}, warm-up`, ...result));
+    }
+    await use(cluster);
+  });
+}
+
+async function runOnWarmCluster(cluster: Cluster, plan: Plan, report: Report): Promise<void> {
+  await setNice(cluster, 0);
+  report(WORKLOADS.laterLoad, await measureLatency(cluster, plan.latency));
+
+  const fsynced = await createTopic(cluster, { partitions: 3, minIsr: 2, hasFsync: true });
+  report(
+    WORKLOADS.fsyncProducer,
+    (await measureProducer(cluster, fsynced, plan.throughput)).metrics,
+  );
+  await deleteTopic(cluster, fsynced);
+
+  const topic = await createTopic(cluster, { partitions: 3, minIsr: 2, hasFsync: false });
+  const { metrics, recordCount } = await measureProducer(cluster, topic, plan.throughput);
+  report(WORKLOADS.producer, metrics);
+  report(WORKLOADS.consumer, await measureConsumer(cluster, topic, recordCount));
+  await deleteTopic(cluster, topic);
+
+  // An idle cluster still sends heartbeats and compiles code, which would show in the other's tail latency.
+  // Pausing it would expire its broker sessions, so it gets the lowest priority instead.
+  await setNice(cluster, 19);
+}
+
+function log(label: string, { workload }: Workload, metrics: Metrics): void {
+  const values = Object.entries(metrics).map(([metric, value]) => `${value.toFixed(1)} ${metric}`);
+  console.error(`${process.uptime().toFixed(0)} s, ${label}: ${workload}: ${values.join(", ")}`);
+}

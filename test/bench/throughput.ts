@@ -1,0 +1,70 @@
+// Throughput of the Java clients, through kafka-producer-perf-test and kafka-consumer-perf-test.
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KafkaTools } from "../support/kafka-tools.ts";
+import { type Cluster, cpuSecondsOf } from "./cluster.ts";
+import type { Interval } from "./plan.ts";
+import type { Metrics } from "./results.ts";
+import { sum } from "./statistics.ts";
+
+const RECORD_BYTES = 1024;
+const PRODUCER_CONFIG = ["acks=all", "batch.size=262144", "linger.ms=5"];
+
+/** Produces as fast as the cluster allows. Also returns how many records the tool has reported as acknowledged. */
+export async function measureProducer(
+  cluster: Cluster,
+  topic: string,
+  { unmeasuredSeconds, measuredSeconds }: Interval,
+): Promise<{ metrics: Metrics; recordCount: number }> {
+  // With --record-size, the tool would take CPU time from the brokers to generate each record.
+  const payloadFile = join(cluster.folder, "payload");
+  writeFileSync(payloadFile, "x".repeat(RECORD_BYTES));
+  const args = [
+    ...["--topic", topic, "--payload-file", payloadFile, "--throughput", "-1"],
+    // The tool has no time limit, so it runs until it is killed.
+    ...["--num-records", String(1e9), "--reporting-interval", "1000"],
+    ...["--command-property", ...PRODUCER_CONFIG],
+  ];
+  const producer = new KafkaTools(cluster).start("kafka-producer-perf-test", args, cluster.folder);
+  const reports = () => producer.lines.flatMap((line) => /^\d+(?= records sent)/.exec(line) ?? []);
+  const sampleAfter = async (seconds: number) => {
+    await producer.until(() => reports().length >= seconds);
+    return {
+      recordCount: sum(reports().map(Number)),
+      timeMs: performance.now(),
+      cpuSeconds: cpuSecondsOf(cluster),
+    };
+  };
+  const start = await sampleAfter(unmeasuredSeconds);
+  const end = await sampleAfter(unmeasuredSeconds + measuredSeconds);
+  await producer.kill();
+  const metrics = metricsOf(
+    end.recordCount - start.recordCount,
+    end.timeMs - start.timeMs,
+    end.cpuSeconds - start.cpuSeconds,
+  );
+  return { metrics, recordCount: end.recordCount };
+}
+
+/** Reads the first records of a topic. The throughput excludes the time to join the group. */
+export async function measureConsumer(
+  cluster: Cluster,
+  topic: string,
+  recordCount: number,
+): Promise<Metrics> {
+  const args = ["--topic", topic, "--num-records", String(recordCount), "--timeout", "60000"];
+  const startCpuSeconds = cpuSecondsOf(cluster);
+  const output = await new KafkaTools(cluster).run("kafka-consumer-perf-test", args);
+  const cpuSeconds = cpuSecondsOf(cluster) - startCpuSeconds;
+  const [header = [], values = []] = output.split("\n").map((line) => line.split(", "));
+  const column = (name: string) => Number(values[header.indexOf(name)]);
+  const consumed = column("data.consumed.in.nMsg");
+  assert(consumed >= recordCount, `The consumer did not read ${recordCount} records:\n${output}`);
+  return metricsOf(consumed, column("fetch.time.ms"), cpuSeconds);
+}
+
+function metricsOf(recordCount: number, durationMs: number, cpuSeconds: number): Metrics {
+  const bytes = recordCount * RECORD_BYTES;
+  return { "MB/s": bytes / 1e6 / (durationMs / 1000), "CPU s/GB": cpuSeconds / (bytes / 1e9) };
+}

@@ -1,0 +1,78 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { PAGE, tablesOf, withResults } from "../../bench/page.ts";
+import { addRound, type Results, type Row } from "../../bench/results.ts";
+
+const STARTUP = { table: "startup", workload: "One node" } as const;
+
+const RESULTS: Results = {
+  date: "2027-01-02",
+  commit: "0123abcd",
+  cores: 2,
+  memoryGiB: 8,
+  nodeVersion: "20.19.0",
+  javaVersion: "17.0.2",
+  kafkaVersion: "4.3.1",
+  rounds: 3,
+  durationMinutes: 17,
+  rows: [{ ...STARTUP, metric: "ms", holdfast: [1, 2, 3], kafka: [4, 5, 6] }],
+};
+
+describe("the tables", () => {
+  test("give each metric's median and range over the rounds, and the ratio of the medians", () => {
+    const rows: Row[] = [];
+    addRound(rows, "kafka", STARTUP, { ms: 2958, MiB: 100 });
+    addRound(rows, "holdfast", STARTUP, { ms: 254.4, MiB: 150 });
+    addRound(rows, "holdfast", STARTUP, { ms: 900, MiB: 99.94 });
+    addRound(rows, "kafka", STARTUP, { ms: 10_123, MiB: 50 });
+    addRound(rows, "kafka", STARTUP, { ms: 3000, MiB: 120 });
+    addRound(rows, "holdfast", STARTUP, { ms: 240, MiB: 200 });
+    expect(tablesOf(rows).split("\n").slice(0, 6)).toEqual([
+      "## Startup",
+      "",
+      "| Workload | Metric | Holdfast | Kafka | Ratio |",
+      "| --- | --- | --- | --- | --- |",
+      "| One node | ms | 254 (240–900) | 3,000 (2,960–10,100) | 0.085 |",
+      "|  | MiB | 150 (99.9–200) | 100 (50–120) | 1.5 |",
+    ]);
+  });
+
+  test("keep the first and the later load together, whatever ran between them", () => {
+    const values = { metric: "ms", holdfast: [1], kafka: [2] };
+    const text = tablesOf([
+      { table: "latency", workload: "First", ...values },
+      { table: "failover", workload: "Killed", ...values },
+      { table: "latency", workload: "Later", ...values },
+    ]);
+    expect(text).toMatch(/## Latency[^#]+\| First .+\n\| Later [^]+## Failover[^#]+\| Killed /);
+  });
+
+  test("reject a value that a workload failed to parse", () => {
+    expect(() => addRound([], "kafka", STARTUP, { ms: NaN })).toThrow(
+      "One node: ms of kafka is NaN",
+    );
+  });
+});
+
+describe("the benchmark page", () => {
+  const page = readFileSync(PAGE, "utf8");
+
+  test("gets the results and their commit, and keeps its own text", () => {
+    const written = withResults(page, RESULTS);
+    expect(written).toContain(
+      "Measured on 2027-01-02 at commit 0123abcd against Apache Kafka 4.3.1",
+    );
+    expect(written).toContain("| One node | ms | 2 (1–3) | 5 (4–6) | 0.40 |");
+    expect(written.startsWith("# Benchmarks\n")).toBe(true);
+    expect(written.endsWith(page.slice(page.indexOf("## Method")))).toBe(true);
+  });
+
+  test("keeps nothing of earlier results", () => {
+    const earlier = withResults(page, { ...RESULTS, commit: "ffffffff", rows: [] });
+    expect(withResults(earlier, RESULTS)).toBe(withResults(page, RESULTS));
+  });
+
+  test("is rejected without its markers", () => {
+    expect(() => withResults("# Benchmarks\n", RESULTS)).toThrow("needs the lines");
+  });
+});
