@@ -30,7 +30,9 @@ describe("nothing is published", () => {
 
   async function commit(change: string): Promise<void> {
     await rehearsal.asOwner(`${change}; git commit --all --message "A later change"`);
-    onTestFinished(async () => void (await rehearsal.asOwner("git reset --hard HEAD~")));
+    onTestFinished(async () => {
+      await rehearsal.asOwner("git reset --hard HEAD~");
+    });
   }
 
   test.each([
