@@ -21,20 +21,17 @@ export function encodeFollowerMessage(message: FollowerMessage): Buffer {
     fetchPositions: message.fetchPositions.map(fetchPositionToWire),
     progress: message.progress.map(progressToWire),
     consumedBytes: message.consumedBytes,
-    flowControlVersion: message.flowControlVersion ?? null,
   });
 }
 
 /** Decodes a message from a follower. Throws ProtobufError. */
 export function decodeFollowerMessage(bytes: Buffer): FollowerMessage {
   const message = wire.FollowerMessage.decode(bytes);
-  const flowControlVersion = message.flowControlVersion ?? 0;
   return {
     droppedSlots: message.droppedSlots,
     fetchPositions: message.fetchPositions.map(fetchPositionFromWire),
     progress: message.progress.map(progressFromWire),
     consumedBytes: message.consumedBytes,
-    ...(flowControlVersion === 0 ? {} : { flowControlVersion }),
   };
 }
 

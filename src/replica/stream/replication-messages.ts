@@ -11,12 +11,6 @@ import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 export const CREDIT_BYTES = 8 * 1024 * 1024;
 
 /**
- * The flow control scheme of this version's followers: one window per log directory, and partial
- * frames. In version 0, the whole stream had one window and every frame held whole batches.
- */
-export const FLOW_CONTROL_VERSION = 1;
-
-/**
  * The state of a follower's log that the leader needs in order to check for divergence and start
  * sending.
  */
@@ -88,12 +82,11 @@ export interface FollowerMessage {
   /** Progress reports. They may refer to sessions that the leader has already ended. */
   readonly progress: readonly Progress[];
   /**
-   * Total record bytes written or discarded since the stream opened. This returns credit to a leader
-   * that uses flow control version 0. In version 1, `progress` returns it.
+   * Total record bytes written or discarded since the stream opened. A leader with
+   * `waitsForFetch` sends more only after this has covered its last frames. It returns no credit:
+   * `progress` does.
    */
   readonly consumedBytes: number;
-  /** The follower's flow control version, sent along with fetch positions. Absent for version 0. */
-  readonly flowControlVersion?: number;
 }
 
 /**

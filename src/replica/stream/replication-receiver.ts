@@ -12,7 +12,6 @@ import {
 } from "./replication-codec.ts";
 import {
   CREDIT_BYTES,
-  FLOW_CONTROL_VERSION,
   type SessionEndReason,
   type Frame,
   type SessionEnd,
@@ -116,8 +115,8 @@ export class ReplicationReceiver {
   #lastSession = 0;
   #receivedBytes = 0;
   /**
-   * Record bytes from the leader that this follower has written to its logs or discarded. The
-   * leader uses it for flow control. Never exceeds `#receivedBytes`.
+   * Record bytes from the leader that this follower has written to its logs or discarded. See
+   * `FollowerMessage.consumedBytes`. Never exceeds `#receivedBytes`.
    */
   #consumedBytes = 0;
   #reportedConsumedBytes = 0;
@@ -467,13 +466,8 @@ export class ReplicationReceiver {
     if (this.#droppedSlots.length + this.#pending.size + this.#progressed.size > 0) this.#wake();
     if (entryCount === 0 && consumedBytes === this.#reportedConsumedBytes) return;
     this.#reportedConsumedBytes = consumedBytes;
-    const message = { droppedSlots, fetchPositions, progress, consumedBytes };
     this.#link.send(
-      encodeFollowerMessage(
-        fetchPositions.length > 0
-          ? { flowControlVersion: FLOW_CONTROL_VERSION, ...message }
-          : message,
-      ),
+      encodeFollowerMessage({ droppedSlots, fetchPositions, progress, consumedBytes }),
     );
   }
 

@@ -5,14 +5,13 @@ import { ProtobufError } from "../../rpc/protobuf.ts";
 import type { LogReadResult } from "../../storage/log/log.ts";
 import { DirectoryWindow, RESERVE_BYTES } from "./directory-window.ts";
 import { decodeFollowerMessage, encodeLeaderMessage } from "./replication-codec.ts";
-import {
-  CREDIT_BYTES,
-  type SessionEndReason,
-  type FollowerMessage,
-  type Frame,
-  type SessionEnd,
-  type Progress,
-  type FetchPosition,
+import type {
+  SessionEndReason,
+  FollowerMessage,
+  Frame,
+  SessionEnd,
+  Progress,
+  FetchPosition,
 } from "./replication-messages.ts";
 import type { Follower, FollowerSession, ReplicationSources } from "./replication-ports.ts";
 import { OutboundSession } from "./outbound-session.ts";
@@ -73,11 +72,6 @@ export class ReplicationSender {
   readonly #slots = new Map<number, OutboundSession>();
   /** The flow control windows, keyed by the follower's directory number. */
   readonly #windows = new Map<number, DirectoryWindow<OutboundSession>>();
-  /**
-   * Whether the follower uses flow control version 0. It then accepts only whole batches, and
-   * CREDIT_BYTES for the whole stream.
-   */
-  #hasStreamCredit = true;
   /** The highest session number received so far. */
   #lastSession = 0;
   #sentBytes = 0;
@@ -129,7 +123,6 @@ export class ReplicationSender {
       if (!(error instanceof ProtobufError)) throw error;
       return `sent a malformed message: ${error.message}`;
     }
-    if (message.flowControlVersion !== undefined) this.#hasStreamCredit = false;
     this.#wake();
     return (
       this.#consumed(message.consumedBytes) ??
@@ -452,16 +445,15 @@ export class ReplicationSender {
   }
 
   /**
-   * Appends a frame for each session with records ready, up to the size and credit limits. Returns
+   * Appends a frame for each session with records ready, up to the size of one message. Returns
    * the callbacks that release their buffers.
    */
   #takeRecords(frames: Frame[]): (() => void)[] {
     const releases: (() => void)[] = [];
     let messageBytes = 0;
     for (const outbound of this.#ready) {
-      const sizeBytes = this.#nextFrameBytes(outbound);
+      const sizeBytes = outbound.readyBytes > MAX_FRAME_BYTES ? READ_BYTES : outbound.readyBytes;
       if (messageBytes > 0 && messageBytes + sizeBytes > READ_BYTES) break;
-      if (this.#exceedsStreamCredit(sizeBytes)) break;
       this.#ready.delete(outbound);
       this.#sentBytes += sizeBytes;
       messageBytes += sizeBytes;
@@ -480,15 +472,6 @@ export class ReplicationSender {
   #awaitFetchAfter({ records, isPartial }: Frame): void {
     if (this.#dependencies.waitsForFetch !== true || isPartial === true) return;
     this.#nextFetchBytes = Math.max(this.#nextFetchBytes, this.#consumedBytes) + records.length;
-  }
-
-  #nextFrameBytes({ readyBytes }: OutboundSession): number {
-    return readyBytes > MAX_FRAME_BYTES && !this.#hasStreamCredit ? READ_BYTES : readyBytes;
-  }
-
-  #exceedsStreamCredit(sizeBytes: number): boolean {
-    const inFlightBytes = this.#sentBytes - this.#consumedBytes;
-    return this.#hasStreamCredit && inFlightBytes > 0 && inFlightBytes + sizeBytes > CREDIT_BYTES;
   }
 }
 

@@ -208,30 +208,11 @@ describe("a leader with a scripted follower", () => {
     const follower = connect();
     follower.send({ fetchPositions: [fetchPosition(0, 1), fetchPosition(1, 2)] });
     await world.nodes.runFor(5_000);
-    const bytes = leader.wire.recordBytes;
-    expect(bytes).toBeLessThanOrEqual(CREDIT_BYTES);
-    // Opening new sessions does not reset the credit.
-    follower.send({ fetchPositions: [fetchPosition(0, 3), fetchPosition(1, 4)] });
-    await world.nodes.runFor(5_000);
     expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES);
-    follower.send({ droppedSlots: [0, 1], consumedBytes: bytes });
+    follower.send({ droppedSlots: [0, 1] });
     await world.nodes.runFor(5_000);
     for (const each of leaderPartitions)
       expect([each.sessions.size, each.unreleasedCount]).toEqual([0, 0]);
-  });
-
-  test("sends a large batch whole and alone to a follower with flow control version 0", async () => {
-    led.append({ sizeBytes: 2 * CREDIT_BYTES });
-    const follower = connect();
-    follower.send({ fetchPositions: [fetchPosition(0, 1)] });
-    await world.nodes.runFor(100);
-    follower.send({ progress: [progress(0, 1, 10)] });
-    await world.nodes.runFor(100);
-    expect(leader.wire.recordBytes).toBe(1_000);
-    follower.send({ consumedBytes: 1_000 });
-    await world.nodes.runFor(1_000);
-    const sizes = leader.wire.frames.map(({ records }) => records.length);
-    expect(sizes).toEqual([1_000, 2 * CREDIT_BYTES]);
   });
 
   test("counts records that are read but not yet sent against the credit", async () => {
@@ -333,9 +314,7 @@ describe("a follower with a scripted leader", () => {
     const log = await followed();
     const fetchPositions = [fetchPosition(0, 1)];
     const reports = [progress(0, 1, 0)];
-    expect(leader.received).toEqual([
-      { ...NOTHING, fetchPositions, progress: reports, flowControlVersion: 1 },
-    ]);
+    expect(leader.received).toEqual([{ ...NOTHING, fetchPositions, progress: reports }]);
     expect(log.problems).toEqual([]);
   });
 
