@@ -121,11 +121,6 @@ export function decodeMetadataRecord(bytes: Buffer): MetadataRecord {
   return { kind, record } as MetadataRecord;
 }
 
-/** Returns the type of an encoded metadata record without decoding its fields. */
-export function metadataRecordKind(bytes: Buffer): MetadataRecordKind {
-  return readFrame(new Reader(bytes, "metadata record")).kind;
-}
-
 function readFrame(reader: Reader): { kind: MetadataRecordKind; version: number } {
   const frameVersion = reader.uvarint();
   const apiKey = reader.uvarint();

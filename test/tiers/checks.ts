@@ -7,7 +7,6 @@ import { readdirSync } from "node:fs";
 export const TOOLCHAINS = [
   "chromium",
   "docker",
-  "git-history",
   "go",
   "kafka",
   "kubernetes",

@@ -157,7 +157,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         suite("kill", 9, {
           files: testFilesIn("test/e2e/kill", [KILL_ROUNDS]),
           env: TENTH_OF_THE_KILLS,
-          needs: ["kafka", "git-history"],
+          needs: ["kafka"],
         }),
         trials(2, 5),
         withKafka(suite("quorum", 8, { env: "HOLDFAST_QUORUM_ROUNDS=5" })),
@@ -218,7 +218,7 @@ const WEEKLY_JOBS: readonly Job[] = [
   ),
   job(
     "faults",
-    suite("kill", 35, { needs: ["kafka", "git-history"] }),
+    suite("kill", 35, { needs: ["kafka"] }),
     withKafka(
       suite("quorum", 16, {
         files: ["test/e2e/quorum/kill.test.ts"],

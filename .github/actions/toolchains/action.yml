@@ -17,9 +17,6 @@ runs:
     # The `npm pack` of Node 20's npm 10 ignores --ignore-scripts, and so rebuilds dist while other suites use it.
     - shell: bash
       run: npm install --global npm@11
-    - if: contains(fromJSON(inputs.names), 'git-history')
-      shell: bash
-      run: git fetch --unshallow
     - if: contains(fromJSON(inputs.names), 'kafka')
       uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
       with:

@@ -9,7 +9,6 @@ import { ImageBuilder } from "../metadata/image-builder.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { assertInvariants } from "./invariants.ts";
 import { recordBatches } from "./record-batches.ts";
-import { checkClusterSupport, isGated } from "./upgrade-gate.ts";
 
 /**
  * The result of a controller operation whose records have been appended to the metadata log, but
@@ -83,8 +82,8 @@ export class ActiveController {
 
   /**
    * Runs one operation on the latest image and appends its records. Throws KafkaError:
-   * NOT_CONTROLLER, UNSUPPORTED_VERSION if a node could not replay the records, an append error,
-   * UNKNOWN_SERVER_ERROR if the operation violates an invariant, or whatever the operation throws.
+   * NOT_CONTROLLER, an append error, UNKNOWN_SERVER_ERROR if the operation violates an invariant,
+   * or whatever the operation throws.
    */
   run<A>(
     decide: (image: MetadataImage, nextOffset: number) => ControllerResult<A>,
@@ -96,7 +95,6 @@ export class ActiveController {
     if (respondsImmediately && records.length === 0) {
       return { response, ...NOTHING_PENDING, lastOffset: decided.offsetToApply ?? null };
     }
-    if (records.some(isGated)) checkClusterSupport(leadership.image, this.#raft.quorum);
     const write = (values: readonly Buffer[], appendToLog: () => RaftAppend): void => {
       const image = this.#rejectViolation(() => this.#imageAfter(leadership, values));
       const append = appendToLog();

@@ -8,8 +8,7 @@ import {
   type ControllerResult,
   MAX_RECORDS_PER_REQUEST,
   METADATA_VERSION,
-  metadataRecord,
-} from "./controller.ts";
+  metadataRecord, SUPPORTED_FEATURES } from "./controller.ts";
 import {
   type BrokerImage,
   type ControllerImage,
@@ -26,14 +25,13 @@ import { validateNode } from "./node-validation.ts";
 import { canLeadIn, updatePartitions } from "./partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
-import { checkBrokerSupport, REGISTERED_FEATURES } from "./upgrade-gate.ts";
 
 export interface RegisterBrokerCommand {
   readonly brokerId: number;
   /** A random id that is generated each time the broker process starts. */
   readonly incarnationId: Uuid;
   readonly endPoints: readonly EndPointImage[];
-  /** The features that the broker supports. Defaults to REGISTERED_FEATURES. */
+  /** The features that the broker supports. Defaults to SUPPORTED_FEATURES. */
   readonly features?: readonly FeatureRange[];
   readonly rack: string | null;
   /** Ids of the log directories that the broker process has locked. */
@@ -57,7 +55,7 @@ export function bootstrapCluster(
   credentialRecords: readonly Buffer[] = [],
 ): ControllerResult<null> {
   // If any feature is set, the cluster is already bootstrapped. A missing one was disabled on
-  // purpose, or may be unknown to nodes that have not been upgraded.
+  // purpose.
   if (image.features.size > 0) return { records: [], response: null };
   const records = [
     { name: "metadata.version", featureLevel: METADATA_VERSION },
@@ -84,7 +82,7 @@ export function registerBroker(
   const registered = image.brokers.get(command.brokerId);
   const isClean =
     registered === undefined || registered.brokerEpoch === command.previousBrokerEpoch;
-  const { brokerId, incarnationId, endPoints, features = REGISTERED_FEATURES } = command;
+  const { brokerId, incarnationId, endPoints, features = SUPPORTED_FEATURES } = command;
   const record = metadataRecord("registerBroker", {
     brokerId,
     incarnationId,
@@ -300,8 +298,7 @@ function validateRegistration(image: MetadataImage, command: RegisterBrokerComma
 
 /** Throws UNSUPPORTED_VERSION unless the broker supports every finalized feature level. */
 function checkFeaturesSupported(image: MetadataImage, command: RegisterBrokerCommand): void {
-  const { features = REGISTERED_FEATURES } = command;
-  checkBrokerSupport(image, features);
+  const { features = SUPPORTED_FEATURES } = command;
   for (const [feature, level] of image.features) {
     const { minVersion = 0, maxVersion = 0 } = features.find(({ name }) => name === feature) ?? {};
     if (level === 0 || (level >= minVersion && level <= maxVersion)) continue;

@@ -13,7 +13,7 @@ import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 import { ALTER_PARTITION, ASSIGN_REPLICAS_TO_DIRS } from "../controller/partition-commands.ts";
 import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
 import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-directories.ts";
-import { REGISTERED_FEATURES } from "../controller/upgrade-gate.ts";
+import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import { lostReplicas } from "../metadata/image-queries.ts";
 import { LossReporter, type LostLogs } from "./local-loss.ts";
@@ -313,7 +313,7 @@ export class BrokerLifecycle {
       clusterId,
       incarnationId: randomUuid(random),
       listeners: endPoints.map((endPoint) => ({ ...endPoint })),
-      features: featureFields(REGISTERED_FEATURES),
+      features: featureFields(SUPPORTED_FEATURES),
       rack,
       isMigratingZkBroker: false,
       logDirs: [...logDirs, ...(hasOfflineDirectories === true ? [LOST_DIRECTORY] : [])],

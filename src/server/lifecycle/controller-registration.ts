@@ -4,7 +4,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { CONTROLLER_REGISTRATION } from "../controller/broker-commands.ts";
 import { featureFields } from "../controller/image-records.ts";
-import { REGISTERED_FEATURES } from "../controller/upgrade-gate.ts";
+import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import type { ControllerImage } from "../metadata/image.ts";
 import type { MetadataManager } from "./metadata-manager.ts";
 
@@ -32,7 +32,7 @@ export async function registerAsController(
     incarnationId,
     zkMigrationReady: false,
     listeners: [...endPoints],
-    features: featureFields(REGISTERED_FEATURES),
+    features: featureFields(SUPPORTED_FEATURES),
   };
   while (!signal.aborted) {
     try {

@@ -67,7 +67,7 @@ const BROKER_KINDS: ReadonlySet<string> = new Set<BrokerRecord["kind"]>([
   "registerController",
 ]);
 
-export const SECURITY_KINDS: ReadonlySet<string> = new Set<SecurityRecord["kind"]>([
+const SECURITY_KINDS: ReadonlySet<string> = new Set<SecurityRecord["kind"]>([
   "accessControlEntry",
   "removeAccessControlEntry",
   "userScramCredential",

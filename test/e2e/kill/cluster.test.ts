@@ -1,13 +1,9 @@
 import { describe, test } from "vitest";
 import { type Cluster, type ClusterNode, startCluster } from "../../../src/index.ts";
-import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { START_TIMEOUT_MS, startNodes, stopCleanly, waitForLog } from "../../support/clusters.ts";
 import { expectNothingLost, PLAN, printReport } from "./cluster-report.ts";
 import { killClusterRounds, type Round } from "./cluster-rounds.ts";
-import { buildOf, earlierCommit } from "./earlier-build.ts";
 import { serversOf } from "./servers.ts";
-
-const commit = earlierCommit();
 
 /** Starts three nodes with the durable configuration and the OS page cache. */
 function startThreeNodes(): Promise<Cluster> {
@@ -17,20 +13,16 @@ function startThreeNodes(): Promise<Cluster> {
   });
 }
 
-/**
- * Shuts each node down cleanly, one at a time, and once the others have taken over brings it back.
- * Does so for each of the named ways to come back.
- */
+/** Shuts each node down cleanly, one at a time, and once the others have taken over brings it back. */
 async function roll(
   cluster: Cluster,
-  comeBacks: Readonly<Record<string, (node: ClusterNode) => Promise<void>>>,
+  name: string,
+  comeBack: (node: ClusterNode) => Promise<void>,
 ): Promise<void> {
-  const rounds = Object.entries(comeBacks).flatMap(([name, comeBack]) =>
-    cluster.nodes.map((node): Round => ({
-      victim: node.id,
-      fault: { name, begin: () => stopCleanly(node), end: () => comeBack(node) },
-    })),
-  );
+  const rounds = cluster.nodes.map((node): Round => ({
+    victim: node.id,
+    fault: { name, begin: () => stopCleanly(node), end: () => comeBack(node) },
+  }));
   const report = await killClusterRounds(serversOf(cluster), { ...PLAN, rounds });
   printReport("three processes", report);
   expectNothingLost(report, rounds.length);
@@ -39,36 +31,17 @@ async function roll(
 describe("rolling faults on three nodes, under producers and a committing group", () => {
   test("a rolling restart loses and duplicates nothing, and replicas are identical", async () => {
     await using cluster = await startThreeNodes();
-    await roll(cluster, { restart: (node) => startNodes([node]) });
+    await roll(cluster, "restart", (node) => startNodes([node]));
   });
-
-  test.skipIf(commit === null)(
-    "a rolling upgrade from the previous build and a downgrade lose nothing",
-    async () => {
-      await withTemporaryFolder(async (folder) => {
-        const program = await buildOf(commit!, folder);
-        await using cluster = await startThreeNodes();
-        // The earlier build must create all data itself.
-        await Promise.all(cluster.nodes.map((node) => node.wipeDisk()));
-        await startNodes(cluster.nodes, { program });
-        await roll(cluster, {
-          upgrade: (node) => startNodes([node]),
-          downgrade: (node) => startNodes([node], { program }),
-        });
-      });
-    },
-  );
 
   test("a node that loses its disk replicates everything back, byte for byte", async () => {
     await using cluster = await startThreeNodes();
-    await roll(cluster, {
-      "lost disk": async (node) => {
+    await roll(cluster, "lost disk", async (node) => {
         const { length } = await node.logs();
         await node.wipeDisk();
         await startNodes([node]);
         // Two of the three voters must remain when the next disk is lost.
         await waitForLog(node, "Joined the controller quorum as a voter", length);
-      },
     });
   });
 });

@@ -9,20 +9,15 @@ import { ActiveController } from "../../../../src/server/controller/active-contr
 import { BROKER_HEARTBEAT } from "../../../../src/server/controller/broker-commands.ts";
 import {
   registerBroker,
-  registerController,
-  registerIncarnation,
 } from "../../../../src/server/controller/broker-registration.ts";
 import type { ControllerContext } from "../../../../src/server/controller/commands.ts";
 import {
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
-  SUPPORTED_FEATURES,
 } from "../../../../src/server/controller/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { partitionRecord } from "../../../../src/server/controller/image-records.ts";
-import { REGISTERED_FEATURES } from "../../../../src/server/controller/upgrade-gate.ts";
 import type {
-  FeatureRange,
   MetadataImage,
   PartitionImage,
 } from "../../../../src/server/metadata/image.ts";
@@ -41,7 +36,6 @@ import { CONTEXT } from "./fake-controller.ts";
 const REMOVAL = { kind: "remove", voter: { nodeId: 3, directoryId: uuid() } } as const;
 
 interface FakeRaftOptions {
-  readonly voterIds?: readonly number[];
   /** The error with which every voter change is rejected. */
   readonly rejection?: KafkaError;
   /** Returns the commit promise of each append. */
@@ -51,7 +45,7 @@ interface FakeRaftOptions {
 /** Creates an active controller on a fake Raft log that accepts every append by default. */
 function setUp(
   image: MetadataImage,
-  { rejection, voterIds = [1], commit = () => Promise.resolve() }: FakeRaftOptions = {},
+  { rejection, commit = () => Promise.resolve() }: FakeRaftOptions = {},
 ) {
   const changes: VoterChange[] = [];
   let nextOffset = image.offset + 1;
@@ -64,7 +58,6 @@ function setUp(
     get nextOffset() {
       return nextOffset;
     },
-    quorum: { leaderId: 1, voters: voterIds.map((nodeId) => ({ nodeId })) },
     append: (_leaderEpoch: number, values: readonly Buffer[]) => reserve(values.length),
     changeVoters: (change: VoterChange) => {
       if (rejection !== undefined) throw rejection;
@@ -253,71 +246,5 @@ describe("an operation that violates an invariant", () => {
 
   test("is rejected if one of its own assertions fails", () => {
     expectRejected(created, () => must<Buffer[]>(null, "a planted bug"), "a planted bug");
-  });
-});
-
-const KEYS = { salt: Buffer.of(1), storedKey: Buffer.of(2), serverKey: Buffer.of(3) };
-
-describe.each([
-  [
-    "acls",
-    metadataRecord("accessControlEntry", {
-      ...{ id: uuid(), resourceType: 2, resourceName: "orders", patternType: 3 },
-      ...{ principal: "User:alice", host: "*", operation: 3, permissionType: 3 },
-    }),
-  ],
-  [
-    "scramCredentials",
-    metadataRecord("userScramCredential", {
-      name: "alice",
-      mechanism: 1,
-      iterations: 4096,
-      ...KEYS,
-    }),
-  ],
-  [
-    "clientQuotas",
-    metadataRecord("clientQuota", {
-      entity: [{ entityType: "user", entityName: null }],
-      key: "producer_byte_rate",
-      value: 1,
-      remove: false,
-    }),
-  ],
-] as const)("the upgrade gate for %s", (part, record) => {
-  const write = () => ({ records: [record], response: null });
-  const register =
-    (features: readonly FeatureRange[]) => (image: MetadataImage, nextOffset: number) =>
-      registerIncarnation(image, registration(2, { features }), {
-        nextOffset,
-        hasSession: false,
-        topicConfigs: DEFAULTS.topicConfigs,
-      });
-
-  test("opens once every broker and voter has registered its support", () => {
-    const { controller } = setUp(clusterOf(1), { voterIds: [1, 9] });
-    controller.run(register(SUPPORTED_FEATURES));
-    expect(() => controller.run(write)).toThrow("remove them from the cluster: 2, 9.");
-    controller.run(register(REGISTERED_FEATURES));
-    expect(() => controller.run(write)).toThrow("remove them from the cluster: 9.");
-    expect(controller.image?.[part].size).toBe(0);
-    const voter = {
-      controllerId: 9,
-      incarnationId: uuid(),
-      endPoints: [],
-      features: REGISTERED_FEATURES,
-    };
-    controller.run((image) => registerController(image, voter));
-    controller.run(write);
-    expect(controller.image?.[part].size).toBe(1);
-  });
-
-  test("rejects an older broker afterwards, and admits a current one", () => {
-    const { controller } = setUp(clusterOf(1));
-    controller.run(write);
-    const written = controller.image?.[part];
-    expect(() => controller.run(register(SUPPORTED_FEATURES))).toThrow("Upgrade the broker");
-    controller.run(register(REGISTERED_FEATURES));
-    expect(controller.image?.[part]).toBe(written);
   });
 });
