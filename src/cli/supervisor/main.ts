@@ -10,7 +10,7 @@ import type {
   SupervisorCalls,
   SupervisorEvents,
 } from "../../harness/control/api/ipc.ts";
-import { invoke, type OperationName, parseInput } from "../../harness/control/api/operations.ts";
+import { invoke, parseInput } from "../../harness/control/api/operations.ts";
 import { parseSpec } from "../../harness/targets/supervisor/target-options.ts";
 import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
@@ -50,7 +50,7 @@ const calls: SupervisorCalls = {
     isDetached = true;
     return Promise.resolve();
   },
-  callOperation: (name, input) => call(started(), name, input),
+  callOperation: (name, input) => invoke(started(), name, input),
   target: () => Promise.resolve(expose(started().target)),
   openSession: async (options) => expose(await started().target.open(options)),
   async callMethod(id, name, ...args) {
@@ -106,16 +106,6 @@ function expose(object: object): RemoteObject {
     .flatMap((each) => Object.getOwnPropertyNames(each))
     .filter((name) => !(name in Object.prototype));
   return { id, methods };
-}
-
-/** Calls an operation. Only the owner may name a program to run, so the schemas do not know that option. */
-function call(operations: Supervisor, name: OperationName, input: unknown): Promise<unknown> {
-  if (name !== "start" && name !== "restart") return invoke(operations, name, input);
-  const { program, ...rest }: { readonly program?: unknown } = new Object(input);
-  if (program === undefined || typeof program === "string") {
-    return operations[name]({ ...parseInput(name, rest), program });
-  }
-  throw new ClusterError("INVALID_ARGUMENT", `${name}: program: expected a path`);
 }
 
 function send(message: unknown): void {

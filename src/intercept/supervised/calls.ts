@@ -7,7 +7,7 @@ export interface InterceptorCalls {
   /** Does nothing. Its result follows all messages that the node has sent so far. */
   ping(input: null): null;
   openRequestLog(input: { readonly path: string }): null;
-  /** Call it only after `ledger-opened`. An older build does not know this call. */
+  /** Returns null if the node writes no ledger. */
   ledgerSizes(input: null): LedgerSizes | null;
   addRequestFault(input: { readonly rule: RequestRule }): null;
   removeRequestFault(input: { readonly faultId: number }): null;
@@ -21,8 +21,6 @@ export interface InterceptorCalls {
 
 /** A message from an interceptor to the supervisor. */
 export type InterceptorMessage =
-  /** The node writes the ledger that the supervisor has named. An older build ignores it. */
-  | { readonly kind: "ledger-opened" }
   /** The ledger lacks an entry, and may lack all later ones. `reason` is the end of a sentence. */
   | { readonly kind: "ledger-failure"; readonly reason: string }
   /** A request waits for `releaseRequest`. */

@@ -50,7 +50,6 @@ export class Interception {
     const { notify } = this.#channel;
     const onFailure = (reason: string): void => notify({ kind: "ledger-failure", reason });
     this.ledger = new LedgerWriter({ logger: this.#logger, onFailure }, options);
-    notify({ kind: "ledger-opened" });
   }
 
   /** Closes the files, for a host that outlives the broker. Nothing is written afterwards. */

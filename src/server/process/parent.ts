@@ -60,7 +60,7 @@ export interface NodeCalls extends InterceptorCalls {
   }): null;
   /** Returns null until the node has opened its metadata log. */
   view(input: null): NodeView | null;
-  /** Returns null if the node has no usable log of the partition. An older build does not know this call. */
+  /** Returns null if the node has no usable log of the partition. */
   replica(input: { readonly topic: string; readonly partition: number }): ReplicaView | null;
   setLinkFaults(input: {
     readonly links: readonly (LinkFault & { readonly from: number; readonly to: number })[];
@@ -68,7 +68,7 @@ export interface NodeCalls extends InterceptorCalls {
   /** `rule` has the format of a rule in `holdfast.disk.faults`. */
   addDiskFault(input: { readonly faultId: number; readonly rule: object }): null;
   removeDiskFault(input: { readonly faultId: number }): null;
-  /** Returns whether a client's connection from this port is open. An older build does not know this call. */
+  /** Returns whether a client's connection from this port is open. */
   isConnected(input: { readonly clientPort: number }): boolean;
   /** Makes Metadata and FindCoordinator keep reporting the state of this moment, or the current one again. */
   lagMetadata(input: { readonly isLagging: boolean }): null;

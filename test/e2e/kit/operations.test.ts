@@ -1,6 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { readdirSync } from "node:fs";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import {
   type Cluster,
@@ -179,21 +177,6 @@ describe("processes", () => {
     );
     expect(resources[0]!.configEntries).toMatchObject([{ configValue: "7" }]);
     await follower.restart({ config: { "num.partitions": 1 } });
-  });
-
-  test("restart can run another build's program", async () => {
-    const folder = mkdtempSync(join(tmpdir(), "holdfast-build-"));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const program = join(folder, "broker.cjs");
-    // A build from before the test kit does not respond to the supervisor.
-    const script = `delete process.env.HOLDFAST_SUPERVISED; console.log("an older build");`;
-    writeFileSync(program, `${script} require(${JSON.stringify(resolve("bin/broker"))});`);
-    const { follower } = await topicWithLeader("upgraded");
-    await follower.restart({ program });
-    expect(await follower.logs()).toContain("an older build");
-    await cluster.heal();
-    await cluster.waitUntilHealthy();
-    await follower.restart();
   });
 
   test("a node with a wiped disk copies the records again", async () => {

@@ -218,11 +218,6 @@ export interface StartOptions extends WaitOptions {
    * yet, such as the first of three after all were killed. Default: true.
    */
   readonly wait?: boolean | undefined;
-  /**
-   * The path of another build's `bin/broker`, to test an upgrade. It applies to this start only,
-   * and the control API does not accept it.
-   */
-  readonly program?: string | undefined;
 }
 
 /** The conditions that select client requests. A request matches if it meets all that are given. */

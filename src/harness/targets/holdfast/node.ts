@@ -73,7 +73,6 @@ export async function openHoldfast(context: BackendContext, spec: ClusterSpec): 
 /** A Holdfast broker. It alone can lose power, and have faults on its disk and its clock. */
 export class HoldfastNode extends SupervisedNode<NodeProcess> {
   #config: BrokerConfig;
-  #runsOtherBuild = false;
   #clockSkewMs = 0;
   #certificateKind: CertificateKind = "valid";
 
@@ -96,10 +95,6 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
 
   get emulatesPageCache(): boolean {
     return this.#config["holdfast.disk.page.cache"] !== "os";
-  }
-
-  get acceptsCalls(): boolean {
-    return this.process?.acceptsCalls ?? false;
   }
 
   protected get locations(): Pick<NodeInfo, "adminUrl" | "dataDir"> {
@@ -128,13 +123,11 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
     await security.writeKeystore(this.id, [this.address.host, advertisedHost], kind);
   }
 
-  spawn(program?: string): void {
-    this.#runsOtherBuild = program !== undefined;
+  spawn(): void {
     this.adopt(
       new NodeProcess({
         file: this.#listenerSecurity()?.files.brokerProperties,
         overrides: overridesOf(this.cluster, this.layout, this.settings),
-        program,
         isSupervised: true,
         onLine: (line) => this.onLine(line),
         onMessage: (message) => {
@@ -178,8 +171,7 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   }
 
   async replica(id: NodeCallInput<"replica">, timeoutMs: number): Promise<ReplicaView | null> {
-    // Another build may not know the call, and would crash.
-    if (this.process === null || this.state !== "running" || this.#runsOtherBuild) return null;
+    if (this.process === null || this.state !== "running") return null;
     return (await within(timeoutMs, this.process.call("replica", id))) ?? null;
   }
 

@@ -18,8 +18,6 @@ export interface NodeProcessOptions {
   /** The path of a properties file. `overrides` take precedence over it. */
   readonly file?: string | undefined;
   readonly overrides: Config;
-  /** The path of the `bin/broker` to run. Default: the one in this build. */
-  readonly program?: string | undefined;
   /** Whether the node accepts calls. If so, it does not start until it receives `begin`. */
   readonly isSupervised?: boolean;
   /** Receives each line of the node's standard output and standard error. */
@@ -44,8 +42,6 @@ export class NodeProcess {
   /** The callbacks of the calls that wait for their result, by call id. */
   readonly #calls = new Map<number, (output: unknown) => void>();
   #nextCallId = 1;
-  /** Whether the node accepts calls, as far as is known. An older build ignores them. */
-  #acceptsCalls: "yes" | "no" | "unknown";
   #output = "";
   #listeners: readonly { readonly port: number }[] | null = null;
   #exit: number | string | null = null;
@@ -55,7 +51,6 @@ export class NodeProcess {
   /** Spawns the process. It may need other nodes before it listens; see `listening()`. */
   constructor(options: NodeProcessOptions) {
     this.#options = options;
-    this.#acceptsCalls = options.isSupervised === true ? "unknown" : "no";
     // In its own session, the node does not receive the terminal's Ctrl-C.
     this.child = spawn(process.execPath, argumentsOf(options), {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
@@ -71,7 +66,7 @@ export class NodeProcess {
     this.exited = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
         this.#exit = signal ?? code ?? "an unknown status";
-        this.#stopCalls();
+        this.#abandonCalls();
         this.#events.emit("progress");
         resolve(this.#exit);
       });
@@ -101,10 +96,6 @@ export class NodeProcess {
     return this.#isPaused;
   }
 
-  get acceptsCalls(): boolean {
-    return this.#acceptsCalls !== "no";
-  }
-
   /** Resolves when the node is listening. Rejects with NodeExitedError if it exits first. */
   listening(): Promise<void> {
     return this.#waitUntil(() => this.isListening, "it started listening");
@@ -116,14 +107,14 @@ export class NodeProcess {
   }
 
   /**
-   * Calls the node. Resolves with undefined if the node cannot respond: it has exited, it accepts no
-   * calls, or it is paused. A paused node runs the call as soon as it resumes.
+   * Calls a supervised node. Resolves with undefined if the node cannot respond, because it has exited
+   * or is paused. A paused node runs the call as soon as it resumes.
    */
   call<Name extends NodeCallName>(
     name: Name,
     input: NodeCallInput<Name>,
   ): Promise<NodeCallOutput<Name> | undefined> {
-    if (!this.acceptsCalls) return Promise.resolve(undefined);
+    if (this.#exit !== null) return Promise.resolve(undefined);
     const id = this.#nextCallId++;
     // A send fails only if the process is exiting, which resolves the call.
     this.child.send({ id, name, input }, ignore);
@@ -173,24 +164,16 @@ export class NodeProcess {
 
   #onMessage(message: BrokerMessage): void {
     if (message.kind === "result") {
-      this.#acceptsCalls = "yes";
       this.#calls.get(message.id)?.(message.output);
       this.#calls.delete(message.id);
       return;
     }
     if (message.kind === "listening") {
       this.#listeners = message.listeners;
-      // A node that accepts calls has responded to `begin` by now.
-      if (this.#acceptsCalls === "unknown") this.#stopCalls();
       // Wake the waiters later, so that they see the log lines that the node wrote before.
       setImmediate(() => this.#events.emit("progress"));
     }
     this.#options.onMessage?.(message);
-  }
-
-  #stopCalls(): void {
-    this.#acceptsCalls = "no";
-    this.#abandonCalls();
   }
 
   #abandonCalls(): void {
@@ -220,9 +203,9 @@ export class NodeExitedError extends Error {
   }
 }
 
-function argumentsOf({ program = ownProgram(), file, overrides }: NodeProcessOptions): string[] {
+function argumentsOf({ file, overrides }: NodeProcessOptions): string[] {
   return [
-    program,
+    brokerProgram(),
     ...(file === undefined ? [] : [file]),
     ...Object.entries(overrides).flatMap(([key, value]) => ["--override", `${key}=${value}`]),
   ];
@@ -236,7 +219,7 @@ function environmentOf({ isSupervised }: NodeProcessOptions): NodeJS.ProcessEnv 
   };
 }
 
-function ownProgram(): string {
+function brokerProgram(): string {
   // Resolve by package name, because this module is at different depths in src and in the bundle.
   const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   return join(dirname(manifest), "bin", "broker");

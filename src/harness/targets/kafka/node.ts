@@ -69,7 +69,6 @@ export interface KafkaNodeDependencies {
 
 /** An Apache Kafka node. The proxy hosts its interceptor, and relays apply the faults of its links. */
 export class KafkaNode extends SupervisedNode<KafkaProcess> {
-  readonly acceptsCalls = true;
   readonly endpoint: SupervisedNode["endpoint"];
   protected readonly locations: Pick<NodeInfo, "adminUrl" | "dataDir">;
   readonly #dependencies: KafkaNodeDependencies;

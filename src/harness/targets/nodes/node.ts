@@ -139,8 +139,6 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   /** The broker's own address, behind any proxy, and the supervisor's credentials for it. */
   abstract readonly endpoint: Address & { readonly security: ConnectionSecurity };
   abstract readonly config: NodeConfig;
-  /** False for a process of an older build, which reports no view and accepts no faults. */
-  abstract readonly acceptsCalls: boolean;
   protected abstract readonly locations: Pick<NodeInfo, "adminUrl" | "dataDir">;
 
   get isBroker(): boolean {
@@ -206,8 +204,8 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   /** Throws INVALID_CONFIG if the node could not start after this change. */
   abstract validate(change: Partial<NodeSettings>): void;
 
-  /** Spawns a process, without waiting for it. `program` is the `bin/broker` of another build. */
-  abstract spawn(program?: string): void;
+  /** Spawns a process, without waiting for it. */
+  abstract spawn(): void;
 
   /** Deletes all data. The process must have exited. */
   abstract wipe(): void | Promise<void>;

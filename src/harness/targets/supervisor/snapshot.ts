@@ -59,11 +59,10 @@ export class Snapshot {
   get controller(): SupervisedNode | undefined {
     const voters = this.#nodes.filter((node) => node.isController);
     const follows = (voter: SupervisedNode, { id }: SupervisedNode): boolean =>
-      this.#views.get(voter)?.controllerId === id || isRunningOlderBuild(voter);
+      this.#views.get(voter)?.controllerId === id;
     return voters.find(
       (node) =>
         follows(node, node) &&
-        [...this.#views.values()].some(({ controllerId }) => controllerId === node.id) &&
         voters.filter((voter) => follows(voter, node)).length > voters.length / 2,
     );
   }
@@ -179,7 +178,7 @@ export class Snapshot {
   /** Returns null if each broker that can catch up has applied the metadata up to `offset`. */
   checkApplied(offset: number): Pending | null {
     const behind = this.connectedBrokers.find(
-      (node) => node.acceptsCalls && (this.#views.get(node)?.offset ?? -1) < offset,
+      (node) => (this.#views.get(node)?.offset ?? -1) < offset,
     );
     return behind === undefined
       ? null
@@ -224,7 +223,7 @@ export class Snapshot {
   #problemsOf(node: SupervisedNode): readonly string[] {
     if (node.state !== "running") return [node.describeState()];
     const view = this.#views.get(node);
-    if (view === undefined) return node.acceptsCalls ? [`Node ${node.id} does not respond.`] : [];
+    if (view === undefined) return [`Node ${node.id} does not respond.`];
     return view.failedChecks.map((detail) => `Node ${node.id} is not ready. ${detail}`);
   }
 
@@ -249,7 +248,7 @@ export class Snapshot {
   #disagreement(select: (view: NodeView) => unknown): Pending | null {
     if (this.#newest === undefined) return null;
     const expected = select(this.#newest);
-    for (const node of this.connectedBrokers.filter(({ acceptsCalls }) => acceptsCalls)) {
+    for (const node of this.connectedBrokers) {
       const view = this.#views.get(node);
       if (view === undefined) return new Pending(`Node ${node.id} does not respond.`);
       if (isDeepStrictEqual(select(view), expected)) continue;
@@ -293,8 +292,4 @@ function partitionIn({ partitions }: NodeView, id: PartitionId): PartitionView |
 
 function statesOfDown(nodes: readonly SupervisedNode[]): readonly string[] {
   return nodes.filter(({ state }) => state !== "running").map((node) => node.describeState());
-}
-
-function isRunningOlderBuild(node: SupervisedNode): boolean {
-  return node.state === "running" && !node.acceptsCalls;
 }

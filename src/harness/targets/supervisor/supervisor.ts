@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { assert } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
@@ -331,12 +330,12 @@ export class Supervisor implements Operations {
   async start({
     nodes: selectors,
     ...options
-  }: InputOf<"start"> & StartOptions): Promise<AffectedNodes> {
+  }: InputOf<"start">): Promise<AffectedNodes> {
     this.#capabilities.checkFault("start");
     return this.#launch(selectors, options, async (selection) => {
       // A node that was just killed from outside still looks as if it were running. A call finds out.
       await Promise.all(selection.many(selectors).map((node) => node.view()));
-      const isChange = options.config !== undefined || options.program !== undefined;
+      const isChange = options.config !== undefined;
       const nodes = selection.many(selectors, (node) =>
         isChange ? !node.hasProcess : node.state !== "paused",
       );
@@ -351,7 +350,7 @@ export class Supervisor implements Operations {
   async restart({
     nodes: selectors,
     ...options
-  }: InputOf<"restart"> & StartOptions): Promise<AffectedNodes> {
+  }: InputOf<"restart">): Promise<AffectedNodes> {
     this.#capabilities.checkFault("restart");
     return this.#launch(selectors, options, (selection) => {
       const nodes = selection.many(selectors);
@@ -640,19 +639,15 @@ export class Supervisor implements Operations {
   /** A mutation that spawns processes, then lets later mutations run while it waits for the nodes to serve. */
   async #launch(
     selectors: readonly NodeSelector[],
-    { config = {}, program, wait = true, ...options }: StartOptions,
+    { config = {}, wait = true, ...options }: StartOptions,
     plan: (selection: Selection) => Launch | Promise<Launch>,
   ): Promise<AffectedNodes> {
-    if (program !== undefined) this.#capabilities.check("Starting another program", "internals");
-    if (program !== undefined && !existsSync(program)) {
-      throw new ClusterError("INVALID_ARGUMENT", `The program ${program} does not exist`);
-    }
     const deadline = this.#deadline(options);
     const spawn = async (selection: Selection): Promise<NodeList> => {
       const { nodes, toSpawn } = await plan(selection);
       for (const node of toSpawn) node.validate({ config });
       for (const node of toSpawn) node.configure({ config });
-      await this.#respawn(toSpawn, program);
+      await this.#respawn(toSpawn);
       return nodes;
     };
     const nodes = await this.#mutate(selectors, spawn, deadline);
@@ -663,10 +658,10 @@ export class Supervisor implements Operations {
     return infoOf(nodes);
   }
 
-  async #respawn(nodes: readonly SupervisedNode[], program?: string): Promise<void> {
+  async #respawn(nodes: readonly SupervisedNode[]): Promise<void> {
     await Promise.all(nodes.map((node) => node.stop()));
     this.#host.signal.throwIfAborted();
-    for (const node of nodes) node.spawn(program);
+    for (const node of nodes) node.spawn();
   }
 
   /** Injects a fault with Kafka requests. */

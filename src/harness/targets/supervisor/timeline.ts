@@ -38,8 +38,6 @@ export class ClusterTimeline {
   /** The size limit of each node's events, or null if the ledger is off. Nothing is written then. */
   readonly #maxBytes: number | null;
   readonly #running = new Map<SupervisedNode, ProcessId>();
-  /** The ids of the processes that have opened their ledger. */
-  readonly #opened = new Set<number>();
 
   /** Removes the timeline of an earlier cluster in the same directory. */
   constructor(
@@ -80,13 +78,8 @@ export class ClusterTimeline {
 
   onMessage(node: SupervisedNode, message: BrokerMessage): void {
     const { processId } = this.#running.get(node) ?? {};
-    if (processId === undefined) return;
-    const fail = (reason: string): void =>
-      this.writer.append({ kind: "broker-failure", processId, reason });
-    if (message.kind === "ledger-opened") this.#opened.add(processId);
-    else if (message.kind === "ledger-failure") fail(message.reason);
-    else if (message.kind === "listening" && !this.#opened.has(processId))
-      fail("it ran an older build, which has no ledger");
+    if (processId === undefined || message.kind !== "ledger-failure") return;
+    this.writer.append({ kind: "broker-failure", processId, reason: message.reason });
   }
 
   /** Records the final sizes of the files if the node's process has exited. */
@@ -119,9 +112,7 @@ export class ClusterTimeline {
   async #measure(node: SupervisedNode, process: ProcessId): Promise<void> {
     const { processId } = process;
     // The result follows every write with an earlier time, and every report of a failure.
-    const sizes =
-      this.#opened.has(processId) &&
-      (await within(SIZES_TIMEOUT_MS, node.call("ledgerSizes", null)));
+    const sizes = await within(SIZES_TIMEOUT_MS, node.call("ledgerSizes", null));
     if (sizes) this.writer.append({ kind: "broker-size", processId, ...sizes, mayBeTorn: false });
     else this.writer.measure(process, { mayBeTorn: true });
   }
