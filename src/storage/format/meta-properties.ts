@@ -57,10 +57,7 @@ export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   };
 }
 
-/**
- * Verifies the checksum line, if any. Files written by Kafka or by Holdfast's first release have
- * none.
- */
+/** Verifies the checksum line, if any. Files written by Kafka have none. */
 function checkChecksum(text: string): void {
   const at = text.indexOf(CHECKSUM);
   if (at < 0) return;

@@ -304,8 +304,6 @@ export class ProducerState {
         state.#unreplicated.push({ firstOffset: lastOffset - offsetDelta, lastOffset });
         continue;
       }
-      // Earlier builds wrote an entry with producer id -1, which describes no producer.
-      if (entry.producerId < 0) continue;
       const producer = state.#producerOf(entry.producerId, entry.epoch, nowMs);
       producer.lastTimestampMs = toWideInt64(entry.timestamp);
       producer.coordinatorEpoch = entry.coordinatorEpoch;

@@ -6,7 +6,7 @@
  *     entry:  label size (2) | position (6) | data size (4) | label | data
  *     label:  path NUL topic id NUL CRC of the segment's first batch, in decimal
  *
- * The label is UTF-8 text. A field that is unknown is empty, and earlier builds wrote only the path.
+ * The label is UTF-8 text. A field that is unknown is empty.
  *
  * The marker is random for each file, and the file is named after it. A reader finds the frame after
  * a corrupt one by searching for the marker, which a producer cannot know and put into a record.

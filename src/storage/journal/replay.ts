@@ -40,7 +40,7 @@ export async function replayJournal(
   const names = (await disk.list(directory)).filter(isJournalFileName);
   if (names.length === 0) return;
   if (wasShutDownCleanly) {
-    // This broker leaves no journal at a clean shutdown. So Kafka or an older version has used the
+    // This broker leaves no journal at a clean shutdown. So Kafka has used the
     // directory since, and may have truncated the segments.
     logger.warn({ directory }, "Deleting a journal that predates the last clean shutdown");
   } else {

@@ -32,7 +32,7 @@ describe("hello", () => {
     expect(checkHello(throughProto, helloOf(2))).toEqual({ kind: "peer", hello });
   });
 
-  test("accepts the bytes that earlier releases send", () => {
+  test("accepts the pinned bytes of protocol version 1", () => {
     const pinned = Buffer.from(
       "08011216344c3667336e5368542d654d43744b2d2d583836737718012210010101010101010101010101010101012880808080808008320831302e302e302e37388547",
       "hex",

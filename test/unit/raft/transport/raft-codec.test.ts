@@ -50,7 +50,7 @@ const MESSAGES: readonly RaftMessage[] = [
   { kind: "formed", quorumId: first.directoryId, clusterId: "c", voters: [second] },
 ];
 
-/** MESSAGES as earlier releases encode them. These bytes pin the wire format: never regenerate them. */
+/** MESSAGES in protocol version 1. These bytes pin the wire format: change them only with PEERS_PROTOCOL_VERSION. */
 const PINNED = [
   "0a25080510011a1408011210a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a12004288080808080808002",
   "0a141a121210ffffffffffffffffffffffffffffffff",

@@ -334,8 +334,8 @@ const FRAME: Omit<Frame, "records"> = {
 };
 
 /**
- * Checks that an encoded message has the same content as the bytes that earlier releases send for it, and returns
- * those. They pin the wire format: never regenerate them.
+ * Checks that an encoded message has the same content as its bytes in protocol version 1, and returns
+ * those. They pin the wire format: change them only with PEERS_PROTOCOL_VERSION.
  */
 function expectWireFormat(name: string, encoded: Buffer, pinnedHex: string): Buffer {
   const pinned = Buffer.from(pinnedHex, "hex");

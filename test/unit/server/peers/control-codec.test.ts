@@ -58,7 +58,7 @@ describe("the control stream codec", () => {
     expect(decodeControlResponse(proto.encode(proto.decode(bytes)))).toEqual(response);
   });
 
-  test("decodes the bytes that earlier releases send", () => {
+  test("decodes the pinned bytes of protocol version 1", () => {
     const requests = ["08808080808020103f18012204626f64792807", "2800", "0801103e1804220178"];
     const responses = [
       "080520002a06616e73776572",

@@ -195,14 +195,6 @@ test("remembers a limited number of expired producer ids", () => {
   expect(ids.map((id) => state.hasSeen(id))).toEqual([false, true, true, false]);
 });
 
-test("ignores a snapshot entry without a producer id", () => {
-  const state = new ProducerState();
-  state.update(batchOf(1, 5, { producerId: 1, producerEpoch: 0, baseSequence: 0 }), 0, 0);
-  const entries = state.snapshot();
-  const restored = ProducerState.restore([{ ...entries[0]!, producerId: -1 }, ...entries], 0);
-  expect(restored.snapshot()).toEqual(entries);
-});
-
 test("ignores implausibly large producer ids when tracking the max", () => {
   const state = new ProducerState();
   for (const producerId of [700, 2 ** 53 - 1002, 2 ** 52]) {

@@ -4,10 +4,7 @@ import type { Uuid } from "../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { encodePartitionMetadata } from "../../../../src/storage/format/partition-metadata.ts";
 import {
-  decodeJournal,
-  FrameEncoder,
   isJournalFileName,
-  MARKER_BYTES,
 } from "../../../../src/storage/journal/format.ts";
 import {
   BYTES_PER_FSYNC,
@@ -293,17 +290,6 @@ describe("the replay", () => {
   test("does not mistake a flipped bit in partition.metadata for another topic", async () => {
     const { crashed, complete } = await afterPowerLoss();
     crashed.put(METADATA, encodePartitionMetadata(`C${TOPIC_ID.slice(1)}` as Uuid));
-    await open(crashed);
-    expect(crashed.content(SEGMENT)).toEqual(complete);
-  });
-
-  test("accepts the entries of an earlier build, which have only a path", async () => {
-    const { crashed, complete } = await afterPowerLoss();
-    const name = journalsOf(crashed).join();
-    const frame = new FrameEncoder(Buffer.from(name, "hex").subarray(0, MARKER_BYTES));
-    for (const entry of decodeJournal(name, crashed.content(`/data/${name}`)).entries)
-      frame.add(Buffer.from(entry.path), entry.position, [entry.data]);
-    crashed.put(`/data/${name}`, frame.finish());
     await open(crashed);
     expect(crashed.content(SEGMENT)).toEqual(complete);
   });
