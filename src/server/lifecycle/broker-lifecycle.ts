@@ -399,8 +399,8 @@ export class BrokerLifecycle {
     try {
       const { response, lastOffset } = await this.#sendHeartbeat(sessionTimeoutMs);
       throwIfError(response);
-      // A controller of an older version returns no offset.
-      if (!response.isFenced) await this.#confirm({ sentMs, generation, offset: lastOffset ?? -1 });
+      if (!response.isFenced && lastOffset !== null)
+        await this.#confirm({ sentMs, generation, offset: lastOffset });
       // Retry quickly, so that the broker is unfenced as soon as it has caught up.
       if (response.isFenced) nextMs = Math.min(nextMs, RETRY_MS);
     } catch (error) {

@@ -255,7 +255,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "leader-lease: the lease is renewed although the broker's metadata is stale",
     file: "server/lifecycle/broker-lifecycle.ts",
-    from: "offset: lastOffset ?? -1 });",
+    from: "offset: lastOffset });",
     to: "offset: -1 });",
   },
   {
