@@ -66,7 +66,8 @@ export function checkHello(bytes: Buffer, self: Hello): HelloCheck {
     if (protocolVersion !== PEERS_PROTOCOL_VERSION) {
       return rejected(
         `node ${nodeId} uses version ${protocolVersion} of the protocol between nodes, ` +
-          `but node ${self.nodeId} uses version ${PEERS_PROTOCOL_VERSION}`,
+          `but node ${self.nodeId} uses version ${PEERS_PROTOCOL_VERSION}; ` +
+          "run the same release of Holdfast on both",
       );
     }
     return checkIdentity(helloFromWire(message), self);

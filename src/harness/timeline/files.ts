@@ -59,7 +59,7 @@ export class TimelineFiles {
     this.clockOffsetMs = clockOffsetMs;
   }
 
-  /** Opens the timeline to which the file `name` belongs. Throws INVALID_ARGUMENT if that is damaged or newer. */
+  /** Opens the timeline to which the file `name` belongs. Throws INVALID_ARGUMENT if that is damaged or of another version. */
   static open(directory: string, name = SUPERVISOR_FILE): TimelineFiles {
     const path = join(directory, name);
     const fail = (problem: string): never => {
@@ -68,10 +68,10 @@ export class TimelineFiles {
     const [first] = readFrames({ path, ...wholeFile(path) }, fail);
     // Every version has this header, and the checksum has been verified.
     const { version, clockOffsetMs } = (first?.value ?? fail("is truncated")) as FileHeader;
-    if (!(version > TIMELINE_VERSION)) return new TimelineFiles(directory, clockOffsetMs);
+    if (version === TIMELINE_VERSION) return new TimelineFiles(directory, clockOffsetMs);
     throw new ClusterError(
       "INVALID_ARGUMENT",
-      `The timeline file ${path} has format version ${version}, but this Holdfast reads only version ${TIMELINE_VERSION}. Upgrade Holdfast.`,
+      `The timeline file ${path} has format version ${version}, but this Holdfast reads only version ${TIMELINE_VERSION}. Use the release that wrote it, or run again.`,
     );
   }
 

@@ -10,6 +10,7 @@ export type DirectoryErrorCode =
   | "NOT_WRITABLE"
   | "NO_SPACE"
   | "MISPLACED_METADATA_LOG"
+  | "UNSUPPORTED_VERSION"
   | "CORRUPT_METADATA"
   | "JOURNAL_CONFLICT"
   | "PAGE_CACHE";

@@ -7,6 +7,21 @@ import { CorruptFileError } from "./checkpoint.ts";
 export const META_PROPERTIES = "meta.properties";
 
 /**
+ * The format version of a log directory, which is that of Kafka's `meta.properties` in KRaft mode.
+ * Increment it for any change to the directory's files that an earlier release would misread.
+ */
+const DIRECTORY_VERSION = 1;
+
+/** Thrown for a `meta.properties` that is intact, but has another version than DIRECTORY_VERSION. */
+export class DirectoryVersionError extends Error {
+  override readonly name = "DirectoryVersionError";
+
+  constructor(version: string) {
+    super(`format version ${version}, but this Holdfast reads only version ${DIRECTORY_VERSION}`);
+  }
+}
+
+/**
  * The content of `meta.properties`: the node and cluster that own a log directory, and the
  * directory's id (KIP-631, KIP-858).
  */
@@ -29,7 +44,7 @@ export function encodeMetaProperties(meta: MetaProperties): Buffer {
     `node.id=${meta.nodeId}`,
     `directory.id=${meta.directoryId}`,
     ...(meta.quorumId === undefined ? [] : [`quorum.id=${meta.quorumId}`]),
-    "version=1",
+    `version=${DIRECTORY_VERSION}`,
     `cluster.id=${escapeValue(meta.clusterId)}`,
   ];
   const text = `${lines.join("\n")}\n`;
@@ -40,13 +55,14 @@ function checksumOf(text: string): string {
   return crc32c(Buffer.from(text, "utf8")).toString(16).padStart(8, "0");
 }
 
-/** Decodes `meta.properties`. Throws CorruptFileError with the reason. */
+/** Decodes `meta.properties`. Throws CorruptFileError with the reason, or DirectoryVersionError. */
 export function decodeMetaProperties(bytes: Buffer): MetaProperties {
   const text = bytes.toString("utf8");
   checkChecksum(text);
   const values = parseProperties(text);
   const version = required(values, "version");
-  if (version !== "1") throw new CorruptFileError(`unsupported version ${version}, expected 1`);
+  if (!/^\d+$/.test(version)) throw new CorruptFileError(`invalid version ${version}`);
+  if (Number(version) !== DIRECTORY_VERSION) throw new DirectoryVersionError(version);
   const nodeId = required(values, "node.id");
   if (!/^\d{1,10}$/.test(nodeId)) throw new CorruptFileError(`invalid node.id ${nodeId}`);
   return {

@@ -33,6 +33,7 @@ import {
 import {
   decodeMetaProperties,
   encodeMetaProperties,
+  DirectoryVersionError,
   META_PROPERTIES,
   type MetaProperties,
 } from "../format/meta-properties.ts";
@@ -157,21 +158,15 @@ export class LogDirectory {
         await reserve.releaseForStartup();
         return await disk.lock(path);
       });
+      // Nothing is deleted before the directory is known to have this format.
+      const meta = await readMetaProperties(disk, path);
       await reserve.releaseForStartup();
-      const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
-      const meta = bytes === null ? null : decodeMetaProperties(bytes);
       if (meta === null) await ensureNoPartitions(disk, path);
       else if (!isForMetadata) await ensureNoMetadataLog(disk, path);
       return new LogDirectory(dependencies, path, { lock, reserve }, meta);
     } catch (error) {
       await lock?.release();
-      if (!(error instanceof CorruptFileError)) throw asDirectoryError(path, error);
-      throw new DirectoryError(
-        "CORRUPT_METADATA",
-        `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or set ` +
-          "log.dirs to a different directory",
-        { cause: error },
-      );
+      throw asDirectoryError(path, error);
     }
   }
 
@@ -425,6 +420,30 @@ async function hasNoSegments(disk: Disk, path: string): Promise<boolean> {
     if (!(error instanceof DiskError)) throw error;
     // Opening the log reports the error, which must not keep the other logs from being served.
     return false;
+  }
+}
+
+/** Returns null for a directory that is not formatted yet. Throws DiskError or DirectoryError. */
+async function readMetaProperties(disk: Disk, path: string): Promise<MetaProperties | null> {
+  const bytes = await readUnlessMissing(disk, `${path}/${META_PROPERTIES}`);
+  try {
+    return bytes === null ? null : decodeMetaProperties(bytes);
+  } catch (error) {
+    if (error instanceof DirectoryVersionError) {
+      throw new DirectoryError(
+        "UNSUPPORTED_VERSION",
+        `log directory ${path} has ${error.message}: start the release that wrote it, or set ` +
+          "log.dirs to a different directory",
+        { cause: error },
+      );
+    }
+    if (!(error instanceof CorruptFileError)) throw error;
+    throw new DirectoryError(
+      "CORRUPT_METADATA",
+      `${path}/${META_PROPERTIES} cannot be read (${error.message}): restore it, or set ` +
+        "log.dirs to a different directory",
+      { cause: error },
+    );
   }
 }
 

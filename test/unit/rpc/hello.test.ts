@@ -60,7 +60,7 @@ describe("hello", () => {
 
   test("rejects another protocol version before checking other fields", () => {
     expect(messageOf(proto.encode({ protocolVersion: 2, nodeId: 1 }))).toBe(
-      "node 1 uses version 2 of the protocol between nodes, but node 2 uses version 1",
+      "node 1 uses version 2 of the protocol between nodes, but node 2 uses version 1; run the same release of Holdfast on both",
     );
   });
 

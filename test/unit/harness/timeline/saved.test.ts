@@ -101,13 +101,13 @@ describe("a saved timeline", () => {
     },
   );
 
-  test("is rejected if it is of a newer version", () => {
+  test.each([TIMELINE_VERSION - 1, TIMELINE_VERSION + 1])("is rejected with version %i", (version) => {
     const directory = ended();
-    const header = new FrameEncoder().encode({ version: TIMELINE_VERSION + 1 }, []);
+    const header = new FrameEncoder().encode({ version }, []);
     for (const name of ["end", "supervisor"]) {
       fs.writeFileSync(join(directory, name), header);
       expect(() => openTimeline(directory)).toThrow(`${join(directory, name)} has format version`);
-      expect(() => openTimeline(directory)).toThrow("Upgrade Holdfast");
+      expect(() => openTimeline(directory)).toThrow("Use the release that wrote it");
       fs.rmSync(join(directory, name));
     }
   });

@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import type { RpcStream } from "../../../../src/base/rpc.ts";
-import { encodeHello, type Hello } from "../../../../src/rpc/hello.ts";
+import * as wire from "../../../../src/rpc/hello.generated.ts";
+import { encodeHello, type Hello, PEERS_PROTOCOL_VERSION } from "../../../../src/rpc/hello.ts";
 import {
   decodeFollowerMessage,
   decodeLeaderMessage,
@@ -46,6 +47,12 @@ function progress(
   return { slot, session, receivedOffset, safeOffset };
 }
 
+/** Encodes the handshake of a later release. */
+function encodeNextVersion(hello: Hello): Buffer {
+  const protocolVersion = PEERS_PROTOCOL_VERSION + 1;
+  return wire.Hello.encode({ ...wire.Hello.decode(encodeHello(hello)), protocolVersion });
+}
+
 /** A scripted follower that sends whatever the test tells it to. */
 interface RawFollower {
   readonly stream: RpcStream;
@@ -68,14 +75,14 @@ describe("a leader with a scripted follower", () => {
     leader.partitions.byTopic.set(topicOf(1), new TestLeaderPartition());
   });
 
-  function connect(hello: Partial<Hello> = {}): RawFollower {
+  function connect(hello: Partial<Hello> = {}, encode = encodeHello): RawFollower {
     const { rpc } = world.nodes.process("node-2");
     const received: LeaderMessage[] = [];
     const ends: string[] = [];
     const stream = rpc.open(
       { host: "node-1", port: PORT },
       REPLICATION_SERVICE,
-      encodeHello({ ...helloOf(2, 7), ...hello }),
+      encode({ ...helloOf(2, 7), ...hello }),
       {
         onMessage: (bytes) => void received.push(decodeLeaderMessage(bytes)),
         onEnd: ({ kind, message }) => void ends.push(`${kind}: ${message}`),
@@ -167,6 +174,16 @@ describe("a leader with a scripted follower", () => {
     expect(led.fetchPositions).toEqual([]);
   });
 
+  test("sends nothing to a follower of another protocol version, and counts none of its progress", async () => {
+    const follower = connect({}, encodeNextVersion);
+    follower.send({ fetchPositions: [fetchPosition(0, 1)], progress: [progress(0, 1, 0)] });
+    await world.nodes.runFor(20);
+    const problem = /node 2 uses version 2 of the protocol between nodes.*run the same release/;
+    expect(follower.ends.join()).toMatch(problem);
+    expect(leader.warnings.join()).toMatch(problem);
+    expect([follower.received, led.fetchPositions, led.progress.size]).toEqual([[], [], 0]);
+  });
+
   test("tolerates progress for a session that it has just ended", async () => {
     const follower = connect();
     follower.send({ fetchPositions: [fetchPosition(0, 1)] });
@@ -249,6 +266,8 @@ describe("a leader with a scripted follower", () => {
 
 /** A scripted leader that sends whatever the test tells it to. */
 interface RawLeader {
+  /** Its response to the handshake. */
+  hello: Buffer;
   streams: RpcStream[];
   readonly received: FollowerMessage[];
   send(message: Partial<LeaderMessage>): void;
@@ -265,7 +284,7 @@ describe("a follower with a scripted leader", () => {
     const { rpc } = world.nodes.process("node-1");
     const received: FollowerMessage[] = [];
     leader = {
-      ...{ streams: [], received },
+      ...{ hello: encodeHello(helloOf(1, 1)), streams: [], received },
       send: (message) =>
         leader.streams
           .at(-1)!
@@ -276,7 +295,7 @@ describe("a follower with a scripted leader", () => {
         REPLICATION_SERVICE,
         () => ({
           kind: "admitted" as const,
-          response: encodeHello(helloOf(1, 1)),
+          response: leader.hello,
           onStream: (stream: RpcStream) => {
             leader.streams.push(stream);
             return {
@@ -316,6 +335,15 @@ describe("a follower with a scripted leader", () => {
     const reports = [progress(0, 1, 0)];
     expect(leader.received).toEqual([{ ...NOTHING, fetchPositions, progress: reports }]);
     expect(log.problems).toEqual([]);
+  });
+
+  test("appends nothing from a leader of another protocol version", async () => {
+    leader.hello = encodeNextVersion(helloOf(1, 1));
+    const log = await followed();
+    leader.send({ frames: [frame(1, 0)] });
+    await world.nodes.runFor(20);
+    expect(follower.warnings.join()).toContain("node 1 uses version 2 of the protocol between nodes");
+    expect([leader.received, log.log.logEndOffset]).toEqual([[], 0]);
   });
 
   test("reports written and safe offsets, and returns the credit", async () => {
