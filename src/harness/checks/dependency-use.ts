@@ -54,7 +54,7 @@ export class DependencyUse implements EventReader {
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") {
-      this.#described = event.dependencies ?? [];
+      this.#described = event.dependencies;
       // Only a relay could show that the application does not call a server.
       for (const { name, noRelay } of this.#described) if (noRelay) this.#called.add(name);
     } else if (event.kind === "other-server") this.#undescribed.push(event.address);

@@ -133,7 +133,7 @@ export class EarlyCommits implements OutputView {
    */
   #committedOffsets(): Map<number, number> {
     const { lags, writtenTopics } = this.#traffic;
-    const all = [...lags.values()].flatMap(({ offsets = [] }: GroupLagEvent) => offsets);
+    const all = [...lags.values()].flatMap(({ offsets }: GroupLagEvent) => offsets);
     const committed = new Map<number, number>();
     if (all.some(({ topic }) => writtenTopics.has(topic))) return committed;
     for (const { topic, partition, offset } of all) {

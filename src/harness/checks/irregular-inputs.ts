@@ -93,7 +93,7 @@ export class IrregularInputs {
       this.#step = { first: inputCount, end: Infinity };
     } else if (event.kind === "wait-begin") this.#inputCountAtWait = inputCount;
     else if (event.kind === "description") this.#hasCheck = event.hasCheck === true;
-    else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets ?? []);
+    else if (event.kind === "group-lag") this.#offsets.set(event.group, event.offsets);
     else if (event.kind === "inputs-removed") this.#firstRetained = inputCount;
     else if (event.kind === "group-moved") this.#skipped.add(event.input);
     else if (event.kind === "given-up") this.#giveUp(event.input);

@@ -155,7 +155,7 @@ export class ProcessingRate {
       this.#stalledGroups.add(lag.group);
   }
 
-  #readOffsets({ group, offsets = [] }: GroupLagEvent): void {
+  #readOffsets({ group, offsets }: GroupLagEvent): void {
     const commits = getOrCreate(
       this.#partitionCommits,
       group,

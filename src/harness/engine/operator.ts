@@ -62,7 +62,7 @@ function groupsBehind({ groups, lags }: Traffic, position: CommittedOffset): str
   return [...groups.values()]
     .filter(
       ({ name, topics }) =>
-        topics.has(position.topic) && lags.get(name)?.offsets?.some(isAhead) !== true,
+        topics.has(position.topic) && lags.get(name)?.offsets.some(isAhead) !== true,
     )
     .map(({ name }) => name);
 }

@@ -65,8 +65,7 @@ export interface RunBeginEvent {
   readonly recoveryTimeoutMs: number | null;
   /** How long a command may run on after the last fault. */
   readonly commandTimeoutMs: number;
-  /** Absent in a timeline from before there were dependencies. */
-  readonly dependencies?: readonly DependencyDescription[] | undefined;
+  readonly dependencies: readonly DependencyDescription[];
   /** The option `known`. */
   readonly known?: readonly KnownEntry[] | undefined;
   /** The sinks in the order of the description, with `{job}` and `{port}` in place, as `known` names them. */
@@ -121,8 +120,8 @@ export type WaitGoal =
 export interface FailoverGoal {
   readonly goal: "failover";
   readonly downNode: number;
-  /** When the node was known to be down. Absent in older runs. */
-  readonly downMs?: number;
+  /** When the node was known to be down. */
+  readonly downMs: number;
   readonly api: string;
   /** Whether the request went to a group's coordinator, to a transaction's, or to a partition's leader. */
   readonly server: string;
@@ -393,8 +392,8 @@ export interface GroupLagEvent {
   readonly pending: number;
   /** The sum of its committed offsets. */
   readonly committed: number;
-  /** Its committed offsets. Older timelines lack them. */
-  readonly offsets?: readonly CommittedOffset[] | undefined;
+  /** Its committed offsets. */
+  readonly offsets: readonly CommittedOffset[];
 }
 
 /** The options say where the application's input comes from, and where it must arrive. It precedes the first phase. */

@@ -100,7 +100,7 @@ export class Backlog {
   }
 
   /** Returns the number of offsets that a group has committed beyond the old input. */
-  #countNewCommits({ offsets = [] }: GroupLagEvent): number {
+  #countNewCommits({ offsets }: GroupLagEvent): number {
     let count = 0;
     for (const { topic, partition, offset } of offsets)
       if (topic === this.#work.inputTopic)

@@ -114,8 +114,7 @@ export class SuccessorGoal implements Goal {
     const [goal, { api, timestampMs, errors, sender }] = [this.#goal, request];
     const isServed =
       errors === null ? sender.acks === 0 : !errors.some((each) => MISDIRECTED.has(each));
-    const downMs = goal.downMs ?? this.#beginMs;
-    if (!isServed || api !== goal.api || timestampMs < downMs) return false;
+    if (!isServed || api !== goal.api || timestampMs < goal.downMs) return false;
     if (goal.server === "group") return request.groups.some((name) => goal.groups.includes(name));
     if (goal.server === "transaction")
       return request.transactionalIds.some((id) => goal.transactionalIds.includes(id));

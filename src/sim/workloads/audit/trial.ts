@@ -113,6 +113,7 @@ export class SimTrial {
       startTimeoutMs: RECOVERY_TIMEOUT_MS,
       recoveryTimeoutMs: RECOVERY_TIMEOUT_MS,
       commandTimeoutMs: 0,
+      dependencies: [],
     });
     this.#timeline.append({
       kind: "description",
@@ -189,7 +190,7 @@ export class SimTrial {
       lag.committed += offset;
       lag.pending += Math.max(0, (this.#endOffsets.get(partition.partitionIndex) ?? 0) - offset);
     }
-    timeline.append({ kind: "group-lag", ...lag });
+    timeline.append({ kind: "group-lag", offsets: [], ...lag });
   }
 
   /** Returns the input of each line of the sink. */

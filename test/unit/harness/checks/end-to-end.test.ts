@@ -312,6 +312,7 @@ describe("stalled", () => {
       topic: "orders",
       partition: 0,
       isAcksAll: false,
+      downMs: run.nowMs,
     };
     run.accept(0);
     run.wait({ goal: "failover", downNode: 2, groups: [], transactionalIds: [], ...request });

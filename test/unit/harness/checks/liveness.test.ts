@@ -358,7 +358,7 @@ describe("one-wait: the clock", () => {
       const request = { api: "Produce", server: "leader", topic: "orders", partition: 0 };
       const goal = { downNode: 2, groups: [], transactionalIds: [], isAcksAll: true, ...request };
       const retry = (second: number) => second === 600 && run.send("Produce");
-      expect(run.wait({ goal: "failover", ...goal }, retry)).toEqual(RECOVERED);
+      expect(run.wait({ goal: "failover", downMs: run.nowMs, ...goal }, retry)).toEqual(RECOVERED);
       expect(run.liveness.timeoutMs).toBe(90_000);
     });
   });
@@ -368,6 +368,7 @@ describe("while a node stays down", () => {
   const WRITE: FailoverGoal = {
     goal: "failover",
     downNode: 2,
+    downMs: 0,
     api: "Produce",
     server: "leader",
     topic: "invoices",

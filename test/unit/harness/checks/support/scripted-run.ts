@@ -76,6 +76,7 @@ const SERVICE: RunBeginEvent = {
   startTimeoutMs: 60_000,
   recoveryTimeoutMs: null,
   commandTimeoutMs: 600_000,
+  dependencies: [],
 };
 const MAX_TICK_COUNT = 5_000;
 
@@ -112,7 +113,7 @@ export class ScriptedRun {
       this.nowMs += 1_000;
       this.onTick();
       for (const [group, lag] of this.lags)
-        this.append({ kind: "group-lag", group, startMs: this.nowMs, ...lag });
+        this.append({ kind: "group-lag", group, startMs: this.nowMs, offsets: [], ...lag });
     }
   }
 
@@ -214,6 +215,7 @@ export function eventsOfRun({ isStalled = false, hasSink = true } = {}): RunEven
       startMs: run.nowMs,
       pending: 99,
       committed: 2,
+      offsets: [],
     });
     run.accept(0);
   }

@@ -29,7 +29,7 @@ const PROVOKED: Readonly<Record<string, readonly string[]>> = {
 const RUN_BEGIN: RunFact = {
   kind: "run-begin",
   ...{ isService: true, survivesKill: true },
-  ...{ securityProtocol: "PLAINTEXT", containerAddress: null },
+  ...{ securityProtocol: "PLAINTEXT", containerAddress: null, dependencies: [] },
   ...{ startTimeoutMs: 60_000, recoveryTimeoutMs: null, commandTimeoutMs: 60_000 },
 };
 
