@@ -8,7 +8,9 @@ import {
   type ControllerResult,
   MAX_RECORDS_PER_REQUEST,
   METADATA_VERSION,
-  metadataRecord, SUPPORTED_FEATURES } from "./controller.ts";
+  metadataRecord,
+  SUPPORTED_FEATURES,
+} from "./controller.ts";
 import {
   type BrokerImage,
   type ControllerImage,

@@ -37,11 +37,11 @@ describe("rolling faults on three nodes, under producers and a committing group"
   test("a node that loses its disk replicates everything back, byte for byte", async () => {
     await using cluster = await startThreeNodes();
     await roll(cluster, "lost disk", async (node) => {
-        const { length } = await node.logs();
-        await node.wipeDisk();
-        await startNodes([node]);
-        // Two of the three voters must remain when the next disk is lost.
-        await waitForLog(node, "Joined the controller quorum as a voter", length);
+      const { length } = await node.logs();
+      await node.wipeDisk();
+      await startNodes([node]);
+      // Two of the three voters must remain when the next disk is lost.
+      await waitForLog(node, "Joined the controller quorum as a voter", length);
     });
   });
 });

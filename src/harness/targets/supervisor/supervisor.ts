@@ -327,10 +327,7 @@ export class Supervisor implements Operations {
     return this.#forEach("stop", nodes, (node) => node.stop());
   }
 
-  async start({
-    nodes: selectors,
-    ...options
-  }: InputOf<"start">): Promise<AffectedNodes> {
+  async start({ nodes: selectors, ...options }: InputOf<"start">): Promise<AffectedNodes> {
     this.#capabilities.checkFault("start");
     return this.#launch(selectors, options, async (selection) => {
       // A node that was just killed from outside still looks as if it were running. A call finds out.
@@ -347,10 +344,7 @@ export class Supervisor implements Operations {
     });
   }
 
-  async restart({
-    nodes: selectors,
-    ...options
-  }: InputOf<"restart">): Promise<AffectedNodes> {
+  async restart({ nodes: selectors, ...options }: InputOf<"restart">): Promise<AffectedNodes> {
     this.#capabilities.checkFault("restart");
     return this.#launch(selectors, options, (selection) => {
       const nodes = selection.many(selectors);

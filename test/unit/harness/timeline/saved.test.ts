@@ -101,16 +101,21 @@ describe("a saved timeline", () => {
     },
   );
 
-  test.each([TIMELINE_VERSION - 1, TIMELINE_VERSION + 1])("is rejected with version %i", (version) => {
-    const directory = ended();
-    const header = new FrameEncoder().encode({ version }, []);
-    for (const name of ["end", "supervisor"]) {
-      fs.writeFileSync(join(directory, name), header);
-      expect(() => openTimeline(directory)).toThrow(`${join(directory, name)} has format version`);
-      expect(() => openTimeline(directory)).toThrow("Use the release that wrote it");
-      fs.rmSync(join(directory, name));
-    }
-  });
+  test.each([TIMELINE_VERSION - 1, TIMELINE_VERSION + 1])(
+    "is rejected with version %i",
+    (version) => {
+      const directory = ended();
+      const header = new FrameEncoder().encode({ version }, []);
+      for (const name of ["end", "supervisor"]) {
+        fs.writeFileSync(join(directory, name), header);
+        expect(() => openTimeline(directory)).toThrow(
+          `${join(directory, name)} has format version`,
+        );
+        expect(() => openTimeline(directory)).toThrow("Use the release that wrote it");
+        fs.rmSync(join(directory, name));
+      }
+    },
+  );
 
   test("is not found in an empty directory", () => {
     expect(() => openTimeline(emptyDirectory())).toThrow(/has no timeline.*--report/);

@@ -342,7 +342,9 @@ describe("a follower with a scripted leader", () => {
     const log = await followed();
     leader.send({ frames: [frame(1, 0)] });
     await world.nodes.runFor(20);
-    expect(follower.warnings.join()).toContain("node 1 uses version 2 of the protocol between nodes");
+    expect(follower.warnings.join()).toContain(
+      "node 1 uses version 2 of the protocol between nodes",
+    );
     expect([leader.received, log.log.logEndOffset]).toEqual([[], 0]);
   });
 

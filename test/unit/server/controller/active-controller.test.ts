@@ -7,9 +7,7 @@ import { errorName, KafkaError } from "../../../../src/protocol/errors/kafka-err
 import type { RaftClient } from "../../../../src/raft/raft-client.ts";
 import { ActiveController } from "../../../../src/server/controller/active-controller.ts";
 import { BROKER_HEARTBEAT } from "../../../../src/server/controller/broker-commands.ts";
-import {
-  registerBroker,
-} from "../../../../src/server/controller/broker-registration.ts";
+import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
 import type { ControllerContext } from "../../../../src/server/controller/commands.ts";
 import {
   MAX_RECORDS_PER_REQUEST,
@@ -17,10 +15,7 @@ import {
 } from "../../../../src/server/controller/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { partitionRecord } from "../../../../src/server/controller/image-records.ts";
-import type {
-  MetadataImage,
-  PartitionImage,
-} from "../../../../src/server/metadata/image.ts";
+import type { MetadataImage, PartitionImage } from "../../../../src/server/metadata/image.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";
 import {
   apply,

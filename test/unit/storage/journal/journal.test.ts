@@ -3,9 +3,7 @@ import { must } from "../../../../src/base/assert.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { encodePartitionMetadata } from "../../../../src/storage/format/partition-metadata.ts";
-import {
-  isJournalFileName,
-} from "../../../../src/storage/journal/format.ts";
+import { isJournalFileName } from "../../../../src/storage/journal/format.ts";
 import {
   BYTES_PER_FSYNC,
   MAX_FILE_BYTES,

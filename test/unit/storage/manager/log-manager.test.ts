@@ -186,23 +186,26 @@ describe("log directory identity", () => {
     );
   });
 
-  test.each([0, 2])("rejects a directory of format version %i, and changes nothing", async (version) => {
-    const { start, disk } = managerWorld();
-    const manager = await start();
-    await manager.openLog(partition(0), CONFIG);
-    await manager.close(7);
-    disk.put("/data/meta.properties", Buffer.from(`version=${version}\nnode.id=1\n`));
-    // A start deletes the reserve if the disk is short of space.
-    vi.spyOn(disk, "statfs").mockResolvedValue({ totalBytes: 2 ** 40, usableBytes: 0 });
-    disk.calls.length = 0;
+  test.each([0, 2])(
+    "rejects a directory of format version %i, and changes nothing",
+    async (version) => {
+      const { start, disk } = managerWorld();
+      const manager = await start();
+      await manager.openLog(partition(0), CONFIG);
+      await manager.close(7);
+      disk.put("/data/meta.properties", Buffer.from(`version=${version}\nnode.id=1\n`));
+      // A start deletes the reserve if the disk is short of space.
+      vi.spyOn(disk, "statfs").mockResolvedValue({ totalBytes: 2 ** 40, usableBytes: 0 });
+      disk.calls.length = 0;
 
-    expect(await codeOf(start({ logDirs: ["/data", "/new"], reserveBytes: 2 ** 20 }))).toBe(
-      `UNSUPPORTED_VERSION: log directory /data has format version ${version}, but this Holdfast ` +
-        "reads only version 1: start the release that wrote it, or set log.dirs to a different directory",
-    );
-    const harmless = ["mkdir", "open", "read"];
-    expect(disk.calls.filter(({ operation }) => !harmless.includes(operation))).toEqual([]);
-  });
+      expect(await codeOf(start({ logDirs: ["/data", "/new"], reserveBytes: 2 ** 20 }))).toBe(
+        `UNSUPPORTED_VERSION: log directory /data has format version ${version}, but this Holdfast ` +
+          "reads only version 1: start the release that wrote it, or set log.dirs to a different directory",
+      );
+      const harmless = ["mkdir", "open", "read"];
+      expect(disk.calls.filter(({ operation }) => !harmless.includes(operation))).toEqual([]);
+    },
+  );
 
   test("rejects a metadata log outside the first directory", async () => {
     const { start, disk } = managerWorld();
