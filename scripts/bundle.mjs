@@ -1,7 +1,7 @@
 // npm run bundle: builds the JavaScript in dist (decisions 0007 and 0021).
 //
-//   dist/bin      the programs, which run in processes of their own
-//   dist/lib      the library, which runs in the user's process
+//   dist/bin      the programs, and the parts of the library that it loads lazily. They share their chunks.
+//   dist/lib      the library's entry points, which run in the user's process
 //   dist/console  the web console's pages, which run in a browser
 //
 // The packages in EXTERNAL_PACKAGES are loaded from node_modules. Every other package is bundled.
@@ -10,9 +10,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { compileFunction } from "node:vm";
 import { build } from "esbuild";
-import { CODE_CACHE, SCRIPT } from "../bin/program.js";
 import { bundleConsole } from "./bundle-console.mjs";
-import { createCodeCache } from "./code-cache.mjs";
 import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
 import {
@@ -21,8 +19,9 @@ import {
   thirdPartyNotices,
 } from "./third-party-notices.mjs";
 
-/** The programs other than the broker, by their names in dist/bin. */
+/** The programs, by their names in dist/bin. */
 const PROGRAMS = {
+  broker: "src/server/process/program.ts",
   supervisor: "src/cli/supervisor/main.ts",
   audit: "src/harness/targets/audit-main.ts",
   holdfast: "src/cli/main.ts",
@@ -42,13 +41,11 @@ const common = {
   logLevel: "warning",
 };
 
-// This also removes the old code cache, which V8 would accept for any new script of the same length.
 rmSync("dist/bin", { recursive: true, force: true });
 rmSync("dist/lib", { recursive: true, force: true });
 
 const [consoleFiles, ...bundles] = await Promise.all([
   bundleConsole(),
-  bundleBroker(),
   bundlePrograms(),
   bundleForwarder(),
   bundleLibrary(),
@@ -60,36 +57,21 @@ const bundledPackages = packageFoldersOf([
 writeFileSync("dist/bin/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(bundledPackages));
 writeFileSync(BUNDLED_PACKAGES_FILE, JSON.stringify(bundledPackages));
 
-async function bundleBroker() {
-  const bundle = await build({
-    ...common,
-    entryPoints: ["src/server/process/program.ts"],
-    outfile: SCRIPT,
-    format: "cjs",
-    minifyWhitespace: true,
-    lineLimit: 200,
-    // The only minified bundle, and so the only one that needs a source map. The map embeds the
-    // sources, because the package does not ship them.
-    sourcemap: true,
-    plugins: [{ name: "drop-dangling-maps", setup: dropDanglingMaps }],
-    banner: { js: '(function (module, require, importMetaUrl) { "use strict";' },
-    footer: { js: "})" },
-    define: { "import.meta.url": "importMetaUrl" },
-    supported: { "dynamic-import": false },
-  });
-  writeFileSync(CODE_CACHE, createCodeCache());
-  return bundle;
-}
-
 function bundlePrograms() {
   return build({
     ...common,
-    entryPoints: PROGRAMS,
+    entryPoints: [
+      ...Object.entries(PROGRAMS).map(([out, source]) => ({ in: source, out })),
+      ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
+    ],
     outdir: "dist/bin",
     format: "esm",
-    // A dynamic import stays lazy: its code goes to a chunk of its own.
+    // Code that two programs use goes to a shared chunk, and that of a dynamic import to a lazy one. A dynamic
+    // import of a CommonJS package then has only a default export.
     splitting: true,
-    plugins: [catalog],
+    // The maps embed the sources, because the package does not ship them.
+    sourcemap: true,
+    plugins: [catalog, { name: "drop-dangling-maps", setup: dropDanglingMaps }],
     // Bundled CommonJS packages use these two names, which ES modules lack.
     banner: {
       js: [
@@ -114,10 +96,7 @@ function bundleForwarder() {
 async function bundleLibrary() {
   const bundle = await build({
     ...common,
-    entryPoints: [
-      ...LIBRARY_ENTRIES.map((name) => ({ in: `src/${name}.ts`, out: name })),
-      ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
-    ],
+    entryPoints: LIBRARY_ENTRIES.map((name) => ({ in: `src/${name}.ts`, out: name })),
     outdir: "dist/lib",
     outExtension: { ".js": ".cjs" },
     format: "cjs",
@@ -126,8 +105,13 @@ async function bundleLibrary() {
     },
     define: { "import.meta.url": "importMetaUrl" },
     supported: { "dynamic-import": false },
-    plugins: [{ name: "link-entries", setup: linkEntries }, catalog],
+    plugins: [
+      { name: "link-entries", setup: linkEntries },
+      { name: "link-lazy-modules", setup: linkLazyModules },
+      catalog,
+    ],
   });
+  writeFileSync("dist/lib/import.cjs", "module.exports = (path) => import(path);\n");
   for (const { name, text } of MODULE_WRAPPERS) writeFileSync(`dist/lib/${name}.mjs`, text);
   return bundle;
 }
@@ -159,17 +143,28 @@ function linkEntries(plugin) {
   const entries = new Set(LIBRARY_ENTRIES.map((name) => resolve(`src/${name}.ts`)));
   plugin.onResolve({ filter: /^\..*\.ts$/ }, ({ kind, path, resolveDir }) => {
     if (kind === "entry-point") return null;
-    const source = resolve(resolveDir, path);
-    if (LAZY_MODULES.has(source)) return { path: LAZY_MODULES.get(source), namespace: "lazy" };
-    return entries.has(source) ? { path: path.replace(/ts$/, "cjs"), external: true } : null;
+    const isEntry = entries.has(resolve(resolveDir, path));
+    return isEntry ? { path: path.replace(/ts$/, "cjs"), external: true } : null;
   });
-  // Load a lazy bundle with Node's own loader. Under jest, the entry point's `require` would load it into
-  // the test's sandbox, where Node's errors and buffers fail `instanceof`, and timers and modules may be mocked.
-  plugin.onLoad({ filter: /./, namespace: "lazy" }, ({ path }) => ({
-    contents: `const { runInThisContext } = require("node:vm");
-      const { createRequire } = runInThisContext("process").getBuiltinModule("node:module");
-      module.exports = createRequire(__filename)("./${path}.cjs");`,
-  }));
+}
+
+/**
+ * Makes each `import()` of src/index.ts load its bundle from dist/bin. It goes through import.cjs, which Node's own
+ * loader loads. Jest's `require` would load it into the test's sandbox, where `import()` is not supported, Node's
+ * errors and buffers fail `instanceof`, and timers and modules may be mocked.
+ */
+function linkLazyModules(plugin) {
+  const importWithNode = `require("node:vm").runInThisContext("process")
+    .getBuiltinModule("node:module").createRequire(__filename)("./import.cjs")`;
+  plugin.onLoad({ filter: /src.index\.ts$/ }, ({ path }) => {
+    if (path !== resolve("src/index.ts")) return null;
+    const contents = readFileSync(path, "utf8").replaceAll(/\bimport\("(.+?)"\)/g, (_, lazy) => {
+      const name = LAZY_MODULES.get(resolve("src", lazy));
+      if (name === undefined) throw new Error(`Add ${lazy} to LAZY_MODULES in scripts/library.mjs`);
+      return `${importWithNode}("../bin/${name}.js")`;
+    });
+    return { contents, loader: "ts" };
+  });
 }
 
 /** Ignores the source maps of `ret`, a dependency of fastify, because they refer to unpublished files. */

@@ -1,15 +1,8 @@
-// The dependencies that are not bundled (decision 0021). The Docker image and the engine directory carry only these
-// in node_modules.
+// The dependencies that are not bundled, because they load files of their own or are loaded by path (decision 0021).
+// The npm package depends on only these, and the Docker image and the engine directory carry only these.
 import { execFileSync } from "node:child_process";
 
-export const EXTERNAL_PACKAGES = [
-  "@bokuweb/zstd-wasm",
-  "@node-rs/crc32",
-  "crc-32",
-  "kafkajs",
-  "pino-pretty",
-  "uplot",
-];
+export const EXTERNAL_PACKAGES = ["@bokuweb/zstd-wasm", "@node-rs/crc32", "crc-32", "uplot"];
 
 /** Returns the installed folders of the external packages and of their dependencies, direct and indirect. */
 export function externalFolders() {

@@ -11,7 +11,7 @@ export const LIBRARY_ENTRIES = [
   "runners/vitest",
 ];
 
-/** The modules that src/index.ts imports lazily, each with the NAME of its bundle dist/lib/NAME.cjs. */
+/** The modules that src/index.ts imports lazily, each with the NAME of its bundle dist/bin/NAME.js. */
 export const LAZY_MODULES = new Map([
   [resolve("src/server/process/embedded.ts"), "embedded-broker"],
   [resolve("src/harness/engine/run.ts"), "run"],

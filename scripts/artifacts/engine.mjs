@@ -7,17 +7,13 @@
 // It is relocatable, works read-only and has no symlinks. Only bin/holdfast and runtime/node are executable.
 import { chmod, copyFile, mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
-import { CODE_CACHE } from "../../bin/program.js";
-import { createCodeCache } from "../code-cache.mjs";
 import { externalFolders } from "../external-packages.mjs";
-import { packageFiles } from "./npm.mjs";
+import { packageFiles, writePublishedManifest } from "./npm.mjs";
 
 /** Creates the engine directory. `runtime` is the result of `findRuntime`. */
 export async function stageEngine(directory, runtime) {
   const dependencyFiles = await Promise.all(externalFolders().map(filesOf));
-  // dist may have been built by another Node, whose code cache the runtime would ignore.
-  const ownFiles = (await packageFiles()).filter((file) => !file.endsWith(".cache"));
-  const files = [...ownFiles, ...dependencyFiles.flat()];
+  const files = [...(await packageFiles()), ...dependencyFiles.flat()];
   const copies = [
     ["LICENSE", "LICENSE"],
     ["dist/bin/THIRD-PARTY-NOTICES.txt", "THIRD-PARTY-NOTICES.txt"],
@@ -34,7 +30,7 @@ export async function stageEngine(directory, runtime) {
     await copyFile(source, target);
     await chmod(target, mode);
   }
-  await writeFile(join(directory, "package", relative(".", CODE_CACHE)), createCodeCache());
+  await writePublishedManifest(join(directory, "package"));
   process.umask(umask);
   const launcher = join(directory, "bin/holdfast");
   const template = await readFile(launcher, "utf8");

@@ -1,17 +1,41 @@
-// The npm package. `files` in package.json selects its contents.
+// The npm package (decision 0021). `files` in package.json selects its contents. It is packed from a temporary copy of
+// them, because its manifest differs from the repository's.
 import { execFile } from "node:child_process";
+import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { EXTERNAL_PACKAGES } from "../external-packages.mjs";
+
+/** The properties of package.json that apply only to the repository. `private` keeps npm from publishing that file. */
+const REPOSITORY_PROPERTIES = ["private", "scripts", "devDependencies", "overrides"];
 
 export async function buildNpmPackage({ outputDirectory }) {
-  const { filename } = await pack("--pack-destination", outputDirectory);
-  return [join(outputDirectory, filename)];
+  const staging = await mkdtemp(join(tmpdir(), "holdfast-package-"));
+  try {
+    for (const file of await packageFiles()) await cp(file, join(staging, file));
+    await writePublishedManifest(staging);
+    const { filename } = await pack(staging, "--pack-destination", outputDirectory);
+    return [join(outputDirectory, filename)];
+  } finally {
+    await rm(staging, { recursive: true, force: true });
+  }
 }
 
 /** Returns the paths of the package's files. */
 export async function packageFiles() {
   const { files } = await pack("--dry-run");
   return files.map(({ path }) => path);
+}
+
+/** Writes the package.json that users get to `directory`. It depends only on the packages that are not bundled. */
+export async function writePublishedManifest(directory) {
+  const manifest = JSON.parse(await readFile("package.json", "utf8"));
+  for (const property of REPOSITORY_PROPERTIES) delete manifest[property];
+  manifest.dependencies = Object.fromEntries(
+    EXTERNAL_PACKAGES.map((name) => [name, manifest.dependencies[name]]),
+  );
+  await writeFile(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
 }
 
 async function pack(...flags) {

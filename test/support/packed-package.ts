@@ -20,19 +20,23 @@ export class PackedProject {
   }
 
   /**
-   * Packs the package, and installs it with `packages`, such as `"jest@29.7.0"`, in an empty project. Rejects if
-   * any package does not support this version of Node.
+   * Packs the package, and installs it in an empty project, with `packages` such as `"jest@29.7.0"` and with
+   * kafkajs, which the examples use. Rejects if any package does not support this version of Node.
    */
   static async install(packages: readonly string[] = []): Promise<PackedProject> {
     const project = new PackedProject(await mkdtemp(join(tmpdir(), "holdfast-project-")));
     try {
-      // Without --ignore-scripts, `prepare` would rebuild dist while other suites use it.
-      const pack = ["pack", "--ignore-scripts", "--pack-destination", project.directory];
-      const name = (await outputOf("npm", pack)).trim();
-      await rename(join(project.directory, name), project.tarball);
+      const tarball = await outputOf("node", ["scripts/tarball.mjs", project.directory]);
+      await rename(tarball.trim(), project.tarball);
       await writeFile(join(project.directory, "package.json"), '{ "private": true }\n');
       const flags = ["--engine-strict", "--prefer-offline", "--no-audit", "--no-fund"];
-      await project.outputOf("npm", ["install", ...flags, project.tarball, ...packages]);
+      await project.outputOf("npm", [
+        "install",
+        ...flags,
+        project.tarball,
+        "kafkajs@2",
+        ...packages,
+      ]);
       return project;
     } catch (error) {
       await project.remove();

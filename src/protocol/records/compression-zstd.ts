@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import { must } from "../../base/assert.ts";
 
 /**
@@ -37,17 +38,19 @@ let loading: Promise<void> | null = null;
  * keeps calling the first instance, and every later result would be an error or garbage.
  */
 export function loadZstd(): Promise<void> {
-  loading ??= import("@bokuweb/zstd-wasm")
-    .then(async (zstd) => {
-      await zstd.init();
-      loaded = zstd;
-    })
-    .catch((error: unknown) => {
-      // Reading the module's file can fail for a while, for example at the open-file limit.
-      loading = null;
-      throw error;
-    });
+  loading ??= load().catch((error: unknown) => {
+    // Reading the module's file can fail for a while, for example at the open-file limit.
+    loading = null;
+    throw error;
+  });
   return loading;
+}
+
+async function load(): Promise<void> {
+  // Node remembers a failed `import()` for good, but repeats a failed `require`.
+  const zstd = createRequire(import.meta.url)("@bokuweb/zstd-wasm") as Zstd; // Safe: the package's own type.
+  await zstd.init();
+  loaded = zstd;
 }
 
 /** Decompresses all zstd frames in `input`. Throws if the output would exceed `maxBytes`. */

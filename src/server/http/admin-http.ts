@@ -38,7 +38,7 @@ export class AdminHttp {
   /** Loads all dependencies and builds the server. `broker` is not called before `listen`. */
   static async load(broker: () => ObservedBroker, clock: Clock): Promise<AdminHttp> {
     const { default: fastify } = await import("fastify");
-    const promClient = await import("prom-client");
+    const { default: promClient } = await import("prom-client");
     const server = fastify({
       serverFactory: (handle) => createLimitedServer(handle, LIMITS),
       bodyLimit: 1,

@@ -1,5 +1,5 @@
 import { performance } from "node:perf_hooks";
-import type * as PromClient from "prom-client";
+import type PromClient from "prom-client";
 import { type Clock, delay } from "../../base/clock.ts";
 import type { MetricsText } from "./text.ts";
 

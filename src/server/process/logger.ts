@@ -14,7 +14,7 @@ export interface ProcessLogger {
 export async function createLogger(
   level: "debug" | "info" | "warn" | "error",
 ): Promise<ProcessLogger> {
-  const { pino } = await import("pino");
+  const { default: pino } = await import("pino");
   // Print level names instead of numbers, and omit pid and hostname.
   const options = {
     level: "debug",
@@ -27,11 +27,8 @@ export async function createLogger(
   // a thenable.
   let logger: Logger;
   if (process.stdout.isTTY) {
-    const { PinoPretty } = await import("pino-pretty");
-    logger = pino(
-      options,
-      PinoPretty({ sync: true, singleLine: true, translateTime: "HH:MM:ss.l" }),
-    );
+    const { default: pretty } = await import("pino-pretty");
+    logger = pino(options, pretty({ sync: true, singleLine: true, translateTime: "HH:MM:ss.l" }));
   } else {
     logger = pino(options, pino.destination({ fd: 1, sync: true }));
   }

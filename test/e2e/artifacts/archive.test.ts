@@ -47,15 +47,11 @@ describe("the contents", () => {
     expect(readFileSync(join(root, "runtime/LICENSE"), "utf8")).toMatch(/^Node\.js is licensed/);
   });
 
-  // Without either, Holdfast would still work, but more slowly.
-  test("have a code cache and a native CRC-32C that the runtime accepts", async () => {
-    const script = `const { CODE_CACHE, compileProgram } = require("./bin/program.js");
-      console.log(compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected);
-      console.log(require("@node-rs/crc32").crc32c("123456789").toString(16));`;
+  // Without it, Holdfast would still work, but more slowly.
+  test("have a native CRC-32C that the runtime accepts", async () => {
+    const script = 'require("@node-rs/crc32").crc32c("123456789").toString(16)';
     const folder = `${ENGINE}/package`;
-    expect(await user.outputOf("../runtime/node", ["-e", script], { folder })).toBe(
-      "false\ne3069283\n",
-    );
+    expect(await user.outputOf("../runtime/node", ["-p", script], { folder })).toBe("e3069283\n");
   });
 });
 

@@ -58,12 +58,8 @@ test("the SBOM lists exactly the archive's bundled packages, installed packages 
   expect(listed).toHaveLength(shipped.size);
 });
 
-test("the archive carries Node 24, which accepts the broker's code cache", async () => {
-  const script = `
-    const { CODE_CACHE, compileProgram } = require(process.argv[1]);
-    [parseInt(process.versions.node), compileProgram(fs.readFileSync(CODE_CACHE)).cachedDataRejected].join()`;
-  const args = ["-p", script, join(engine, "package/bin/program.js")];
-  expect((await outputOf(join(engine, "runtime/node"), args)).trim()).toBe("24,false");
+test("the archive carries Node 24", async () => {
+  expect(await outputOf(join(engine, "runtime/node"), ["--version"])).toMatch(/^v24\./);
 });
 
 test("the source maps unpack beside the bundle, and contain their sources", async () => {

@@ -266,7 +266,7 @@ describe("bin/broker reports an unusable log directory and leaves it unchanged",
 describe("bin/broker process", () => {
   test("maps stack traces from the bundle to the sources", async () => {
     const script = `
-      const { run } = require("./bin/program.js").loadProgram();
+      const { run } = require("./dist/bin/broker.js");
       process.on = () => {
         console.log(new Error("Example").stack);
         process.exit();
@@ -277,26 +277,6 @@ describe("bin/broker process", () => {
     expect(Buffer.concat(chunks).toString()).toMatch(
       /at (async )?main \(.*\/src\/server\/process\/main\.ts:\d+:\d+\)/,
     );
-  });
-
-  test("runs without the code cache if V8 rejects it", async () => {
-    const script = `
-      const { compileProgram, loadProgram } = require("./bin/program.js");
-      const cache = fs.readdirSync("dist/bin").find((name) => name.endsWith(".cache"));
-      console.log(compileProgram(fs.readFileSync("dist/bin/" + cache)).cachedDataRejected);
-      loadProgram().run(["--help"]);`;
-    const child = spawn(process.execPath, ["--no-opt", "--eval", script]);
-    const chunks = (await child.stdout.toArray()) as Buffer[];
-    expect(Buffer.concat(chunks).toString()).toMatch(/^true\n.*--override/s);
-  });
-
-  test("does not look for the code cache of another Node release", async () => {
-    const script = `
-      Object.defineProperty(process, "version", { value: "v20.0.0" });
-      fs.existsSync(require("./bin/program.js").CODE_CACHE)`;
-    const child = spawn(process.execPath, ["--print", script]);
-    const chunks = (await child.stdout.toArray()) as Buffer[];
-    expect(Buffer.concat(chunks).toString()).toContain("false");
   });
 
   test("warns about an unreachable advertised listener and keeps running", async () => {

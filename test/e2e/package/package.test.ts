@@ -12,6 +12,8 @@ import { outputOf } from "../../support/programs.ts";
 
 interface Manifest {
   readonly version: string;
+  readonly private?: boolean;
+  readonly dependencies: Readonly<Record<string, string>>;
   readonly devDependencies: Readonly<Record<string, string>>;
 }
 
@@ -51,6 +53,28 @@ describe("the tarball", () => {
 
   test("has correct types for every entry point", async () => {
     await outputOf("npx", ["attw", project.tarball]);
+  });
+
+  test("depends only on the packages that are not bundled, and can be published", async () => {
+    const manifest = await readJson<Manifest>(join(installed, "package.json"));
+    expect(Object.keys(manifest.dependencies)).toEqual([
+      "@bokuweb/zstd-wasm",
+      "@node-rs/crc32",
+      "crc-32",
+      "uplot",
+    ]);
+    expect(manifest.private).toBeUndefined();
+    expect((await readJson<Manifest>("package.json")).private).toBe(true);
+  });
+
+  test.each([
+    ["the broker", "src/server/broker.ts"],
+    ["the runner", "src/harness/engine/run.ts"],
+    ["fastify", "node_modules/fastify/fastify.js"],
+  ])("has one copy of %s", async (_, source) => {
+    // esbuild starts the code of each source file with its path.
+    const args = ["-rlx", ` *// ${source}`, join(installed, "dist")];
+    expect((await outputOf("grep", args)).trim().split("\n")).toHaveLength(1);
   });
 
   test("has no source maps, which are a download of their own", async () => {
