@@ -26,6 +26,11 @@ const REAL_FAULTS = [
   "leader-pause",
 ];
 
+/** Writes to another folder, because other checks read the committed vectors meanwhile. */
+const REPRODUCE_GOLDEN_VECTORS =
+  'npm run --silent generate:golden -- -Dvectors="$PWD/$RESULTS/vectors" && ' +
+  'diff --recursive --exclude README.md test/golden/vectors "$RESULTS/vectors"';
+
 // The files that run apart from the rest of their suite.
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 const COMPAT_CORE = ["franz-go", "kafkajs", "librdkafka", "tools/console"].map(
@@ -150,6 +155,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
           needs: ["chromium"],
         }),
         suite("monitoring", 2, { needs: ["prometheus"] }),
+        program("golden-vectors", 1, REPRODUCE_GOLDEN_VECTORS, "kafka"),
         program("workflows", 1, "bash test/tiers/lint-workflows.sh", "micromamba"),
         ...NIGHTLY_IN_ANY_LANE,
       ],
