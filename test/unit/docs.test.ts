@@ -74,9 +74,9 @@ describe("documents", () => {
     expect(links.filter(({ isBroken }) => isBroken)).toEqual([]);
   });
 
-  test("no page of the npm package links to a study, which the package lacks", () => {
-    const isShipped = /^(README|CHANGELOG|SECURITY)\.md$|^(config|examples|docs(?!\/studies))\//;
-    const links = linksOf(pages.filter((page) => isShipped.test(page)));
+  test("in the npm package, which lacks the studies, only the two READMEs link to them", () => {
+    const isChecked = /^(CHANGELOG|SECURITY)\.md$|^(config|examples)\/|^docs\/(?!studies|README)/;
+    const links = linksOf(pages.filter((page) => isChecked.test(page)));
     expect(links.length).toBeGreaterThan(20);
     expect(links.filter(({ link }) => /\bstudies\b/.test(link))).toEqual([]);
   });

@@ -90,12 +90,14 @@ describe("the tarball", () => {
     );
   });
 
-  test("has no link to a file or heading that it lacks", async () => {
+  test("has no link to a file or heading that it lacks, apart from the studies", async () => {
     const files = await readdir(installed, { recursive: true });
     const pages = files.filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
     const links = linksOf(pages.map((name) => join(installed, name)));
     expect(links.length).toBeGreaterThan(20);
-    expect(links.filter(({ isBroken }) => isBroken)).toEqual([]);
+    // The READMEs link to the studies for readers on GitHub and npm. test/unit/docs.test.ts checks those links.
+    const broken = links.filter(({ link, isBroken }) => isBroken && !link.includes("studies/"));
+    expect(broken).toEqual([]);
   });
 
   test("has a current API reference", async () => {
