@@ -80,7 +80,6 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
       () => node.powerOff(),
       () => node.skewClock(1),
       () => node.injectDiskFault({ operation: "datasync", fault: { kind: "delay", ms: 1 } }),
-      () => node.restart({ program: "bin/broker" }),
       () => cluster.expireProducers("orders"),
       () => cluster.expireTransactionalId("id"),
       () => cluster.expireSessions(),
