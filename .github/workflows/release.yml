@@ -66,6 +66,8 @@ jobs:
       fail-fast: false
       matrix:
         include: ${{ fromJSON(needs.check.outputs.platforms) }}
+    env:
+      HOLDFAST_ARTIFACTS: artifacts/${{ matrix.platform }}
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
         with:
@@ -90,18 +92,17 @@ jobs:
           go-version: stable
           cache: false
       - run: npm ci
-      # npm resolves the README's relative links against this address.
+      # npm rejects a trusted publisher's package unless it names this repository. The README's relative links need it too.
       - run: npm pkg set repository.type=git "repository.url=git+$GITHUB_SERVER_URL/$GITHUB_REPOSITORY.git"
       - if: needs.check.outputs.artifacts == 'npm'
-        run: npm run artifacts -- npm
+        run: npm run artifacts -- npm --out "$HOLDFAST_ARTIFACTS"
       - if: needs.check.outputs.artifacts == 'all'
-        run: npm run artifacts
+        run: npm run artifacts -- --out "$HOLDFAST_ARTIFACTS"
       - name: Test the artifacts as a user without Node
         if: needs.check.outputs.artifacts == 'all'
         # Ends a hang before the job's timeout, which would cancel the trial.
         timeout-minutes: 40
         env:
-          HOLDFAST_ARTIFACTS: artifacts
           HOLDFAST_BUILT: "1"
         run: npx vitest run --project artifacts
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
@@ -128,7 +129,7 @@ jobs:
       - run: npx vitest run --project "$PROJECT"
         env:
           PROJECT: ${{ needs.check.outputs.rehearsal }}
-          HOLDFAST_ARTIFACTS: artifacts
+          HOLDFAST_ARTIFACTS: artifacts/linux-x64
           HOLDFAST_BUILT: "1"
 
   prepare:
@@ -143,9 +144,11 @@ jobs:
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           pattern: platform-*
-          path: platforms
+          # Each upload has its platform's directory. From v5, the action creates none for a single match.
+          merge-multiple: true
+          path: artifacts
       # linux-x64 comes last, so its npm package and JUnit extension are published: the ones that were rehearsed.
-      - run: bash scripts/release/prepare.sh release platforms/*
+      - run: bash scripts/release/prepare.sh release artifacts/*
         env: *owner
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
