@@ -36,6 +36,8 @@ build_image() {
   local id
   id=$(docker build --quiet --file docker/Dockerfile \
     --label "org.opencontainers.image.source=$REPOSITORY_URL" --label "org.opencontainers.image.version=$version" .)
+  # The rehearsal has run another build of the image, whose base image and Debian packages may differ.
+  docker run --rm "$id" cluster --detach --timeout-ms 180000
   docker save --output "$release/image.tar" "$id"
 }
 
