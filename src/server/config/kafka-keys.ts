@@ -47,12 +47,15 @@ const REQUEST_QUEUES = keys(
   {
     "delete.records.purgatory.purge.interval.requests": int(1, {}),
     "fetch.purgatory.purge.interval.requests": int(1000, {}),
-    "max.request.partition.size.limit": int(2000, { min: 1 }),
     "producer.purgatory.purge.interval.requests": int(1000, {}),
     "queued.max.requests": int(500, { min: 1 }),
     "share.fetch.purgatory.purge.interval.requests": int(1000, {}),
   },
 );
+
+const PAGINATION = keys("DescribeTopicPartitions has a fixed limit of 2000 partitions", {
+  "max.request.partition.size.limit": int(2000, { min: 1 }),
+});
 
 const QUORUM = keys("nodes communicate over gRPC streams, which do not use this config", {
   "controller.performance.always.log.threshold.ms": internal(long(2000, { min: 0 })),
@@ -328,6 +331,7 @@ const UNSTABLE = keys("Holdfast has no unstable API or feature versions", {
 export const KEYS_WITHOUT_EFFECT: Readonly<Record<string, ConfigSpec<unknown>>> = {
   ...THREADS,
   ...REQUEST_QUEUES,
+  ...PAGINATION,
   ...QUORUM,
   ...REPLICATION,
   ...METADATA_LOG,
