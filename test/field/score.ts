@@ -98,7 +98,7 @@ async function runOnce(variant: Variant, bail: boolean): Promise<Result> {
   const script = join(FIELD_FOLDER, "support/score-one.ts");
   const args = [variant.name, folder, commit, ...(bail ? ["--bail"] : [])];
   await once(fork(script, args, { signal: study.signal }), "exit");
-  const result = resultOf(variant);
+  const result = lastResultOf(variant);
   if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);
   return result;
 }
@@ -116,7 +116,13 @@ async function saveTimeline(variant: Variant): Promise<void> {
   await saveFixture(report, `core-${variant.name.replace("/", "-")}`, flawOf(variant, result));
 }
 
+/** Returns the final result. A stopped command may have left that of a bailed run, which it had yet to repeat. */
 function resultOf(variant: Variant): Result | undefined {
+  const result = lastResultOf(variant);
+  return result !== undefined && needsWholePlan(result) ? undefined : result;
+}
+
+function lastResultOf(variant: Variant): Result | undefined {
   return readJson(resultFileOf(variant)) as Result | undefined;
 }
 
