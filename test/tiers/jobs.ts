@@ -169,7 +169,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         withKafka(suite("quorum", 8, { env: "HOLDFAST_QUORUM_ROUNDS=5" })),
         compat("clients", 14, COMPAT_CLIENTS),
         compat("tools", 14, COMPAT_TOOLS),
-        compat("transactions", 6, COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=1000"),
+        compat("transactions", 7, COMPAT_TRANSACTIONS),
         pitfalls(3, ""),
         suite("audit", 3, { name: "long-audits", files: LONG_AUDITS, needs: ["kafka"] }),
         withKafka(suite("kafka-target", 1, { files: ["test/e2e/kafka-target/replay.test.ts"] })),
