@@ -69,10 +69,19 @@ export function withCluster(
     const start = await PREPARE[system](folders);
     const startMs = performance.now();
     const nodes = await start();
-    await untilEveryNode(nodes, ({ brokers }) => brokers.length === nodeCount, "lists all brokers");
+    await untilAllBrokersAreLive(nodes);
     const startupMs = performance.now() - startMs;
     await use({ nodes, bootstrap: `127.0.0.1:${nodes[0]!.port}`, folder, startupMs });
   });
+}
+
+/** Waits until every node lists all brokers in its Metadata response, which leaves out fenced ones. */
+export function untilAllBrokersAreLive(nodes: readonly ClusterNode[]): Promise<void> {
+  return untilEveryNode(
+    nodes,
+    ({ brokers }) => brokers.length === nodes.length,
+    "lists all brokers",
+  );
 }
 
 /** Waits until the metadata of all topics satisfies `condition` on every node. */

@@ -7,15 +7,17 @@ export interface Interval {
   readonly measuredSeconds: number;
 }
 
-/** The length of a benchmark. Loads are limited by time, so a slow machine does not take much longer. */
+/** The length of a benchmark. Most loads are limited by time, so a slow machine does not take much longer. */
 export interface Plan {
   readonly rounds: number;
   /** How often a warm cluster runs all its workloads before the first round. The JVM needs longer than V8. */
   readonly warmUpPasses: Readonly<Record<System, number>>;
-  /** The time between the start of a cluster and the reading of its memory. */
+  /** How long a cluster is idle before its memory is read, and before each pass on warm nodes. */
   readonly idleSeconds: number;
   readonly latency: Interval;
   readonly throughput: Interval;
+  /** The records that the consumer reads. Both systems get the same count, because a short read is slower per byte. */
+  readonly consumerRecords: number;
 }
 
 /** The published benchmark. It has to fit in 20 minutes on two cores. */
@@ -25,6 +27,7 @@ export const FULL_PLAN: Plan = {
   idleSeconds: 3,
   latency: { unmeasuredSeconds: 5, measuredSeconds: 20 },
   throughput: { unmeasuredSeconds: 2, measuredSeconds: 6 },
+  consumerRecords: 400_000,
 };
 
 /** Shows that every workload runs. Its figures mean nothing. */
@@ -34,6 +37,7 @@ export const SMOKE_PLAN: Plan = {
   idleSeconds: 0,
   latency: { unmeasuredSeconds: 0, measuredSeconds: 1 },
   throughput: { unmeasuredSeconds: 1, measuredSeconds: 1 },
+  consumerRecords: 20_000,
 };
 
 /** Returns the order in which the systems run. It alternates, so that neither always follows the other. */

@@ -1,6 +1,12 @@
 // The course of a benchmark: which workload runs on which cluster, and in which order.
 import { setTimeout as delay } from "node:timers/promises";
-import { type Cluster, residentMiBOf, setNice, withCluster } from "./cluster.ts";
+import {
+  type Cluster,
+  residentMiBOf,
+  setNice,
+  untilAllBrokersAreLive,
+  withCluster,
+} from "./cluster.ts";
 import { measureFailover } from "./failover.ts";
 import { measureLatency } from "./latency.ts";
 import { alternatingRounds, type Plan } from "./plan.ts";
@@ -79,19 +85,19 @@ function withWarmCluster(
 
 async function runOnWarmCluster(cluster: Cluster, plan: Plan, report: Report): Promise<void> {
   await setNice(cluster, 0);
+  // At the lowest priority, a node may have missed heartbeats. A fenced broker would lead none of the next topic's partitions.
+  await delay(plan.idleSeconds * 1000);
+  await untilAllBrokersAreLive(cluster.nodes);
   report(WORKLOADS.laterLoad, await measureLatency(cluster, plan.latency));
 
   const fsynced = await createTopic(cluster, { partitions: 3, minIsr: 2, hasFsync: true });
-  report(
-    WORKLOADS.fsyncProducer,
-    (await measureProducer(cluster, fsynced, plan.throughput)).metrics,
-  );
+  report(WORKLOADS.fsyncProducer, await measureProducer(cluster, fsynced, plan.throughput));
   await deleteTopic(cluster, fsynced);
 
   const topic = await createTopic(cluster, { partitions: 3, minIsr: 2, hasFsync: false });
-  const { metrics, recordCount } = await measureProducer(cluster, topic, plan.throughput);
-  report(WORKLOADS.producer, metrics);
-  report(WORKLOADS.consumer, await measureConsumer(cluster, topic, recordCount));
+  const { throughput, consumerRecords } = plan;
+  report(WORKLOADS.producer, await measureProducer(cluster, topic, throughput, consumerRecords));
+  report(WORKLOADS.consumer, await measureConsumer(cluster, topic, consumerRecords));
   await deleteTopic(cluster, topic);
 
   // An idle cluster still sends heartbeats and compiles code, which would show in the other's tail latency.

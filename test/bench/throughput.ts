@@ -11,12 +11,13 @@ import { sum } from "./statistics.ts";
 const RECORD_BYTES = 1024;
 const PRODUCER_CONFIG = ["acks=all", "batch.size=262144", "linger.ms=5"];
 
-/** Produces as fast as the cluster allows. Also returns how many records the tool has reported as acknowledged. */
+/** Produces as fast as the cluster allows. After the interval, it continues until `minRecordCount` records are acknowledged. */
 export async function measureProducer(
   cluster: Cluster,
   topic: string,
   { unmeasuredSeconds, measuredSeconds }: Interval,
-): Promise<{ metrics: Metrics; recordCount: number }> {
+  minRecordCount = 0,
+): Promise<Metrics> {
   // With --record-size, the tool would take CPU time from the brokers to generate each record.
   const payloadFile = join(cluster.folder, "payload");
   writeFileSync(payloadFile, "x".repeat(RECORD_BYTES));
@@ -28,23 +29,24 @@ export async function measureProducer(
   ];
   const producer = new KafkaTools(cluster).start("kafka-producer-perf-test", args, cluster.folder);
   const reports = () => producer.lines.flatMap((line) => /^\d+(?= records sent)/.exec(line) ?? []);
+  const ackedCount = () => sum(reports().map(Number));
   const sampleAfter = async (seconds: number) => {
     await producer.until(() => reports().length >= seconds);
     return {
-      recordCount: sum(reports().map(Number)),
+      recordCount: ackedCount(),
       timeMs: performance.now(),
       cpuSeconds: cpuSecondsOf(cluster),
     };
   };
   const start = await sampleAfter(unmeasuredSeconds);
   const end = await sampleAfter(unmeasuredSeconds + measuredSeconds);
+  await producer.until(() => ackedCount() >= minRecordCount);
   await producer.kill();
-  const metrics = metricsOf(
+  return metricsOf(
     end.recordCount - start.recordCount,
     end.timeMs - start.timeMs,
     end.cpuSeconds - start.cpuSeconds,
   );
-  return { metrics, recordCount: end.recordCount };
 }
 
 /** Reads the first records of a topic. The throughput excludes the time to join the group. */
