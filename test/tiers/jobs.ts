@@ -242,6 +242,7 @@ const WEEKLY_JOBS: readonly Job[] = [
     compat("transactions", 15, COMPAT_TRANSACTIONS, "HOLDFAST_REQUESTS=12000"),
     compat("failover", 8, COMPAT_FAILOVER, "HOLDFAST_COMPARE_FAILOVER=1"),
     suite("ecosystem", 20, { needs: ["kafka"] }),
+    program("bench-smoke", 4, "npm run bench -- --smoke", "kafka", "go"),
   ),
   job(
     "test-tool",
