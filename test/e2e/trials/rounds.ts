@@ -32,8 +32,8 @@ interface Trial {
 export interface RoundBatch {
   readonly rounds: number;
   readonly acked: number;
-  /** Acked records by topic; each client library has its own topic. Absent in older results. */
-  readonly ackedByTopic?: Readonly<Record<string, number>>;
+  /** Acked records by topic; each client library has its own topic. */
+  readonly ackedByTopic: Readonly<Record<string, number>>;
   readonly lost: number;
   readonly duplicated: number;
   readonly refusedStarts: number;
@@ -144,6 +144,7 @@ async function runBatch(
 
 const NOTHING: RoundBatch = {
   ...{ rounds: 0, acked: 0, lost: 0, duplicated: 0, refusedStarts: 0, divergentReplicas: 0 },
+  ackedByTopic: {},
   ...{ commits: 0, wrongCommits: 0, ackAgeMs: 0, gapsMs: {}, violations: [] },
 };
 
@@ -192,7 +193,7 @@ function textOf(
   crashKind: CrashKind,
   { rounds, acked, lost, duplicated, ...batch }: RoundBatch,
 ): string {
-  const byTopic = Object.entries(batch.ackedByTopic ?? {});
+  const byTopic = Object.entries(batch.ackedByTopic);
   const perTopic = byTopic.map(([topic, count]) => `, ${count} ${topic}`).join("");
   const counts = `${acked} acked${perTopic}, ${lost} lost, ${duplicated} duplicated, ${batch.refusedStarts} failed starts`;
   const violations = batch.violations.map((each) => `\n  VIOLATION: ${each}`).join("");
