@@ -40,8 +40,8 @@ export async function replayJournal(
   const names = (await disk.list(directory)).filter(isJournalFileName);
   if (names.length === 0) return;
   if (wasShutDownCleanly) {
-    // This broker leaves no journal at a clean shutdown. So Kafka has used the
-    // directory since, and may have truncated the segments.
+    // This broker leaves no journal at a clean shutdown. So Kafka has used the directory since,
+    // and may have truncated the segments.
     logger.warn({ directory }, "Deleting a journal that predates the last clean shutdown");
   } else {
     const { entries, invalidBytes } = await readJournal(disk, directory, names);

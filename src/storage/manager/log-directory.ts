@@ -158,7 +158,7 @@ export class LogDirectory {
         await reserve.releaseForStartup();
         return await disk.lock(path);
       });
-      // Nothing is deleted before the directory is known to have this format.
+      // Reading takes no space, so a directory of another version can keep its reserve.
       const meta = await readMetaProperties(disk, path);
       await reserve.releaseForStartup();
       if (meta === null) await ensureNoPartitions(disk, path);
