@@ -1,0 +1,22 @@
+import { spawnSync } from "node:child_process";
+import { describe, expect, test } from "vitest";
+
+describe.each(["bin/holdfast", "bin/broker"])("%s", (launcher) => {
+  function printVersionOn(node: string) {
+    const pretend = `Object.defineProperty(process.versions, "node", { value: "${node}" });`;
+    const args = ["--import", `data:text/javascript,${pretend}`, launcher, "--version"];
+    return spawnSync(process.execPath, args, { encoding: "utf8" });
+  }
+
+  test.each(["18.20.8", "20.18.3", "21.7.3", "22.11.0"])("rejects Node %s", (node) => {
+    expect(printVersionOn(node)).toMatchObject({
+      status: 1,
+      stdout: "",
+      stderr: `Holdfast does not run on Node ${node}: use Node 20.19, or 22.12 or later.\n`,
+    });
+  });
+
+  test.each(["20.19.0", "22.12.0", "24.0.0"])("accepts Node %s", (node) => {
+    expect(printVersionOn(node)).toMatchObject({ status: 0, stderr: "" });
+  });
+});
