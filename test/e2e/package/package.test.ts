@@ -90,13 +90,15 @@ describe("the tarball", () => {
     );
   });
 
-  test("has no link to a file or heading that it lacks, apart from the studies", async () => {
+  test("has no link to a file or heading that it lacks, apart from studies and sources", async () => {
     const files = await readdir(installed, { recursive: true });
     const pages = files.filter((name) => name.endsWith(".md") && !name.includes("node_modules"));
     const links = linksOf(pages.map((name) => join(installed, name)));
     expect(links.length).toBeGreaterThan(20);
-    // The READMEs link to the studies for readers on GitHub and npm. test/unit/docs.test.ts checks those links.
-    const broken = links.filter(({ link, isBroken }) => isBroken && !link.includes("studies/"));
+    // The READMEs link to the studies, and the architecture page to the sources, for readers of the repository.
+    // test/unit/docs.test.ts checks those links.
+    const inRepositoryOnly = /(^|\/)studies\/|^\.\.\/\.\.\/src\//;
+    const broken = links.filter(({ link, isBroken }) => isBroken && !inRepositoryOnly.test(link));
     expect(broken).toEqual([]);
   });
 
