@@ -85,8 +85,6 @@ export class RecoveryGoal implements Goal {
   /** Labels a wait in which input has kept arriving. */
   #labelPartial(silence: Silence): WaitStatus {
     const work = this.#work;
-    // The saved timeline core-filter-correct ends this wait early. Delete this check when it is recorded again.
-    if (silence.endMs - silence.lastProgressMs < work.timeoutMs) return IDLE;
     const stalls = work.memberships.dropouts.map(({ process, group }) => ({
       ...stallWithoutInput(work, silence, "membership"),
       process,
