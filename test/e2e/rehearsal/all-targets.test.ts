@@ -66,7 +66,10 @@ describe.runIf(inject("dockerProblem") === "")("a release", () => {
 
   beforeAll(async () => {
     await rehearsal.runTrial();
-    await expect(rehearsal.runTag({ PYPI_TOKEN: "expired" })).rejects.toThrow("403");
+    // pypiserver closes the connection without reading the wheel, so twine may or may not see the 403.
+    await expect(rehearsal.runTag({ PYPI_TOKEN: "expired" })).rejects.toThrow(
+      /403|Connection aborted/,
+    );
     wasOnMavenAfterFailure = existsSync(join(rehearsal.folder, "maven"));
     output = await rehearsal.runTag();
   });
