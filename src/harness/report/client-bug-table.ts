@@ -19,7 +19,7 @@ export interface ClientBug {
   readonly fixedIn?: readonly [number, number];
   /** The affected versions, in words. */
   readonly versions: string;
-  /** Where it is described: the URL of its public report, or else the place in our study. */
+  /** The URL of the bug's public report, or else the section of our study that describes the bug. */
   readonly source: string;
   /** The fault and the symptom, as a sentence. */
   readonly symptom: string;

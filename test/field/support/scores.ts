@@ -83,7 +83,7 @@ export function unplayedOf(variants: readonly Variant[], recorded: Results): Var
     .map(({ variant }) => variant);
 }
 
-/** What decides how long a run takes: a consumer and a dependency each add steps, and a JVM restarts slowly. */
+/** Returns a key for variants whose runs take about as long: a consumer and a dependency each add steps, and a JVM restarts slowly. */
 function kindOf({ truth, needs, folder, include }: Variant): string {
   const files = [...include, "."].flatMap((each) => readdirSync(join(folder, each)));
   const hasJvm = files.some((file) => /\.(java|properties)$/.test(file));
