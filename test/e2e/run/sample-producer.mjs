@@ -33,7 +33,9 @@ const producer = new kafkajs.Kafka({
     password: env.KAFKA_SASL_PASSWORD,
   },
   logLevel: kafkajs.logLevel.NOTHING,
-}).producer({ retry: { retries: Number(values.retries), maxRetryTime: 500 } });
+  // kafkajs reconnects with these options. With its defaults, a send fails after an outage of about 9 seconds.
+  retry: { retries: 1000, maxRetryTime: 500 },
+}).producer({ retry: { retries: Number(values.retries) } });
 await producer.connect();
 console.log("connected");
 
