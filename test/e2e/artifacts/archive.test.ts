@@ -79,7 +79,7 @@ describe("a Python application", () => {
 
   test("is stopped, with the cluster, when Holdfast gets SIGKILL", async () => {
     const run = user.start(HOLDFAST, `run --duration unlimited ${SAFE}`.split(" "));
-    await run.waitFor(/\] [a-z-]+: /);
+    await run.waitFor(/✓/);
     const others = user.processes().filter(({ pid }) => pid !== run.child.pid);
     const commands = others.map(({ command }) => command).join("\n");
     expect(commands).toContain("producer.py");

@@ -119,25 +119,32 @@ export class UserWithoutNode {
     return list("axww").filter(({ pid }) => own.some((each) => each.pid === pid));
   }
 
-  /** Resolves when the user has no process left, and rejects with a list of those that survive. */
+  /**
+   * Resolves when the user has no process left, and rejects with a list of those that survive. It kills them, because
+   * they would also fail every later test.
+   */
   async expectNothingRunning(): Promise<void> {
     await until(
       () => this.processes().length === 0,
       "all of the user's processes have exited",
       () => Promise.resolve(JSON.stringify(this.processes(), null, 2)),
-    );
+    ).finally(() => this.#killProcesses());
   }
 
   /** Kills the user's processes, and removes the user's files. */
   async remove(): Promise<void> {
+    await this.#killProcesses();
+    execFileSync("chmod", ["-R", "u+w", this.#root]);
+    await rm(this.#root, { recursive: true, force: true });
+  }
+
+  async #killProcesses(): Promise<void> {
     await until(() => {
       const pids = this.processes().map(({ pid }) => pid);
       // `kill` fails for a process that has exited in the meantime.
       if (pids.length > 0) execFileSync("/bin/sh", ["-c", `kill -9 ${pids.join(" ")} 2>&- || :`]);
       return pids.length === 0;
     }, "the user's processes are killed");
-    execFileSync("chmod", ["-R", "u+w", this.#root]);
-    await rm(this.#root, { recursive: true, force: true });
   }
 
   /** Fills the user's PATH with links, because Node may share a directory with sh and python3. */
