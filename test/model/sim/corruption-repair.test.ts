@@ -95,6 +95,9 @@ test(
       await world.sleep(12_000);
       const leader = world.partitionLeader(PARTITION);
       const follower = world.brokers.find((node) => node !== leader)!;
+      // A clean shutdown empties the journal, whose replay would overwrite the flipped bit.
+      await follower.stop();
+      await follower.start();
       follower.powerOff();
       flipBit(follower);
       world.start(follower);
