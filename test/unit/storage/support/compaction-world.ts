@@ -195,14 +195,19 @@ export class CompactionWorld {
     const batches: Buffer[] = [];
     const records: FoundRecord[] = [];
     const committed: FoundRecord[] = [];
-    const transactions = await this.run(log.abortedTransactions(0, log.logEndOffset));
-    const coming = [...transactions].sort((a, b) => a.firstOffset - b.firstOffset);
-    const aborting = new Set<number>();
-    for (let offset = log.logStartOffset; offset < log.logEndOffset;) {
+    let nextOffset = 0;
+    while (Math.max(nextOffset, log.logStartOffset) < log.logEndOffset) {
+      const { generation } = log;
+      const offset = Math.max(nextOffset, log.logStartOffset);
       const options = { offset, endOffset: log.logEndOffset, maxBytes: 700, minOneBatch: true };
       const read = await this.run(log.read(options));
+      const transactions = await this.run(log.abortedTransactions(offset, read.nextOffset));
+      // As in `readWithAborted`: retention or compaction may have run between the two steps.
+      if (log.generation !== generation) continue;
       expect(read.nextOffset).toBeGreaterThan(offset);
-      offset = read.nextOffset;
+      nextOffset = read.nextOffset;
+      const coming = [...transactions].sort((a, b) => a.firstOffset - b.firstOffset);
+      const aborting = new Set<number>();
       for (const batch of split(read.records)) {
         batches.push(batch);
         const producerId = batchProducerId(batch);
