@@ -104,9 +104,9 @@ const COMMIT_JOB: Job = {
  * but their results do not depend on the machine's speed.
  */
 const NIGHTLY_IN_ANY_LANE = [
-  suite("tutorial", 12),
+  suite("tutorial", 19),
   suite("run", 7, { name: "long-runs", files: LONG_RUNS, flags: ONE_WORKER }),
-  suite("integration", 4, {
+  suite("integration", 2, {
     files: testFilesIn("test/e2e/integration", [SMOKE]),
     flags: ONE_WORKER,
   }),
@@ -114,7 +114,7 @@ const NIGHTLY_IN_ANY_LANE = [
   suite("platforms", 2, { needs: ["mounts"] }),
   realLab("leader-power-loss", "native", 2, "--seed 1"),
 
-  suite("model", 14, { env: "HOLDFAST_SEED=$SEED", flags: ONE_WORKER }),
+  suite("model", 9, { env: "HOLDFAST_SEED=$SEED", flags: ONE_WORKER }),
   onNode("26", npmTest(12, `${FULL} HOLDFAST_SEED=$SEED nice`)),
   suite("disk-faults", 8, { flags: ONE_WORKER, needs: ["mounts"] }),
   plantedBugs("data", 7, partOfTheNight(23)),
@@ -140,17 +140,17 @@ const NIGHTLY_JOBS: readonly Job[] = [
     lanes: [
       // This lane has Docker and apt. Its first check waits for Kafka's installer, the other lane's only use of apt.
       [
-        suite("docker", 15, {
+        suite("docker", 7, {
           files: testFilesIn("test/e2e/docker", [COMPOSE, OUTBOX]),
           needs: ["kafka", "docker"],
         }),
-        suite("readme", 15, { needs: ["kafka", "docker"] }),
+        suite("readme", 17, { needs: ["kafka", "docker"] }),
         suite("artifacts", 12, { needs: ["kafka", "go"] }),
         suite("rehearsal-npm", 3, { needs: ["mounts"] }),
-        suite("rehearsal", 15, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
-        score("sample", 6, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
+        suite("rehearsal", 10, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
+        score("sample", 4, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
         field("relays", 2),
-        suite("console-pages", 4, {
+        suite("console-pages", 2, {
           files: testFilesIn("test/e2e/console-pages", [CONSOLE_TOUR]),
           needs: ["chromium"],
         }),
@@ -160,16 +160,16 @@ const NIGHTLY_JOBS: readonly Job[] = [
         ...NIGHTLY_IN_ANY_LANE,
       ],
       [
-        suite("kill", 9, {
+        suite("kill", 7, {
           files: testFilesIn("test/e2e/kill", [KILL_ROUNDS]),
           env: TENTH_OF_THE_KILLS,
           needs: ["kafka"],
         }),
         trials(2, 5),
-        withKafka(suite("quorum", 8, { env: "HOLDFAST_QUORUM_ROUNDS=5" })),
+        withKafka(suite("quorum", 5, { env: "HOLDFAST_QUORUM_ROUNDS=5" })),
         compat("clients", 14, COMPAT_CLIENTS),
-        compat("tools", 14, COMPAT_TOOLS),
-        compat("transactions", 7, COMPAT_TRANSACTIONS),
+        compat("tools", 7, COMPAT_TOOLS),
+        compat("transactions", 3, COMPAT_TRANSACTIONS),
         pitfalls(3, ""),
         suite("audit", 3, { name: "long-audits", files: LONG_AUDITS, needs: ["kafka"] }),
         withKafka(suite("kafka-target", 1, { files: ["test/e2e/kafka-target/replay.test.ts"] })),
