@@ -203,7 +203,8 @@ export class CompactionWorld {
       const read = await this.run(log.read(options));
       const transactions = await this.run(log.abortedTransactions(offset, read.nextOffset));
       // As in `readWithAborted`: retention or compaction may have run between the two steps.
-      if (log.generation !== generation) continue;
+      const hasTransaction = split(read.records).some((batch) => isTransactional(batch));
+      if (hasTransaction && log.generation !== generation) continue;
       expect(read.nextOffset).toBeGreaterThan(offset);
       nextOffset = read.nextOffset;
       const coming = [...transactions].sort((a, b) => a.firstOffset - b.firstOffset);
