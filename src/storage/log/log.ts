@@ -171,7 +171,10 @@ export class Log {
     return this.#state.logEndOffset;
   }
 
-  /** Everything below this offset is in the page cache and survives a process crash. */
+  /**
+   * Everything below this offset is in the page cache and survives a process crash. Recovery may
+   * still truncate an unflushed last batch that starts a leader epoch (decision 0003).
+   */
   get writtenEndOffset(): number {
     return this.#state.writer.writtenEndOffset;
   }

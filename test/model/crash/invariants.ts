@@ -5,8 +5,8 @@ import type { FoundLog, Outcome } from "./probe.ts";
  * Compares a recovery outcome with the history before the crash. Returns the violations as
  * "invariant-name: description" (see docs/internals/durability-rules.md).
  *
- * After a process crash everything written must survive (rule `write-before-ack`); after a power
- * loss, everything fsynced.
+ * After a process crash everything below `endAfterProcessCrash` must survive (rule
+ * `write-before-ack`); after a power loss, everything fsynced.
  */
 export function violationsOf(
   history: History,
