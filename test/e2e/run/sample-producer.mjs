@@ -33,7 +33,7 @@ const producer = new kafkajs.Kafka({
     password: env.KAFKA_SASL_PASSWORD,
   },
   logLevel: kafkajs.logLevel.NOTHING,
-  // kafkajs reconnects with these options. With its defaults, a send fails after an outage of about 9 seconds.
+  // kafkajs reconnects with the client's retries, not the producer's. By default, it gives up after about 9 seconds.
   retry: { retries: 1000, maxRetryTime: 500 },
 }).producer({ retry: { retries: Number(values.retries) } });
 await producer.connect();

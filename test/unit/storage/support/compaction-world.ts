@@ -202,7 +202,8 @@ export class CompactionWorld {
       const options = { offset, endOffset: log.logEndOffset, maxBytes: 700, minOneBatch: true };
       const read = await this.run(log.read(options));
       const transactions = await this.run(log.abortedTransactions(offset, read.nextOffset));
-      // As in `readWithAborted`: retention or compaction may have run between the two steps.
+      // Retention or compaction may have removed an aborted transaction between the read and the
+      // lookup. The broker then repeats a read of transactional batches (`readWithAborted`).
       const hasTransaction = split(read.records).some((batch) => isTransactional(batch));
       if (hasTransaction && log.generation !== generation) continue;
       expect(read.nextOffset).toBeGreaterThan(offset);
