@@ -26,6 +26,23 @@ export class FlushSlots {
     return true;
   }
 
+  /** Runs `task` once a slot is free, and frees the slot when it ends. */
+  async run(task: () => Promise<void>): Promise<void> {
+    await new Promise<void>((resolve) => {
+      const waiter = {
+        onSlotFree: (): void => {
+          if (this.tryTake(waiter)) resolve();
+        },
+      };
+      waiter.onSlotFree();
+    });
+    try {
+      await task();
+    } finally {
+      this.release();
+    }
+  }
+
   isWaiting(waiter: SlotWaiter): boolean {
     return this.#waiters.has(waiter);
   }

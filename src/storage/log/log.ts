@@ -171,10 +171,7 @@ export class Log {
     return this.#state.logEndOffset;
   }
 
-  /**
-   * Everything below this offset is in the page cache and survives a process crash. Recovery may
-   * still truncate an unflushed last batch that starts a leader epoch (decision 0003).
-   */
+  /** Everything below this offset is in the page cache and survives a process crash. */
   get writtenEndOffset(): number {
     return this.#state.writer.writtenEndOffset;
   }

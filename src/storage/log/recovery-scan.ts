@@ -217,17 +217,17 @@ function corruptionBoundary(
  * lacks. The CRC does not cover the epoch, so the next batch must not contradict it. Truncating only
  * that next batch would leave a short log with a high last epoch, which wins a best-log election.
  *
- * With flush.messages=1, an epoch is checkpointed before any of its batches is acknowledged. If no
- * batch follows, this one is therefore unacknowledged or corrupt. A sole replica keeps it anyway,
- * because it has no other copy and no election to win.
+ * An epoch is checkpointed before its first batch is written. If the checkpoint is intact and no
+ * batch follows, this one is therefore corrupt. A sole replica keeps it anyway, because it has no
+ * other copy and no election to win.
  */
 function epochStartCheck(
   { checkpointedEpochs, areEpochsVerified, open }: ScanStart,
-  { config, recoveryPoint = 0, replicaRole = "sole" }: LogOptions,
+  { recoveryPoint = 0, replicaRole = "sole" }: LogOptions,
   file: DiskFile,
   nextBase: number | undefined,
 ): NonNullable<ScanOptions["checkEpochStart"]> {
-  const needsNextBatch = areEpochsVerified && config.flushMessages === 1 && replicaRole !== "sole";
+  const needsNextBatch = areEpochsVerified && replicaRole !== "sole";
   return async ({ epoch, startOffset }, endPosition) => {
     if (startOffset < recoveryPoint || checkpointedEpochs.epochAt(startOffset) === epoch)
       return null;

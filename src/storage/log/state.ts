@@ -9,15 +9,16 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
 } from "../../protocol/records/batch.ts";
-import { encodeEpochCheckpoint, type EpochStart } from "../format/checkpoint.ts";
+import type { EpochStart } from "../format/checkpoint.ts";
 import type { DirectorySync } from "../format/directory-sync.ts";
-import { EPOCH_CHECKPOINT, offsetFileName } from "../format/file-names.ts";
+import { offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
+import { EpochCheckpoint } from "./epoch-checkpoint.ts";
 import type { FlushSlots } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
-import { createPartitionDirectory, replaceLogFile } from "../format/log-files.ts";
+import { createPartitionDirectory } from "../format/log-files.ts";
 import { LogSegments } from "./segments.ts";
 import { LogWriter } from "./writer.ts";
 import type { ProducerState } from "../format/producer-state.ts";
@@ -80,6 +81,7 @@ export class LogState {
   readonly #dependencies: LogStateDependencies;
   readonly #directory: string;
   readonly #topicId: Uuid | undefined;
+  readonly #epochCheckpoint: EpochCheckpoint;
   /** The corrupt ranges whose batches the producer state may lack. */
   #skippedRanges: readonly CorruptRange[];
   /** The end of the last corrupt range in which an unknown leader epoch may start, or 0. */
@@ -112,6 +114,12 @@ export class LogState {
       recovered.segments.length > 0 ? recovered.segments : [this.#newSegment()],
     );
     this.segments.active.rollJitterMs = this.#rollJitterMs();
+    this.#epochCheckpoint = new EpochCheckpoint(
+      dependencies.disk,
+      options.directory,
+      this.epochs,
+      () => this.mayLackEpochs,
+    );
     this.writer = new LogWriter(
       {
         clock: dependencies.clock,
@@ -119,8 +127,7 @@ export class LogState {
         scheduler: dependencies.scheduler,
         journal: dependencies.journal,
         flushSlots: dependencies.flushSlots,
-        hasDirtyFiles: () => this.#needsEpochCheckpoint,
-        syncFiles: () => this.#syncFiles(),
+        epochCheckpoint: this.#epochCheckpoint,
         syncDirectory: () => this.syncDirectory(),
         recordFlushTime: dependencies.recordFlushTime,
         onAdvance: dependencies.onAdvance,
@@ -220,7 +227,7 @@ export class LogState {
     if (!active.isCreated) return;
     if (active.sizeBytes > 0) await active.storeIndexes(true, true);
     // Retention may have advanced the first leader epoch, which shows where the log starts.
-    await this.#syncFiles();
+    await this.#epochCheckpoint.sync();
     // Kafka takes a missing `.txnindex` to mean that nothing was aborted, so the file's
     // directory entry must be durable too.
     if (active.hasTxnIndexEntries) await this.syncDirectory();
@@ -270,11 +277,11 @@ export class LogState {
 
   /**
    * Adds epoch starts that a repair has found, while the writer is stopped. If the log has an epoch
-   * checkpoint, the next fsync of the directory makes them durable. Throws DiskError.
+   * checkpoint, they are durable when this resolves. Throws DiskError.
    */
   async restoreEpochs(starts: readonly EpochStart[]): Promise<void> {
     for (const start of starts) this.epochs.insert(start);
-    await this.#syncFiles();
+    await this.#epochCheckpoint.sync();
   }
 
   /** Stops the writer, waits for its I/O in flight, and closes all segments. */
@@ -324,27 +331,12 @@ export class LogState {
     return boundMs > 0 && random !== undefined ? randomBelow(random, boundMs) : 0;
   }
 
-  async #syncFiles(): Promise<boolean> {
-    const isDirty = this.#needsEpochCheckpoint;
-    if (isDirty) {
-      const content = encodeEpochCheckpoint(this.epochs.entries);
-      this.epochs.markWritten();
-      await replaceLogFile(this.#dependencies.disk, this.#directory, EPOCH_CHECKPOINT, content);
-    }
-    return isDirty;
-  }
-
   /**
    * False while the producer state lacks batches that a repair may yet restore. The next recovery
    * would trust a snapshot of it, and the repair would then not rebuild it.
    */
   get #maySnapshotProducers(): boolean {
     return !this.hasSkippedCorruption || !hasCorruption(this.segments.list);
-  }
-
-  /** Incomplete epochs are never written, because the next recovery would trust them. */
-  get #needsEpochCheckpoint(): boolean {
-    return this.epochs.isDirty && !this.mayLackEpochs;
   }
 
   get #hasFiles(): boolean {

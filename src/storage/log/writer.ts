@@ -4,6 +4,7 @@ import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
+import type { EpochCheckpoint } from "./epoch-checkpoint.ts";
 import { FlushPolicy } from "./flush-policy.ts";
 import type { ScheduledWriter, WriteScheduler } from "./write-scheduler.ts";
 import type { FlushSlots, SlotWaiter } from "./flush-slots.ts";
@@ -18,12 +19,7 @@ export interface LogWriterDependencies {
   readonly scheduler: WriteScheduler;
   readonly journal: Journal | undefined;
   readonly flushSlots: FlushSlots | undefined;
-  /** Whether the log's auxiliary files (the leader epoch checkpoint) have unwritten changes. */
-  readonly hasDirtyFiles: () => boolean;
-  /**
-   * Writes and fsyncs the auxiliary files. Resolves to whether that changed any directory entries.
-   */
-  readonly syncFiles: () => Promise<boolean>;
+  readonly epochCheckpoint: EpochCheckpoint;
   /** Fsyncs the partition directory, creating it first if necessary. */
   readonly syncDirectory: () => Promise<void>;
   readonly recordFlushTime?: ((elapsedMs: number) => void) | undefined;
@@ -72,6 +68,7 @@ interface FlushWaiter {
  * Fsyncs run concurrently with writes and with each other, and each covers everything written
  * before it started (group commit). If several logs need an fsync for each write, the journal
  * provides one for all of them. A flush of either kind counts only once all earlier ones have too.
+ * The first batch of a leader epoch is written only after the leader epoch checkpoint has that epoch.
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
 export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
@@ -90,6 +87,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
+  /** Whether the next write waits for a flush slot in which to checkpoint its leader epoch. */
+  #isCheckpointQueued = false;
   /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
   #flushCount = 0;
   #isDataOnlyFlush = false;
@@ -156,7 +155,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   }
 
   get isFlushQueued(): boolean {
-    return this.#dependencies.flushSlots?.isWaiting(this) === true;
+    return this.#isCheckpointQueued || this.#dependencies.flushSlots?.isWaiting(this) === true;
   }
 
   get isStopped(): boolean {
@@ -309,7 +308,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   writeQueued(): void {
     try {
       for (let run = this.#queue.shift(); run !== undefined; run = this.#queue.shift()) {
-        if (run.byteCount === 0 || !run.segment.tryWrite(run.buffers, run.byteCount)) {
+        const mustWait = run.byteCount === 0 || this.#dependencies.epochCheckpoint.lacksLatestEpoch;
+        if (mustWait || !run.segment.tryWrite(run.buffers, run.byteCount)) {
           void this.#writeAndResume(run);
           return;
         }
@@ -327,6 +327,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     try {
       if (!run.segment.isCreated) await this.#createSegment(run.segment);
       if (this.#hasEnded() || run.byteCount === 0) return;
+      if (this.#dependencies.epochCheckpoint.lacksLatestEpoch) await this.#checkpointEpochs();
+      if (this.#hasEnded()) return;
       await run.segment.write(run.buffers, run.byteCount);
       if (!this.#hasEnded()) this.#afterWrite(run);
     } catch (error) {
@@ -334,6 +336,17 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     } finally {
       this.writeQueued();
     }
+  }
+
+  /** Writes the leader epoch checkpoint. It fsyncs no records, whatever the flush policy. */
+  #checkpointEpochs(): Promise<void> {
+    const { epochCheckpoint, flushSlots } = this.#dependencies;
+    if (flushSlots === undefined) return epochCheckpoint.sync();
+    this.#isCheckpointQueued = true;
+    return flushSlots.run(async () => {
+      this.#isCheckpointQueued = false;
+      if (!this.#hasEnded()) await epochCheckpoint.sync();
+    });
   }
 
   #endPump(): void {
@@ -470,8 +483,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   }
 
   /**
-   * Fsyncs the dirty segments and auxiliary files, then the directory if it has new entries. Adds
-   * each started operation to `parts`.
+   * Fsyncs the dirty segments and the leader epoch checkpoint, then the directory if it has new
+   * entries. Adds each started operation to `parts`.
    */
   async #sync(parts: Promise<unknown>[]): Promise<void> {
     // Neither the file nor the directory exists yet. The first write creates them.
@@ -481,13 +494,13 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     const isDirectoryDirty = this.#isDirectoryDirty || hasFinished;
     const unsyncedEntries = [...this.#unsyncedEntries];
     this.#isDirectoryDirty = false;
-    const { clock, recordFlushTime } = this.#dependencies;
+    const { clock, epochCheckpoint, recordFlushTime } = this.#dependencies;
     const startMs = clock.nowMs();
-    const files = this.#dependencies.syncFiles();
+    const epochs = epochCheckpoint.sync();
     const segments = dirty.map((one) => (one.isFinishable ? one.finish() : one.datasync()));
-    parts.push(files, ...segments);
+    parts.push(epochs, ...segments);
     await allSynced(parts);
-    if (isDirectoryDirty || (await files)) await this.#dependencies.syncDirectory();
+    if (isDirectoryDirty) await this.#dependencies.syncDirectory();
     if (dirty.length > 0) recordFlushTime?.(clock.nowMs() - startMs);
     for (const segment of unsyncedEntries) this.#unsyncedEntries.delete(segment);
     if (hasFinished) {
@@ -502,7 +515,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
    */
   #isDataOnly(): boolean {
     const hasNames = this.#isDirectoryDirty || this.#unsyncedEntries.size > 0;
-    return this.#segments.length === 1 && !hasNames && !this.#dependencies.hasDirtyFiles();
+    return this.#segments.length === 1 && !hasNames && !this.#dependencies.epochCheckpoint.isDirty;
   }
 
   #isDrained(): boolean {

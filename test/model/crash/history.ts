@@ -256,7 +256,6 @@ function applyToLog(log: ExpectedLog, fact: Exclude<LogFact, { readonly kind: "c
       return;
     case "recovered":
     case "truncated":
-      log.writtenEnd = Math.min(log.writtenEnd, fact.endOffset);
       log.safeEnd = Math.min(log.safeEnd, fact.endOffset);
       log.truncatingTo = Infinity;
       log.batches = log.batches.filter(({ endOffset }) => endOffset <= fact.endOffset);

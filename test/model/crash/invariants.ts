@@ -5,8 +5,8 @@ import type { FoundLog, Outcome } from "./probe.ts";
  * Compares a recovery outcome with the history before the crash. Returns the violations as
  * "invariant-name: description" (see docs/internals/durability-rules.md).
  *
- * After a process crash everything below `endAfterProcessCrash` must survive (rule
- * `write-before-ack`); after a power loss, everything fsynced.
+ * After a process crash everything written must survive (rule `write-before-ack`); after a power
+ * loss, everything fsynced.
  */
 export function violationsOf(
   history: History,
@@ -25,28 +25,12 @@ export function violationsOf(
   ];
 }
 
-/**
- * Returns the offset below which records survive a process crash: all that were written, with one exception. With
- * flush.messages=1, recovery may truncate an unacknowledged last batch that starts an epoch (decision 0003).
- */
-function endAfterProcessCrash({
-  batches,
-  writtenEnd,
-  safeEnd,
-  flushMessages,
-}: ExpectedLog): number {
-  const index = batches.findIndex(({ endOffset }) => endOffset === writtenEnd);
-  const [previous, last] = [batches[index - 1], batches[index]];
-  const startsEpoch = last !== undefined && last.leaderEpoch !== previous?.leaderEpoch;
-  return flushMessages === 1 && startsEpoch ? Math.max(last.offset, safeEnd) : writtenEnd;
-}
-
 function logViolations(log: ExpectedLog, outcome: Outcome, crash: "process" | "power"): string[] {
   const found = outcome.logs.get(log.id.topicId);
   // Written data must be in the page cache, not in a buffer of the crashed process.
   const { id, surviving, safeLoss } =
     crash === "process"
-      ? { id: "acked-is-written", surviving: endAfterProcessCrash(log), safeLoss: 0 }
+      ? { id: "acked-is-written", surviving: log.writtenEnd, safeLoss: 0 }
       : {
           id: "recovery-keeps-fsynced",
           surviving: log.durableEnd,

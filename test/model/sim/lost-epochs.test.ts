@@ -4,6 +4,7 @@ import { KafkaError } from "../../../src/protocol/errors/kafka-error.ts";
 import { batchLeaderEpoch } from "../../../src/protocol/records/batch.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { EPOCH_CHECKPOINT, offsetFileName } from "../../../src/storage/format/file-names.ts";
 import {
@@ -14,7 +15,7 @@ import {
   write,
   writeSegment,
 } from "./support/three-brokers.ts";
-import { checkReplicas, collectFindings } from "./support/three-nodes.ts";
+import { checkReplicas, collectFindings, PARTITION } from "./support/three-nodes.ts";
 
 /** Position in a record batch. */
 const LEADER_EPOCH_LOW_BYTE = 15;
@@ -174,6 +175,30 @@ test("a stale replica does not win an election by a corrupt last epoch", { timeo
     for (const node of world.brokers) await node.start();
     await expectEverywhere(world, [0, 1, 2]);
   }),
+);
+
+test(
+  "the unflushed first batch of an epoch survives kill -9 and a change to flush.messages=1",
+  { timeout: 60_000 },
+  () =>
+    run({ "min.insync.replicas": "2", "flush.messages": "1000" }, async (world) => {
+      await write(world, ["a"]);
+      for (const node of world.brokers) await logOf(world, node).flush();
+      const first = leaderOf(world);
+      await first.stop();
+      await first.start();
+      await until(world, isInSync, "the first leader is in sync");
+      await write(world, ["b"]);
+      for (const node of world.brokers) if (node !== first) node.kill();
+      // This broker forwards the change, and is killed before the fsync that the change starts.
+      logOf(world, first).updateConfig = () => undefined;
+      await new TopicAdmin(world, "admin").setConfig(PARTITION.topic, "flush.messages", "1");
+      first.kill();
+      await world.sleep(20_000);
+      for (const node of world.brokers) await node.start();
+      expect(logOf(world, first).config.flushMessages).toBe(1);
+      await expectEverywhere(world, [0, 1]);
+    }),
 );
 
 test.each([

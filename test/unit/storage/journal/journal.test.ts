@@ -90,11 +90,11 @@ describe("a commit", () => {
   test("does not queue behind the fsyncs of all partitions with a new leader epoch", async () => {
     const { disk, manager, logs } = await started(100);
     const [unchanged, elected] = [logs.slice(0, 2), logs.slice(2)];
-    const release = disk.hold("datasync", ".log");
+    const release = disk.hold("datasync", "leader-epoch-checkpoint.tmp");
     for (const log of elected) log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
     await appendToEach(unchanged);
     expect(safeEndsOf(unchanged)).toEqual([3, 3]);
-    expect(disk.count("datasync", ".log")).toBe(MAX_FLUSHES);
+    expect(disk.count("datasync", "leader-epoch-checkpoint.tmp")).toBe(MAX_FLUSHES);
     expect(elected.filter((log) => log.isFlushQueued)).toHaveLength(elected.length - MAX_FLUSHES);
     const closed = manager.close(null);
     release();

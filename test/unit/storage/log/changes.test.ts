@@ -657,17 +657,21 @@ describe("recover", () => {
   });
 
   test.each([
-    ["the leader epoch checkpoint", "leader-epoch-checkpoint.tmp", 1],
-    ["a rolled segment's snapshot", ".snapshot", 2],
+    ["the leader epoch checkpoint", "leader-epoch-checkpoint.tmp", 1, 2 * SIZE],
+    ["a rolled segment's snapshot", ".snapshot", 0, SIZE],
   ] as const)(
     "does not lose a failed fsync when %s hits a full disk at the same time",
     async (...theCase) => {
-      const [, path, batchCount] = theCase;
+      const [, path, leaderEpoch, segmentBytes] = theCase;
       const { open, disk } = logWorld();
-      const log = await open({ ...options, segmentBytes: SIZE });
+      const log = await open({ segmentBytes });
+      log.append(batchOf(1), CLIENT);
+      await settle();
       const release = disk.hold("datasync", file(0, ".log"));
       disk.fail("open", path, "ENOSPC");
-      for (let i = 0; i < batchCount; i += 1) log.append(batchOf(1), CLIENT);
+      log.append(batchOf(1), { ...CLIENT, leaderEpoch });
+      // A roll starts its own flush.
+      if (leaderEpoch > 0) log.flush().catch(() => undefined);
       await settle();
       disk.fail("datasync", file(0, ".log"), "EIO");
       release();

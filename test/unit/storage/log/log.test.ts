@@ -284,10 +284,13 @@ describe("flush", () => {
     log.append(batchOf(1), CLIENT);
     let release = disk.hold("syncDir", DIRECTORY);
     await settle();
-    expect(log.writtenEndOffset).toBe(0);
-    release();
-    release = disk.hold("syncDir", DIRECTORY);
-    await settle();
+    // The first fsync of the directory is for partition.metadata, the second for the leader epochs.
+    for (let i = 0; i < 2; i += 1) {
+      expect(log.writtenEndOffset).toBe(0);
+      release();
+      release = disk.hold("syncDir", DIRECTORY);
+      await settle();
+    }
     expect(log.writtenEndOffset).toBe(1);
     expect(log.safeEndOffset).toBe(0);
     release();
@@ -298,8 +301,41 @@ describe("flush", () => {
     }
     log.append(batchOf(1), CLIENT);
     await settle();
-    expect(disk.count("syncDir", DIRECTORY)).toBe(2);
+    expect(disk.count("syncDir", DIRECTORY)).toBe(3);
     expect(disk.count("syncDir", "/data")).toBe(1);
+  });
+
+  test.each([
+    { starter: "the write", flushes: false },
+    { starter: "a flush", flushes: true },
+  ])(
+    "writes the first batch of an epoch after the checkpoint that $starter has started",
+    async ({ flushes }) => {
+      const { open, disk } = logWorld();
+      const log = await open();
+      log.append(batchOf(1), CLIENT);
+      await settle();
+      disk.calls.length = 0;
+      const release = disk.hold("syncDir", DIRECTORY);
+      log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
+      const flushed = flushes ? log.flush() : null;
+      await settle();
+      expect(log.writtenEndOffset).toBe(1);
+      release();
+      await settle();
+      await flushed;
+      expect([log.writtenEndOffset, log.flushedEndOffset]).toEqual([2, flushes ? 2 : 0]);
+      expect(disk.count("rename", "leader-epoch-checkpoint.tmp")).toBe(1);
+    },
+  );
+
+  test("does not write the first batch of an epoch whose checkpoint fails", async () => {
+    const { open, disk } = logWorld();
+    const log = await open();
+    disk.fail("datasync", "leader-epoch-checkpoint.tmp", "EIO");
+    log.append(batchOf(1), CLIENT);
+    await settle();
+    expect([log.failure?.code, disk.count("writev", ".log")]).toEqual(["EIO", 0]);
   });
 
   test("covers all batches written during earlier fsyncs with a single fsync", async () => {
@@ -398,13 +434,13 @@ describe("flush", () => {
     expect(log.safeEndOffset).toBe(0);
   });
 
-  test("fsyncs only on request when there is no flush policy", async () => {
+  test("fsyncs records only on request when there is no flush policy", async () => {
     const { open, clock, disk } = logWorld();
     const log = await open();
     log.append(batchOf(1), CLIENT);
     await clock.jump(1e9);
     expect(log.safeEndOffset).toBe(1);
-    expect(disk.count("datasync")).toBe(0);
+    expect(disk.count("datasync", ".log")).toBe(0);
     await log.flush();
     expect(log.flushedEndOffset).toBe(1);
   });
@@ -417,7 +453,7 @@ describe("flush", () => {
     // Every ISR change causes such an update.
     log.updateConfig({ ...CONFIG });
     await settle();
-    expect(disk.count("datasync")).toBe(0);
+    expect(disk.count("datasync", ".log")).toBe(0);
   });
 
   test("applies a stricter policy at once", async () => {
@@ -910,15 +946,17 @@ describe("close", () => {
   });
 
   test.each([
-    ["the leader epoch checkpoint", "rename", "leader-epoch-checkpoint.tmp", 1],
-    ["a rolled segment's snapshot", "open", ".snapshot", 2],
+    ["the leader epoch checkpoint", "rename", "leader-epoch-checkpoint.tmp", 1, 1000],
+    ["a rolled segment's snapshot", "open", ".snapshot", 0, 120],
   ] as const)("abandon waits for %s after a failed fsync", async (...theCase) => {
-    const [, operation, path, batchCount] = theCase;
+    const [, operation, path, leaderEpoch, segmentBytes] = theCase;
     const { open, disk } = logWorld();
-    const log = await open({ segmentBytes: 120 });
+    const log = await open({ segmentBytes });
+    log.append(batchOf(1), CLIENT);
+    await settle();
     const release = disk.hold(operation, path);
     disk.fail("datasync", "/00000000000000000000.log", "EIO");
-    for (let i = 0; i < batchCount; i += 1) log.append(batchOf(1), CLIENT);
+    log.append(batchOf(1), { ...CLIENT, leaderEpoch });
     await settle();
     await expect(log.flush(), "the failure is reported at once").rejects.toThrow("EIO");
     let isAbandoned = false;
