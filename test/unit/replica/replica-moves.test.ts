@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { delay } from "../../../src/base/clock.ts";
 import type { Uuid } from "../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
@@ -54,7 +55,8 @@ async function start(
     }
     await world.steps(20);
   };
-  const simulation = { run, steps: world.steps, clock: world.clock };
+  const sleep = (ms: number): Promise<void> => run(delay(clock, ms));
+  const simulation = { run, sleep, steps: world.steps, clock: world.clock };
   return { ...simulation, faults: disk, logs, replicas, moves, cluster, assigned, idOf, until };
 }
 
@@ -119,7 +121,7 @@ test("keeps the records and high watermark of a moved replica, and accepts more"
 });
 
 test("either keeps or rejects with a retriable error each append during a move", async () => {
-  const { run, steps, partition, moves, there, logs } = await lead();
+  const { run, steps, sleep, partition, moves, there, logs } = await lead();
   await run(partition.appendAsLeader(batch(5), CLIENT).acked);
   const altering = moves.alter("t", 0, there);
   let ackedEnd = 5;
@@ -135,7 +137,7 @@ test("either keeps or rejects with a retriable error each append during a move",
       if (!(error instanceof KafkaError)) throw error;
       rejections.add(error.errorName);
     }
-    await steps(1);
+    await sleep(1);
   }
   expect(await run(altering)).toBeNull();
   await steps(200);
