@@ -179,10 +179,11 @@ export class IsrState {
   }
 
   /**
-   * Called before an append at `writtenEndOffset`. Starts the lag timer of the followers that were
-   * fully caught up.
+   * Called when the leader has written beyond `writtenEndOffset`. Starts the lag timer of the
+   * followers that were fully caught up. They cannot receive a batch earlier, so the time that it
+   * waits for the leader's disk is not their lag.
    */
-  willAppend(writtenEndOffset: number, nowMs: number): void {
+  wroteBeyond(writtenEndOffset: number, nowMs: number): void {
     for (const follower of this.#followers.values()) {
       if (!follower.isConnected || follower.safeOffset < writtenEndOffset) continue;
       follower.caughtUpMs = nowMs;

@@ -125,6 +125,8 @@ export class LeaderPartition
    * `high-watermark-monotonic` and `log-offsets-ordered`).
    */
   #highWatermark: number;
+  /** The log's written end offset at the last `#advance`. */
+  #writtenEndOffset = 0;
   /** Keeps appends in arrival order while an earlier batch is being decompressed. */
   readonly #appendQueue = new Mailbox();
   /** Created on first use, because producers almost always start at sequence number 0. */
@@ -305,9 +307,6 @@ export class LeaderPartition
     this.#checkAppendable(options);
     options.guard?.();
     this.#checkFirstSequence(batch, options);
-    if (this.#leadership.replicas.length > 1) {
-      this.#isr.willAppend(this.log.writtenEndOffset, this.#context.nowMs());
-    }
     const result = this.#appendToLog(batch, options);
     if (result.kind === "appended") {
       assert(result.baseOffset >= this.#highWatermark, "an append reuses no committed offset");
@@ -769,7 +768,10 @@ export class LeaderPartition
   #advance(): void {
     this.#verifyOffsets();
     if (!this.isServing) return;
-    const { safeEndOffset, logStartOffset, logEndOffset } = this.log;
+    const { safeEndOffset, writtenEndOffset, logStartOffset, logEndOffset } = this.log;
+    if (writtenEndOffset > this.#writtenEndOffset && this.#leadership.replicas.length > 1)
+      this.#isr.wroteBeyond(this.#writtenEndOffset, this.#context.nowMs());
+    this.#writtenEndOffset = writtenEndOffset;
     const highWatermark = nextHighWatermark(
       Math.max(this.#highWatermark, logStartOffset),
       Math.min(safeEndOffset, this.#isr.minFollowerSafeOffset()),

@@ -101,6 +101,10 @@ describe("LeaderPartition with followers", () => {
     const brokers = { brokerEpoch: (id: number) => 10 * id, isActive: () => true };
     expect(partition.proposeIsr(100, brokers)).toBeNull();
     written.mockReturnValue(1);
+    log.makeSafe();
+    nowMs = 1_100;
+    expect(partition.proposeIsr(100, brokers)).toBeNull();
+    nowMs = 1_101;
     expect(partition.proposeIsr(100, brokers)?.members).toEqual([{ brokerId: 1, brokerEpoch: 10 }]);
   });
 

@@ -199,9 +199,9 @@ describe("IsrState: ISR shrinking", () => {
     expect(propose(state(), 10_000)).toBeNull();
   });
 
-  test("removes a follower once the max lag has passed since the append it lacks", () => {
+  test("removes a follower once the max lag has passed since the write it lacks", () => {
     const isr = state();
-    isr.willAppend(100, 5_000);
+    isr.wroteBeyond(100, 5_000);
     const fields = { writtenEndOffset: 101 };
     expect(propose(isr, 5_000 + LAG_MAX_MS, fields)).toBeNull();
     expect(members(propose(isr, 5_001 + LAG_MAX_MS, fields))).toEqual([1]);
@@ -211,7 +211,7 @@ describe("IsrState: ISR shrinking", () => {
     const isr = state();
     let writtenEndOffset = 100;
     for (let nowMs = 10; nowMs < 2_000; nowMs += 10) {
-      isr.willAppend(writtenEndOffset, nowMs);
+      isr.wroteBeyond(writtenEndOffset, nowMs);
       writtenEndOffset += 5;
       isr.progress(two, at(writtenEndOffset - 5), offsets({ writtenEndOffset }), nowMs + 5);
       expect(propose(isr, nowMs + 6, { writtenEndOffset })).toBeNull();
@@ -220,7 +220,7 @@ describe("IsrState: ISR shrinking", () => {
 
   test("removes a follower that receives everything but never makes it safe", () => {
     const isr = state();
-    isr.willAppend(100, 1_000);
+    isr.wroteBeyond(100, 1_000);
     const fields = { writtenEndOffset: 101 };
     isr.progress(two, at(101, 100), offsets(fields), 1_001);
     expect(propose(isr, 1_000 + LAG_MAX_MS, fields)).toBeNull();
