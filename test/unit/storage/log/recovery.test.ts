@@ -206,6 +206,26 @@ describe("a transient bit flip during a read", () => {
     expect(log.producerEntries()).toEqual(whole.producerEntries());
   });
 
+  test("of a corrupt log's epoch checkpoint does not cost the next epoch its first batch", async () => {
+    const disk = await killed(4);
+    const bytes = disk.content(file(0, ".log"));
+    bytes.writeUInt8(bytes.readUInt8(SIZE + 70) ^ 1, SIZE + 70);
+    disk.put(file(0, ".log"), bytes);
+    const { dependencies, clock } = logWorld(disk);
+    const fault = { kind: "flipBit", position: 0, bit: 3 } as const;
+    const rule = { operations: ["read"], path: "/**/leader-epoch-checkpoint", fault } as const;
+    const faulty = new FaultyDisk({ disk, clock }, [rule]);
+    const options = { recoveryPoint: 4, replicaRole: "follower" } as const;
+    const log = await Log.open(
+      { ...dependencies, disk: faulty },
+      { directory: DIRECTORY, config: CONFIG, ...options },
+    );
+    log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
+    await settle();
+    expect([log.mayLackEpochs, log.writtenEndOffset]).toEqual([true, 5]);
+    expect((await recovered(disk, {}, options)).log.logEndOffset).toBe(5);
+  });
+
   test("is never written back to the disk, whichever read it hits", async () => {
     const flushed = { ...CONFIG, flushMessages: 1 };
     const disk = await killed(8, flushed);
