@@ -30,6 +30,7 @@ export class EpochCheckpoint {
     this.#directory = directory;
     this.#epochs = epochs;
     this.#mayLackEpochs = mayLackEpochs;
+    // After a crash or a truncation, the file may list an epoch at offsets that new batches will take.
     this.#durableEpoch = epochs.isDirty ? -1 : epochs.latestEpoch;
   }
 

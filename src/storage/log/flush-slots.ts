@@ -8,9 +8,10 @@ export interface SlotWaiter {
 }
 
 /**
- * Limits the concurrent flushes in which the partitions of a log directory fsync their own files.
- * Thousands are due after a failover or a change of the flush policy. The disk's queues are FIFO, so
- * they would hold up the journal, and the metadata log until the quorum loses its leader.
+ * Limits the concurrent flushes in which the partitions of a log directory fsync their own files,
+ * which include the leader epoch checkpoint. Thousands are due after a failover or a change of the
+ * flush policy. The disk's queues are FIFO, so they would hold up the journal, and the metadata log
+ * until the quorum loses its leader.
  */
 export class FlushSlots {
   #freeCount = MAX_FLUSHES;

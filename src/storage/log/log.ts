@@ -181,7 +181,10 @@ export class Log {
     return this.#state.writer.flushedEndOffset;
   }
 
-  /** Whether an fsync is due but has not started, because it waits for those of other partitions. */
+  /**
+   * Whether an fsync is due but has not started, because it waits for those of other partitions.
+   * If it is that of a new leader epoch, writes wait too.
+   */
   get isFlushQueued(): boolean {
     return this.#state.writer.isFlushQueued;
   }
@@ -595,7 +598,7 @@ export class Log {
   /**
    * Raises `purgedEndOffset` to `endOffset` and notifies the listener. The log's directory must
    * exist, and its next fsync makes this durable: the one before a segment swap commits, or that of
-   * an empty log's first flush. Throws KafkaError KAFKA_STORAGE_ERROR.
+   * an empty log's first write. Throws KafkaError KAFKA_STORAGE_ERROR.
    */
   async recordPurge(endOffset: number): Promise<void> {
     await this.#changes().recordPurge(endOffset);

@@ -87,8 +87,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
-  /** Whether the next write waits for a flush slot in which to checkpoint its leader epoch. */
-  #isCheckpointQueued = false;
+  /** Set while a write waits for a flush slot in which to checkpoint its epoch. Ends that wait. */
+  #cancelCheckpoint: (() => void) | null = null;
   /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
   #flushCount = 0;
   #isDataOnlyFlush = false;
@@ -155,7 +155,9 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   }
 
   get isFlushQueued(): boolean {
-    return this.#isCheckpointQueued || this.#dependencies.flushSlots?.isWaiting(this) === true;
+    return (
+      this.#cancelCheckpoint !== null || this.#dependencies.flushSlots?.isWaiting(this) === true
+    );
   }
 
   get isStopped(): boolean {
@@ -274,6 +276,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   stop(): void {
     this.#isStopped = true;
     this.#rejectWaiters(closedError());
+    this.#cancelCheckpoint?.();
     this.#wake();
     this.#queue = [];
     this.#flushTimer?.cancel();
@@ -342,10 +345,13 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   #checkpointEpochs(): Promise<void> {
     const { epochCheckpoint, flushSlots } = this.#dependencies;
     if (flushSlots === undefined) return epochCheckpoint.sync();
-    this.#isCheckpointQueued = true;
-    return flushSlots.run(async () => {
-      this.#isCheckpointQueued = false;
-      if (!this.#hasEnded()) await epochCheckpoint.sync();
+    return new Promise((resolve, reject) => {
+      this.#cancelCheckpoint = resolve;
+      const checkpoint = async (): Promise<void> => {
+        this.#cancelCheckpoint = null;
+        if (!this.#hasEnded()) await epochCheckpoint.sync();
+      };
+      flushSlots.run(checkpoint).then(resolve, reject);
     });
   }
 

@@ -102,6 +102,17 @@ describe("a commit", () => {
     expect(new Set(safeEndsOf(logs))).toEqual(new Set([3]));
   });
 
+  test("lets a log be abandoned while its new leader epoch waits behind other partitions", async () => {
+    const { disk, logs } = await started(MAX_FLUSHES + 1);
+    const release = disk.hold("datasync", "leader-epoch-checkpoint.tmp");
+    for (const log of logs) log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
+    await settle();
+    await must(logs.at(-1), "there must be a log").abandon();
+    release();
+    await settle();
+    expect(disk.count("datasync", "leader-epoch-checkpoint.tmp")).toBe(MAX_FLUSHES);
+  });
+
   test("counts only after the log's own earlier fsync", async () => {
     const { disk, logs } = await started();
     const release = disk.hold("datasync", SEGMENT);
