@@ -179,15 +179,15 @@ export class IsrState {
   }
 
   /**
-   * Called when the leader has written beyond `writtenEndOffset`. Starts the lag timer of the
-   * followers that were fully caught up. They cannot receive a batch earlier, so the time that it
-   * waits for the leader's disk is not their lag.
+   * Called when the leader has written beyond `previousEndOffset`. Starts the lag timer of the
+   * followers that were fully caught up. A batch is sent only once it is written, so a slow disk on
+   * the leader does not count as their lag.
    */
-  wroteBeyond(writtenEndOffset: number, nowMs: number): void {
+  wroteBeyond(previousEndOffset: number, nowMs: number): void {
     for (const follower of this.#followers.values()) {
-      if (!follower.isConnected || follower.safeOffset < writtenEndOffset) continue;
+      if (!follower.isConnected || follower.safeOffset < previousEndOffset) continue;
       follower.caughtUpMs = nowMs;
-      follower.sampledEndOffset = writtenEndOffset;
+      follower.sampledEndOffset = previousEndOffset;
       follower.sampledMs = nowMs;
     }
   }

@@ -6,8 +6,8 @@ const UNDEFINED = { leaderEpoch: -1, endOffset: -1 } as const;
 
 /**
  * The leader epoch cache: the start offset of each leader epoch in a log (KIP-101). The batches are
- * the source of truth. The checkpoint file covers every written batch, but after a crash it may also
- * list epochs whose batches were lost, so recovery rebuilds the entries above the recovery point.
+ * the source of truth. After a crash, the checkpoint file may list epochs whose batches were lost, so
+ * recovery rebuilds the entries above the recovery point.
  */
 export class LeaderEpochs {
   /** Invariant: epochs and start offsets strictly increase. */

@@ -183,7 +183,7 @@ export class Log {
 
   /**
    * Whether an fsync is due but has not started, because it waits for those of other partitions.
-   * If it is that of a new leader epoch, writes wait too.
+   * While the leader epoch checkpoint waits for its fsync, writes wait too.
    */
   get isFlushQueued(): boolean {
     return this.#state.writer.isFlushQueued;

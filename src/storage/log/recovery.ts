@@ -128,11 +128,9 @@ async function findLog(
         "Log does not match its clean shutdown state; running full recovery",
       );
     }
-    const usable = recovery.areEpochsWrong ? null : stored;
-    // A corrupt log writes no new checkpoint, and the next recovery must not trust this one, even
-    // if only the read was faulty.
-    if (usable === null) await removeFile(disk, `${directory}/${EPOCH_CHECKPOINT}`);
-    return await recovery.scan(usable);
+    // A corrupt log writes no new checkpoint, and the next recovery must not trust this one.
+    if (recovery.areEpochsWrong) await removeFile(disk, `${directory}/${EPOCH_CHECKPOINT}`);
+    return await recovery.scan(recovery.areEpochsWrong ? null : stored);
   } catch (error) {
     await recovery.release();
     throw error;

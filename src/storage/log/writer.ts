@@ -87,7 +87,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
-  /** Set while a write waits for a flush slot in which to checkpoint its epoch. Ends that wait. */
+  /** Cancels the wait for a flush slot in which to checkpoint a new epoch. Null if none is queued. */
   #cancelCheckpoint: (() => void) | null = null;
   /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
   #flushCount = 0;
@@ -311,7 +311,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   writeQueued(): void {
     try {
       for (let run = this.#queue.shift(); run !== undefined; run = this.#queue.shift()) {
-        const mustWait = run.byteCount === 0 || this.#dependencies.epochCheckpoint.lacksLatestEpoch;
+        const mustWait = run.byteCount === 0 || this.#dependencies.epochCheckpoint.blocksWrites;
         if (mustWait || !run.segment.tryWrite(run.buffers, run.byteCount)) {
           void this.#writeAndResume(run);
           return;
@@ -330,7 +330,7 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     try {
       if (!run.segment.isCreated) await this.#createSegment(run.segment);
       if (this.#hasEnded() || run.byteCount === 0) return;
-      if (this.#dependencies.epochCheckpoint.lacksLatestEpoch) await this.#checkpointEpochs();
+      if (this.#dependencies.epochCheckpoint.blocksWrites) await this.#checkpointEpochs();
       if (this.#hasEnded()) return;
       await run.segment.write(run.buffers, run.byteCount);
       if (!this.#hasEnded()) this.#afterWrite(run);
@@ -341,15 +341,15 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     }
   }
 
-  /** Writes the leader epoch checkpoint. It fsyncs no records, whatever the flush policy. */
+  /** Prepares the leader epoch checkpoint for a write. It fsyncs no records, whatever the flush policy. */
   #checkpointEpochs(): Promise<void> {
     const { epochCheckpoint, flushSlots } = this.#dependencies;
-    if (flushSlots === undefined) return epochCheckpoint.sync();
+    if (flushSlots === undefined) return epochCheckpoint.prepareWrite();
     return new Promise((resolve, reject) => {
       this.#cancelCheckpoint = resolve;
       const checkpoint = async (): Promise<void> => {
         this.#cancelCheckpoint = null;
-        if (!this.#hasEnded()) await epochCheckpoint.sync();
+        if (!this.#hasEnded()) await epochCheckpoint.prepareWrite();
       };
       flushSlots.run(checkpoint).then(resolve, reject);
     });

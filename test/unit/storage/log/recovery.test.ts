@@ -220,6 +220,8 @@ describe("a transient bit flip during a read", () => {
       { ...dependencies, disk: faulty },
       { directory: DIRECTORY, config: CONFIG, ...options },
     );
+    await log.flush();
+    expect((await recovered(disk, {}, options)).log.mayLackEpochs, "before a write").toBe(false);
     log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
     await settle();
     expect([log.mayLackEpochs, log.writtenEndOffset]).toEqual([true, 5]);
