@@ -28,7 +28,7 @@ export interface PlacedSite extends SyncSite {
 const SYNCS: ReadonlySet<string> = new Set(["datasync", "syncDir"]);
 
 /** Excludes the disk implementations. The model replaces them, and they have their own tests. */
-const DISKS = /\/src\/storage\/disk\//;
+const DISKS = /\/src\/storage\/(disk\/|manager\/monitored-disk\.ts$)/;
 
 /**
  * Excludes code that only a multi-node quorum reaches. `node --import tsx test/model/quorum/main.ts
@@ -37,6 +37,8 @@ const DISKS = /\/src\/storage\/disk\//;
 const QUORUM = /\/src\/raft\/(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
 const QUORUM_SITES: ReadonlySet<string> = new Set([
   "src/raft/disk-effects.ts #persistOtherVoters writeQuorumState",
+  // A sole voter's first record fsyncs the same directory. The simulator's `quorum` workload plants this bug.
+  "src/raft/log/quorum-state.ts writeQuorumState syncDir",
 ]);
 
 /**
@@ -57,6 +59,9 @@ const OPTIONAL_SITES: ReadonlySet<string> = new Set([
   // the segment has also been corrupted.
   "src/storage/log/changes.ts recover evict",
   "src/storage/log/log.ts open evict",
+  // These run only in a corrupt log whose leader epoch checkpoint was unreadable.
+  "src/storage/log/epoch-checkpoint.ts prepareWrite #remove",
+  "src/storage/log/epoch-checkpoint.ts #remove syncDir",
   // Without this fsync, a lagging follower may copy a log again needlessly.
   "src/storage/format/log-files.ts ensurePurgeCheckpoint syncDir",
   "src/storage/cleaner/log-cleaner.ts #prepare ensurePurgeCheckpoint",
