@@ -57,9 +57,11 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "fsync-failure-is-final: a failed fsync is treated as successful",
-    file: "storage/log/writer.ts",
-    from: "(one.isFinishable ? one.finish() : one.datasync())",
-    to: "(one.isFinishable ? one.finish() : one.datasync()).catch(() => undefined)",
+    file: "storage/manager/monitored-disk.ts",
+    from: "    return this.#monitor(this.#inner.datasync());\n",
+    to:
+      'if (this.path.endsWith(".log")) return this.#inner.datasync().catch(() => undefined);\n' +
+      "return this.#monitor(this.#inner.datasync());\n",
   },
   {
     name: "repair-from-replica: checksums are not verified on reads from disk",
