@@ -276,12 +276,12 @@ export class LogState {
   }
 
   /**
-   * Adds epoch starts that a repair has found, while the writer is stopped. If the log has an epoch
-   * checkpoint, they are durable when this resolves. Throws DiskError.
+   * Adds epoch starts that a repair has found, while the writer is stopped. The repaired batches
+   * may be written once this resolves. Throws DiskError.
    */
   async restoreEpochs(starts: readonly EpochStart[]): Promise<void> {
     for (const start of starts) this.epochs.insert(start);
-    await this.#epochCheckpoint.sync();
+    await this.#epochCheckpoint.prepareWrite();
   }
 
   /** Stops the writer, waits for its I/O in flight, and closes all segments. */

@@ -1,11 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { readMissing } from "../../../../src/replica/missing-batches.ts";
-import type { Log, LogConfig, LogOptions } from "../../../../src/storage/log/log.ts";
+import { FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
+import { encodeEpochCheckpoint } from "../../../../src/storage/format/checkpoint.ts";
+import { Log, type LogConfig, type LogOptions } from "../../../../src/storage/log/log.ts";
 import { repairLog } from "../../../../src/storage/cleaner/log-repair.ts";
 import type { FetchMissing } from "../../../../src/storage/cleaner/segment-repair.ts";
 import { settle } from "../../../support/manual-clock.ts";
-import { batchOf, CLIENT, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
+import { batchOf, CLIENT, CONFIG, DIRECTORY, logWorld, readAll } from "../support/log-world.ts";
 import { commitMarker } from "../support/markers.ts";
 
 const COUNT = 12;
@@ -219,6 +221,27 @@ describe("repairLog", () => {
     await log.abandon();
     const restarted = await start(options);
     expect([0, 9, 10].map((offset) => restarted.leaderEpochAt(offset))).toEqual([1, 1, 2]);
+  });
+
+  test("does not check the repaired batches against a checkpoint that it could not read", async () => {
+    const { original, healthy, dependencies, disk, clock } = await replicas();
+    await disk.remove(pathOf(8));
+    // This replica copied a compacted log, which lacked the first batches of epoch 2.
+    const entries = [
+      { epoch: 1, startOffset: 0 },
+      { epoch: 2, startOffset: 16 },
+    ];
+    const path = `${DIRECTORY}/leader-epoch-checkpoint`;
+    disk.put(path, encodeEpochCheckpoint(entries));
+    const fault = { kind: "flipBit", position: 0, bit: 3 } as const;
+    const faulty = new FaultyDisk({ disk, clock }, [
+      { operations: ["read"], path, times: 1, fault },
+    ]);
+    const options = { ...AFTER_CRASH, directory: DIRECTORY, replicaRole: "follower" } as const;
+    const config = { ...CONFIG, ...SEGMENTED };
+    const log = await Log.open({ ...dependencies, disk: faulty }, { ...options, config });
+    await repairLog(dependencies, log, fetchFrom(healthy));
+    expect(textOf(await readAll(log))).toEqual(original);
   });
 
   test("keeps the evidence of lost leader epochs across restarts until the repair", async () => {
