@@ -35,10 +35,16 @@ const DISKS = /\/src\/storage\/(disk\/|manager\/monitored-disk\.ts$)/;
  * --planted` covers its fsyncs.
  */
 const QUORUM = /\/src\/raft\/(bootstrap\/|log\/snapshot-(file|store)\.ts$)/;
-const QUORUM_SITES: ReadonlySet<string> = new Set([
+
+/** Fsyncs that are needed, but only in situations that this model does not have. */
+const SITES_TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
+  // Only a multi-node quorum reaches this one.
   "src/raft/disk-effects.ts #persistOtherVoters writeQuorumState",
   // A sole voter's first record fsyncs the same directory. The simulator's `quorum` workload plants this bug.
   "src/raft/log/quorum-state.ts writeQuorumState syncDir",
+  // These need a corrupt log and a faulty read. See test/unit/storage/log/recovery.test.ts.
+  "src/storage/log/epoch-checkpoint.ts prepareWrite #remove",
+  "src/storage/log/epoch-checkpoint.ts #remove syncDir",
 ]);
 
 /**
@@ -59,9 +65,6 @@ const OPTIONAL_SITES: ReadonlySet<string> = new Set([
   // the segment has also been corrupted.
   "src/storage/log/changes.ts recover evict",
   "src/storage/log/log.ts open evict",
-  // These run only in a corrupt log whose leader epoch checkpoint was unreadable.
-  "src/storage/log/epoch-checkpoint.ts prepareWrite #remove",
-  "src/storage/log/epoch-checkpoint.ts #remove syncDir",
   // Without this fsync, a lagging follower may copy a log again needlessly.
   "src/storage/format/log-files.ts ensurePurgeCheckpoint syncDir",
   "src/storage/cleaner/log-cleaner.ts #prepare ensurePurgeCheckpoint",
@@ -101,7 +104,7 @@ export function findSyncSites(root: string): PlacedSite[] {
       const count = (counts.get(baseId) ?? 0) + 1;
       counts.set(baseId, count);
       const id = count === 1 ? baseId : `${baseId} (${count})`;
-      if (QUORUM_SITES.has(id) || OPTIONAL_SITES.has(id)) return;
+      if (SITES_TESTED_ELSEWHERE.has(id) || OPTIONAL_SITES.has(id)) return;
       const range = { start: call.getStart(), end: call.getEnd() };
       sites.push({ id, isSkipped: isLeaf || isShared, path: file.fileName, line, ...range });
     });

@@ -222,7 +222,11 @@ describe("a transient bit flip during a read", () => {
     );
     await log.flush();
     expect((await recovered(disk, {}, options)).log.mayLackEpochs, "before a write").toBe(false);
+    const release = disk.hold("syncDir", DIRECTORY);
     log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
+    await settle();
+    expect(log.writtenEndOffset, "while a power loss could bring the checkpoint back").toBe(4);
+    release();
     await settle();
     expect([log.mayLackEpochs, log.writtenEndOffset]).toEqual([true, 5]);
     expect((await recovered(disk, {}, options)).log.logEndOffset).toBe(5);
