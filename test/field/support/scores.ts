@@ -32,6 +32,7 @@ outcomes. \`npm run score\` generates this page.
 
 A first result is _blind_ only if Holdfast had never run on the case before. All other cases were known while Holdfast was built, so they do
 not show how it does on a new application. Runs share their machine, so times are rough. CPU seconds include the application's.
+A run with \`--bail\` ends at its first failure, so only the cause of that failure is graded. A whole run could be graded better or worse.
 
 The 16 blind cases are not the programs in which their bugs were reported. Each is our own re-enactment of a report, in about 40 to 110
 lines of Python, and all use one client, confluent-kafka. An independent round at commit 888a5c38, which the tables do not include,
