@@ -506,6 +506,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     const segments = dirty.map((one) => (one.isFinishable ? one.finish() : one.datasync()));
     parts.push(epochs, ...segments);
     await allSynced(parts);
+    // A write may have failed to fsync the directory meanwhile, and that must not be retried.
+    if (this.#hasEnded()) return;
     if (isDirectoryDirty) await this.#dependencies.syncDirectory();
     if (dirty.length > 0) recordFlushTime?.(clock.nowMs() - startMs);
     for (const segment of unsyncedEntries) this.#unsyncedEntries.delete(segment);

@@ -411,6 +411,17 @@ export class Workload {
     for (const partition of this.#of("d")) await this.#step(() => this.#deleteUnsynced(partition));
     await this.#step(() => this.powerOff());
     this.#tearTails();
+    this.#loseEpochs();
+  }
+
+  /** Corrupts c-0's first batch and leader epoch checkpoint, so that its next write removes that file. */
+  #loseEpochs(): void {
+    const { device } = this.machine;
+    const paths = [...device.files().keys()].filter((path) => path.includes("/c-0/")).sort();
+    for (const suffix of [".log", "/leader-epoch-checkpoint"]) {
+      const path = paths.find((each) => each.endsWith(suffix));
+      if (path !== undefined) device.openNow(path).writeNow([Buffer.alloc(32, 0xff)], 0);
+    }
   }
 
   /** Durably advances the log start offset past a record that was never fsynced. */
