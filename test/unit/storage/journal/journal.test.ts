@@ -102,6 +102,19 @@ describe("a commit", () => {
     expect(new Set(safeEndsOf(logs))).toEqual(new Set([3]));
   });
 
+  test("does not queue behind the fsyncs of all partitions with a new segment", async () => {
+    const { disk, manager, logs } = await started(100);
+    const [unchanged, rolled] = [logs.slice(0, 2), logs.slice(2)];
+    const release = disk.hold("datasync", "00000000000000000000.log");
+    for (const log of rolled) log.rollSegment();
+    await appendToEach(unchanged);
+    expect(safeEndsOf(unchanged)).toEqual([3, 3]);
+    expect(rolled.filter((log) => log.isFlushQueued)).toHaveLength(rolled.length - MAX_FLUSHES);
+    const closed = manager.close(null);
+    release();
+    await closed;
+  });
+
   test("lets a log be abandoned while its new leader epoch waits behind other partitions", async () => {
     const { disk, logs } = await started(MAX_FLUSHES + 1);
     const release = disk.hold("datasync", "leader-epoch-checkpoint.tmp");
