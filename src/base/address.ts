@@ -15,7 +15,8 @@ export function addressText({ host, port }: Address): string {
  */
 export function parseAddress(text: string): Address | null {
   const match = /^(?:\w+:\/\/)?(?:\[(.+)\]|([^:/@\s]+)):(\d+)$/.exec(text.trim());
-  const [host, port] = [match?.[1] ?? match?.[2], Number(match?.[3])];
+  const host = match?.[1] ?? match?.[2];
+  const port = Number(match?.[3]);
   return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
 }
 

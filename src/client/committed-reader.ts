@@ -43,7 +43,8 @@ interface Following {
 /** How long `follow` may miss a record because its leader has stopped responding, or has been replaced. */
 const MAX_STALE_MS = 500;
 const FETCH_WAIT_MS = 400;
-const [READ_UNCOMMITTED, READ_COMMITTED] = [0, 1];
+const READ_UNCOMMITTED = 0;
+const READ_COMMITTED = 1;
 const FETCH_BYTES = 1024 * 1024;
 /** Max size of a batch's records after decompression. */
 const MAX_BATCH_BYTES = 256 * 1024 * 1024;

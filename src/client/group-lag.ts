@@ -54,7 +54,8 @@ async function readLag(
       return checked(groups[0]).topics;
     },
   );
-  let [pending, committed] = [0, 0];
+  let pending = 0;
+  let committed = 0;
   for (const topic of new Set(topics)) {
     const positions = new Map<number, number>();
     for (const partition of offsets.find(({ name }) => name === topic)?.partitions ?? []) {

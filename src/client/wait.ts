@@ -3,7 +3,8 @@ import { ClusterError } from "./errors.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
 /** The pause between attempts grows with the time waited, so short waits are quick and long ones cheap. */
-const [MIN_POLL_MS, MAX_POLL_MS] = [4, 50];
+const MIN_POLL_MS = 4;
+const MAX_POLL_MS = 50;
 /** How long the first attempt of `firstSuccess` has before the others start. */
 const FIRST_ATTEMPT_MS = 500;
 

@@ -41,7 +41,8 @@ function metadataChangeOf(
   image: MetadataImage,
   { topicConfigs, timeMs }: { readonly topicConfigs: TopicConfigs; readonly timeMs: number },
 ): MetadataChange | null {
-  const [oldConfigs, configs] = [topicConfigs.forImage(previous), topicConfigs.forImage(image)];
+  const oldConfigs = topicConfigs.forImage(previous);
+  const configs = topicConfigs.forImage(image);
   const topics: ChangedTopic[] = [];
   for (const topic of image.topicsById.values()) {
     const { topicId, name } = topic;

@@ -16,7 +16,8 @@ const TWO_DIGITS = new Intl.NumberFormat("en-US", {
 
 /** Returns the page with the text between its markers replaced by the results. */
 export function withResults(page: string, results: Results): string {
-  const [start, end] = [page.indexOf(START), page.indexOf(END)];
+  const start = page.indexOf(START);
+  const end = page.indexOf(END);
   assert(start >= 0 && end > start, `The benchmark page needs the lines ${START} and ${END}`);
   const blocks = [page.slice(0, start) + START, summaryOf(results), tablesOf(results.rows)];
   return [...blocks, page.slice(end)].join("\n\n");

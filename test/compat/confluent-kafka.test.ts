@@ -32,7 +32,9 @@ describe("confluent-kafka (librdkafka)", () => {
 
   test("creates, describes, expands and deletes topics", async () => {
     const made = {
-      ...{ made: "", placed: "", usual: "" },
+      made: "",
+      placed: "",
+      usual: "",
       wide: "INVALID_REPLICATION_FACTOR",
       "no such name": "TOPIC_EXCEPTION",
     };
@@ -89,10 +91,8 @@ describe("confluent-kafka (librdkafka)", () => {
 
   test("lists offsets for every offset spec, deletes records and elects leaders", async () => {
     // [offset, timestamp] for partitions 0 and 1; -1 means none.
-    const [none, empty] = [
-      [-1, -1],
-      [0, -1],
-    ];
+    const none = [-1, -1];
+    const empty = [0, -1];
     expect(await run("offsets")).toEqual({
       earliest: [[0, -1], empty],
       latest: [[5, -1], empty],
@@ -128,7 +128,9 @@ describe("confluent-kafka (librdkafka)", () => {
       ofNewProtocol: {},
       described: {
         busy: {
-          ...{ ...of, state: "STABLE", assignor: "range" },
+          ...of,
+          state: "STABLE",
+          assignor: "range",
           members: [[null, "rd", "/127.0.0.1", share]],
         },
         quiet: { ...of, state: "EMPTY", assignor: "", members: [] },

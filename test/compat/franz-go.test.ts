@@ -38,11 +38,22 @@ describe("franz-go and its admin client", () => {
 
   test("creates, expands and deletes topics", async () => {
     const created = (topic: string, partitions: number, policy: string) => ({
-      ...{ topic, partitions, policy, error: "", message: "", replicas: 1, hasId: true },
+      topic,
+      partitions,
+      policy,
+      error: "",
+      message: "",
+      replicas: 1,
+      hasId: true,
     });
     const rejected = (topic: string, error: string, message: string) => ({
-      ...{ topic, error, message: expect.stringContaining(message) as unknown },
-      ...{ partitions: -1, replicas: -1, hasId: false, policy: "UNKNOWN " },
+      topic,
+      error,
+      message: expect.stringContaining(message) as unknown,
+      partitions: -1,
+      replicas: -1,
+      hasId: false,
+      policy: "UNKNOWN ",
     });
     const compact = "DYNAMIC_TOPIC_CONFIG compact";
     expect(await run("topics")).toEqual({
@@ -105,7 +116,8 @@ describe("franz-go and its admin client", () => {
       },
       ofBroker: ["1"],
       afterBroker: {
-        ...{ ...byDefault, ...small },
+        ...byDefault,
+        ...small,
         "retention.ms": `888888888 from DYNAMIC_BROKER_CONFIG 888888888, ${clusterSynonyms}`,
       },
       dynamicOfBroker: ["log.retention.ms=888888888"],
@@ -200,10 +212,14 @@ describe("franz-go and its admin client", () => {
     expect(ownGroups("left")).toEqual(["busy Empty consumer"]);
     expect(report).toMatchObject({
       committed: { "0": 1, "1": 3 },
-      ...{ metadata: "noted", epoch: 0, unknownGroup: {} },
+      metadata: "noted",
+      epoch: 0,
+      unknownGroup: {},
       committedById: { "0": 1, "1": 2 },
       fetchedById: { "0": 1, "1": 2 },
-      ...{ lag: { "0": 2, "1": 1 }, lagState: "Empty", total: 3 },
+      lag: { "0": 2, "1": 1 },
+      lagState: "Empty",
+      total: 3,
       consumer: [],
       missing: { state: "Dead", error: "GROUP_ID_NOT_FOUND" },
       offsetsInUse: { "0": "GROUP_SUBSCRIBED_TO_TOPIC" },

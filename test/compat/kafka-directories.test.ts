@@ -107,8 +107,13 @@ function expectSame(found: Readings, written: Readings): void {
       const count = records.length;
       const { low, high, position } = expected;
       expect({ topic, isolation, first, count, ...offsets }).toEqual({
-        ...{ topic, isolation, first: null, count: expected.records.length },
-        ...{ low, high, position },
+        topic,
+        isolation,
+        first: null,
+        count: expected.records.length,
+        low,
+        high,
+        position,
       });
     }
   }

@@ -44,12 +44,21 @@ describe("kafkajs admin client", () => {
     return topics[0]!.partitions
       .sort((a, b) => a.partitionId - b.partitionId)
       .map(({ partitionId, partitionErrorCode, leader, replicas, isr, offlineReplicas }) => ({
-        ...{ partitionId, partitionErrorCode, leader, replicas, isr, offlineReplicas },
+        partitionId,
+        partitionErrorCode,
+        leader,
+        replicas,
+        isr,
+        offlineReplicas,
       }));
   };
 
   const healthy = (partitionId: number) => ({
-    ...{ partitionId, partitionErrorCode: 0, leader: 1, replicas: [1], isr: [1] },
+    partitionId,
+    partitionErrorCode: 0,
+    leader: 1,
+    replicas: [1],
+    isr: [1],
     offlineReplicas: [],
   });
 
@@ -58,7 +67,9 @@ describe("kafkajs admin client", () => {
     const producer = kafkaClient(broker.bootstrap).producer();
     await producer.connect();
     const messages = timestamps.map((timestamp, n) => ({
-      ...{ partition: 0, value: `value ${n}`, timestamp: String(timestamp) },
+      partition: 0,
+      value: `value ${n}`,
+      timestamp: String(timestamp),
     }));
     await producer.send({ topic, messages });
     await producer.disconnect();

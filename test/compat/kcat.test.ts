@@ -46,7 +46,10 @@ describe.skipIf(!isInstalled)("kcat", () => {
     await create("listed", 2);
     await create("also-listed", 1);
     const partition = (number: number) => ({
-      ...{ partition: number, leader: 1, replicas: [{ id: 1 }], isrs: [{ id: 1 }] },
+      partition: number,
+      leader: 1,
+      replicas: [{ id: 1 }],
+      isrs: [{ id: 1 }],
     });
     const metadata = JSON.parse(await kcat(["-L", "-J"])) as Record<string, unknown>;
     expect(metadata).toMatchObject({
@@ -187,7 +190,8 @@ describe.skipIf(!isInstalled)("kcat", () => {
       "each member owns one partition",
     );
     const own = (member: RunningProgram) => /\d/.exec(latestAssignment(member.stderr))![0];
-    const [ofFirst, ofSecond] = [own(first), own(second)];
+    const ofFirst = own(first);
+    const ofSecond = own(second);
     await produce("c");
     await until(
       () => lines(second.stdout).length === 1,
@@ -224,7 +228,8 @@ describe.skipIf(!isInstalled)("kcat", () => {
     const producer = kafkaClient(broker.bootstrap).producer();
     await producer.connect();
     const messages = [0, 10, 20, 30, 40, 50].map((ms) => ({
-      ...{ value: `after ${ms}`, timestamp: String(start + ms) },
+      value: `after ${ms}`,
+      timestamp: String(start + ms),
     }));
     await producer.send({ topic, messages });
     await producer.disconnect();

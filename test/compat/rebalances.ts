@@ -31,7 +31,8 @@ export function expectRebalances(
 ): void {
   const all = [0, 1, 2, 3];
   const { alone, firstOfTwo, secondOfTwo, left } = report;
-  const [ofFirst, ofSecond] = [firstOfTwo.own, secondOfTwo.own];
+  const ofFirst = firstOfTwo.own;
+  const ofSecond = secondOfTwo.own;
   expect([ofFirst.length, ofSecond.length]).toEqual([2, 2]);
   expect([...ofFirst, ...ofSecond].sort()).toEqual(all);
   expect(left.own).toEqual(all);

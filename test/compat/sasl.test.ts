@@ -67,10 +67,8 @@ describe("kafka-configs", () => {
   }
 
   test("creates, describes and deletes a SCRAM user, starting from the bootstrap user", async () => {
-    const [alter, done] = [
-      "--alter --entity-name carol",
-      "Completed updating config for user carol.",
-    ];
+    const alter = "--alter --entity-name carol";
+    const done = "Completed updating config for user carol.";
     const credential = "SCRAM-SHA-512=[iterations=8192,password=carol-secret]";
     expect(await runAs("admin", `${alter} --add-config ${credential}`)).toContain(done);
     const described = await runAs("carol", "--describe");

@@ -75,7 +75,8 @@ function withSpringProperty(text: string, config: Config): string {
 /** The name is a dotted path. */
 function withJsonField(text: string, { name, value }: Config): string {
   type Fields = Record<string, unknown>;
-  const [root, path] = [JSON.parse(text) as Fields, name.split(".")];
+  const root = JSON.parse(text) as Fields;
+  const path = name.split(".");
   const parent = path.slice(0, -1).reduce((fields, key) => (fields[key] ??= {}) as Fields, root);
   parent[path.at(-1)!] = parse(CONSTANTS[value] ?? value);
   return JSON.stringify(root);

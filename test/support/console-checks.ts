@@ -93,7 +93,8 @@ export async function checkRecords(api: ConsoleClient, kafka: Kafka): Promise<vo
 
 /** Shows committed, aborted and open transactions. */
 export async function checkTransactions(api: ConsoleClient, kafka: Kafka): Promise<void> {
-  const [topic, transactionalId] = ["transactional", "writer"];
+  const topic = "transactional";
+  const transactionalId = "writer";
   await createTopic(api, topic, 1);
   const producer = kafka.producer({ transactionalId, transactionTimeout: 600_000 });
   await producer.connect();
@@ -126,7 +127,8 @@ export async function checkTransactions(api: ConsoleClient, kafka: Kafka): Promi
 
 /** Shows a group's lag as it grows and shrinks, and the group's members. */
 export async function checkLag(api: ConsoleClient, kafka: Kafka): Promise<void> {
-  const [topic, group] = ["lagging", "readers"];
+  const topic = "lagging";
+  const group = "readers";
   await createTopic(api, topic, 2);
   for (const partition of [0, 0, 0, 1]) await api.call("produce", { topic, partition, value: "v" });
   await retryUntilSuccess(() => commitFirstRecords(api, group, topic));
@@ -157,7 +159,8 @@ export async function checkLag(api: ConsoleClient, kafka: Kafka): Promise<void> 
  * "first" still owns a partition that is meant for "second".
  */
 export async function checkReconcilingGroup(api: ConsoleClient): Promise<void> {
-  const [topic, group] = ["handover", "handover"];
+  const topic = "handover";
+  const group = "handover";
   await createTopic(api, topic, 2);
   const join = (memberId: string) =>
     retryUntilSuccess(async () => {

@@ -24,7 +24,8 @@ export function whyNoKafkaTools(): string | null {
 export async function archiveKafkaClasses(): Promise<void> {
   if (existsSync(CLASS_ARCHIVE)) return;
   const folder = mkdtempSync(`${LIBRARIES}-`);
-  const [archive, configFile] = [join(folder, "jsa"), join(folder, "settings")];
+  const archive = join(folder, "jsa");
+  const configFile = join(folder, "settings");
   writeFileSync(configFile, "default.api.timeout.ms=1000\nrequest.timeout.ms=1000\n");
   // No broker listens on this port, so the tool fails after loading the classes that all tools
   // share.

@@ -53,7 +53,8 @@ export async function readTopic(kafka: Kafka, topic: string): Promise<LogEntry[]
   await consumer.connect();
   await consumer.subscribe({ topic, fromBeginning: true });
   const found = await new Promise<LogEntry[]>((resolve, reject) => {
-    let [entries, missing]: [LogEntry[], typeof ends] = [[], new Map(ends)];
+    let entries: LogEntry[] = [];
+    let missing: typeof ends = new Map(ends);
     consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
       if (!restart) reject(error);
       // A new or loading coordinator rejected the consumer, which restarts from the beginning on

@@ -6,7 +6,8 @@ import { createServer, type Server } from "node:net";
  * The range searched for free ports. It lies below the ephemeral range, so that an outgoing
  * connection cannot take a port between the search and the node's bind.
  */
-const [FIRST_PORT, END_PORT] = [20_000, 32_000];
+const FIRST_PORT = 20_000;
+const END_PORT = 32_000;
 
 /** Returns `count` distinct ports that were free at the time of the call. */
 export async function freePorts(count: number): Promise<number[]> {

@@ -12,6 +12,7 @@ export const collectPair = argumentParser(pairs.parse);
 /** Returns the seeds of a range `FROM-TO`, or 1 to N for a count N. Returns null for any other text. */
 export function seedRange(text: string): number[] | null {
   const match = /^(?:(\d+)-)?(\d+)$/.exec(text);
-  const [from, to] = [Number(match?.[1] ?? 1), Number(match?.[2] ?? NaN)];
+  const from = Number(match?.[1] ?? 1);
+  const to = Number(match?.[2] ?? NaN);
   return from <= to ? Array.from({ length: to - from + 1 }, (_, index) => from + index) : null;
 }

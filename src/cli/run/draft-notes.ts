@@ -100,7 +100,8 @@ function outputGapOf({ options, seen }: Attempt, schemaFiles: readonly string[])
   const { value = '{"id":{id}}', feed } = options;
   const others = (topics: readonly string[]): string[] =>
     topics.map((topic) => `topic:${topic}`).filter((each) => each !== feed && !FAILURE.test(each));
-  const [inputs, outputs] = [others(seen.read), others([...seen.written, ...seen.lookedUp])];
+  const inputs = others(seen.read);
+  const outputs = others([...seen.written, ...seen.lookedUp]);
   const isRejected =
     seen.rejectsInput ||
     seen.exit !== undefined ||
@@ -144,7 +145,8 @@ function storeGapOf({ name, protocol, error }: Store): string[] {
 function serverHintOf(text: string): string[] {
   const server = parseAddress(text);
   if (server === null) return [];
-  const [name, address] = [nameOf(server), addressText(server)];
+  const name = nameOf(server);
+  const address = addressText(server);
   const listen = RELAY_PORT_OFFSET + (server.port % (2 * RELAY_PORT_OFFSET));
   return [
     `The application calls ${address}, which gets no faults and is not searched for output until it is a dependency.`,

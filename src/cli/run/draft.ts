@@ -34,7 +34,8 @@ export interface Revision {
 export function revised(text: string, { before, after, unfilled, notes }: Revision): string {
   const ownLines = text.split("\n").filter((line) => !line.startsWith(NOTE.trim()));
   const document: Document = parseDocument(ownLines.join("\n"), { merge: true });
-  const [old, wanted] = [valuesOf(before, document), valuesOf(after, document)];
+  const old = valuesOf(before, document);
+  const wanted = valuesOf(after, document);
   for (const { key, name } of KEYS) {
     const value = unfilled.includes(name) ? UNFILLED : wanted[name];
     if (document.has(key)) update(document, [key], old[name], value);

@@ -45,7 +45,8 @@ export async function runInTerminal(
   flags: OutputFlags,
   replay?: Replay,
 ): Promise<void> {
-  const [reporters, stdio] = [[reporterOf(options, flags)], stdioOf(flags)];
+  const reporters = [reporterOf(options, flags)];
+  const stdio = stdioOf(flags);
   await runUntilSignal((signal) => replayRun({ ...options, stdio, reporters, signal }, replay));
 }
 

@@ -22,8 +22,10 @@ export async function complete(
   machine: Machine,
   observe: (options: RunOptions, news: readonly string[]) => Promise<Observation>,
 ): Promise<Attempt> {
-  const [results, tried] = [new Map<string, Observation>(), new Set<string>()];
-  let [kept, added]: [Guess[], Guess[]] = [[], []];
+  const results = new Map<string, Observation>();
+  const tried = new Set<string>();
+  let kept: Guess[] = [];
+  let added: Guess[] = [];
   for (;;) {
     const guesses = [...kept, ...added];
     const options = guesses.reduce((result, guess) => guess.apply(result), given);

@@ -84,7 +84,8 @@ function withPlaceholders(
   server: Address,
   inherited: Environment,
 ): RunOptions {
-  const [name, port] = [nameOf(server), String(server.port)];
+  const name = nameOf(server);
+  const port = String(server.port);
   const inText = (text: string): string =>
     text
       .replaceAll(new RegExp(String.raw`(?:localhost|${server.host}):${port}\b`, "g"), `{${name}}`)

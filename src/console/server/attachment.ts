@@ -24,7 +24,8 @@ export interface Target {
 const CLIENT_ID = "holdfast-console";
 const READ_TIMEOUT_MS = 5000;
 /** How long `waitUntil` waits for the brokers to apply a change, and the pause between its samples. */
-const [MAX_SETTLE_MS, SETTLE_PAUSE_MS] = [5000, 100];
+const MAX_SETTLE_MS = 5000;
+const SETTLE_PAUSE_MS = 100;
 
 /** The console's connections to a cluster, and its samples of it. */
 export class Attachment {

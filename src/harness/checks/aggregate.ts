@@ -75,7 +75,8 @@ export class Aggregate {
     readonly wrongOutput?: WrongOutput;
     readonly doubt?: AggregateDoubt | typeof ENDED_EARLY;
   } {
-    const [result, lastPassMs] = [this.last, this.#lastPassMs];
+    const result = this.last;
+    const lastPassMs = this.#lastPassMs;
     if (this.isRight) return {};
     if (result === null) return hasEndedEarly ? {} : { doubt: ENDED_EARLY };
     const unusable = {

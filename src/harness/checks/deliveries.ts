@@ -318,7 +318,8 @@ export class Deliveries implements InputFacts {
   }
 
   #readRequest({ request: { api, topics, fault } }: RequestEvent): void {
-    const [probes, inputTopic] = [this.#probes, this.source?.topic];
+    const probes = this.#probes;
+    const inputTopic = this.source?.topic;
     if (fault !== null) probes?.trustPositions();
     if (inputTopic === null && ["Produce", "Fetch"].includes(api)) probes?.onPosition(0);
     for (const { topic, partitions } of api === "Fetch" ? topics : []) {
@@ -349,7 +350,8 @@ export class Deliveries implements InputFacts {
   }
 
   #noteArrival(input: number): void {
-    const [newest, partition] = [this.#newestByPartition, this.partitionOf(input)];
+    const newest = this.#newestByPartition;
+    const partition = this.partitionOf(input);
     this.newestArrived = Math.max(this.newestArrived, input);
     newest.set(partition, Math.max(newest.get(partition) ?? -1, input));
   }

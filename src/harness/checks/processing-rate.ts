@@ -110,7 +110,8 @@ export class ProcessingRate {
     const { justArrived, partitions, offsets } = this.#views.deliveries;
     if (justArrived.length === 0) return;
     for (const input of justArrived) {
-      const [partition = -1, offset = -1] = [partitions[input], offsets[input]];
+      const partition = partitions[input] ?? -1;
+      const offset = offsets[input] ?? -1;
       this.#arrivedOffsets.set(
         partition,
         Math.max(offset, this.#arrivedOffsets.get(partition) ?? -1),

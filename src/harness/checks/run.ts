@@ -49,12 +49,11 @@ export function readRun(
   presumedMissing?: readonly number[],
 ): CheckedRun | undefined {
   if (!hasRun(evidence)) return undefined;
-  const [views, coverage, known] = [
-    new RunViews(),
-    new Coverage(),
-    new KnownEntries(evidence.cluster.faults),
-  ];
-  const [dependencies, rate] = [new DependencyUse(), new ProcessingRate(evidence, views)];
+  const views = new RunViews();
+  const coverage = new Coverage();
+  const known = new KnownEntries(evidence.cluster.faults);
+  const dependencies = new DependencyUse();
+  const rate = new ProcessingRate(evidence, views);
   const steps = new Steps(views.liveness);
   const obstacles: Obstacle[] = [];
   const warnings: CodedWarning[] = [];

@@ -158,7 +158,8 @@ export class Steps implements EventReader {
   #end(waitEndMs?: number): void {
     if (this.#recovering === null) return;
     const { name, steps, outcome, timeMs } = this.#recovering;
-    const [{ deliveries, firstUnpassed }, endMs] = [this.#liveness, waitEndMs ?? timeMs];
+    const { deliveries, firstUnpassed } = this.#liveness;
+    const endMs = waitEndMs ?? timeMs;
     const leftBehind: number[] = [];
     for (; this.#firstUnpassed < firstUnpassed; this.#firstUnpassed += 1)
       if (deliveries.sinks.length > 0 && deliveries.isPending(this.#firstUnpassed))

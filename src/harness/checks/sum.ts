@@ -15,7 +15,8 @@ export function sumOf(
   const termsByTally = new Map(findings.map((finding) => [finding.tally, termOf(finding)]));
   const doubtful = new Set([...arrivals.absent, ...arrivals.shared]);
   const absenceTermOf = (input: number): AbsenceTerm | undefined => {
-    const [tally, absence] = [talliesByInput.get(input), absences.get(input)];
+    const tally = talliesByInput.get(input);
+    const absence = absences.get(input);
     if (tally !== undefined) return termsByTally.get(tally);
     if (absence === "held-up" || absence === "unread" || doubtful.has(input)) return "undecided";
     return absence;
@@ -28,7 +29,8 @@ export function sumOf(
     number
   >;
   const apart = { invalid: 0, aborted: 0, unusual: 0 };
-  let [accepted, arrived] = [0, 0];
+  let accepted = 0;
+  let arrived = 0;
   for (const input of deliveries.ids.keys()) {
     const kind = deliveries.kindOf(input);
     if (kind === "unaccepted") continue;

@@ -129,7 +129,8 @@ function fitsScalar(type: string, json: unknown): boolean {
   if (type === "string" || type === "bytes") return typeof json === "string";
   if (type === "bool") return typeof json === "boolean";
   if (type === "double" || type === "float") return typeof json === "number";
-  const [integer, bits] = [integerOf(json), Number(type.slice(-2))];
+  const integer = integerOf(json);
+  const bits = Number(type.slice(-2));
   if (integer === undefined) return false;
   const isUnsigned = /^(uint|fixed)/.test(type);
   return integer === (isUnsigned ? BigInt.asUintN(bits, integer) : BigInt.asIntN(bits, integer));

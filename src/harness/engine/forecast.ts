@@ -71,7 +71,8 @@ export class Forecast {
     const scaledMsOf = (name: string): number => estimatedMsOf(scenarios.get(name), 0);
     const fixedMsOf = (name: string): number =>
       estimatedMsOf(scenarios.get(name), outageMs) - scaledMsOf(name);
-    let [realMs, typicalMs] = [PRIOR_MS, PRIOR_MS];
+    let realMs = PRIOR_MS;
+    let typicalMs = PRIOR_MS;
     for (const { name, startMs, endMs } of this.#dependencies.steps.ended) {
       realMs += Math.max(0, endMs - startMs - fixedMsOf(name));
       typicalMs += scaledMsOf(name);

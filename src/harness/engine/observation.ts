@@ -211,7 +211,8 @@ class Observer implements EventReader {
     const own = (topics: Iterable<string>): string[] =>
       [...topics].filter((topic) => !INTERNAL_TOPIC.test(topic));
     const { firstFetchesMs, writtenTopics, groups, processes } = this.#views.traffic;
-    const [read, written] = [own(firstFetchesMs.keys()), own(writtenTopics)];
+    const read = own(firstFetchesMs.keys());
+    const written = own(writtenTopics);
     const { undescribed: servers = [], spared: called = [] } = this.#dependencies.scope ?? {};
     return {
       read,
@@ -253,7 +254,8 @@ class Observer implements EventReader {
     if (problem !== null) monitor.append({ kind: "not-ready", problem });
     if (this.hasStartFailed) return;
     if (!signal.aborted) tracker.startFeed();
-    let [seen, seenMs] = ["", monitor.nowMs];
+    let seen = "";
+    let seenMs = monitor.nowMs;
     while (!signal.aborted) {
       for (const port of await application.listeningPorts()) this.#ports.add(port);
       const now = JSON.stringify(this.#activity);
@@ -265,7 +267,8 @@ class Observer implements EventReader {
 
   #quietMs(instances: readonly string[]): number {
     const { read, hasConnected, loggedBrokerPort, ports } = this.#activity;
-    const [{ isActive, processes }, { source }] = [this.#views.traffic, this.#views.deliveries];
+    const { isActive, processes } = this.#views.traffic;
+    const { source } = this.#views.deliveries;
     if (!hasConnected && loggedBrokerPort !== undefined) return QUIET_MS.started;
     const hasStarted = source?.topic ? read.length > 0 : hasConnected || ports.length > 0;
     if (!hasStarted) return Infinity;

@@ -26,7 +26,9 @@ export function operatorOf(
   /** Moves the groups just past the input, unless that would skip other input too. */
   const skip: Operator["skip"] = async ({ input }) => {
     const { source, partitions, offsets, irregular } = tracker.deliveries;
-    const [topic, partition, offset] = [source?.topic ?? null, partitions[input], offsets[input]];
+    const topic = source?.topic ?? null;
+    const partition = partitions[input];
+    const offset = offsets[input];
     if (topic === null || partition === undefined || offset === undefined) return false;
     const position = { topic, partition, offset: offset + 1 };
     const groups = groupsBehind(state.traffic, position);

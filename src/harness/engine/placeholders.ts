@@ -8,7 +8,8 @@ import { isInUse, LOOPBACK } from "../targets/nodes/ports.ts";
 import type { RunOptions } from "./options.ts";
 
 /** The range of `{port}`: above the ports of the clusters, and below the ephemeral ones. */
-const [FIRST_PORT, END_PORT] = [20_000, 32_000];
+const FIRST_PORT = 20_000;
+const END_PORT = 32_000;
 
 /** The options in which the placeholders are replaced. */
 const PER_JOB_OPTIONS = [

@@ -146,7 +146,8 @@ export function envRedactorOf(
         .join(String.raw`\S{1,200}?`),
     );
   if (patterns.length === 0) return (text) => text;
-  const [pattern, names] = [new RegExp(patterns.join("|"), "g"), new Set<string | null>()];
+  const pattern = new RegExp(patterns.join("|"), "g");
+  const names = new Set<string | null>();
   timeline.follow({
     read(event) {
       for (const name of kafkaNamesIn(event)) names.add(name);
@@ -182,7 +183,8 @@ export function credentialRedactorOf(
  * may save thousands, so they are looked up by their beginning, and not compiled into a pattern.
  */
 export function savedRedactorOf(saved: Readonly<Saved["secrets"]>): Redact {
-  const [spellings, lengthsByStart] = [new Set<string>(), new Map<string, Set<number>>()];
+  const spellings = new Set<string>();
+  const lengthsByStart = new Map<string, Set<number>>();
   const startAt = (text: string, at: number): string => text.slice(at, at + MIN_SECRET_LENGTH);
   let knownCount = 0;
   return (text) => {
@@ -195,7 +197,8 @@ export function savedRedactorOf(saved: Readonly<Saved["secrets"]>): Redact {
       getOrCreate(lengthsByStart, startAt(each, 0), () => new Set()).add(each.length);
     }
     if (spellings.size === 0) return text;
-    let [shown, hiddenEnd] = ["", 0];
+    let shown = "";
+    let hiddenEnd = 0;
     for (let at = 0; at < text.length; at = Math.max(at + 1, hiddenEnd)) {
       const candidates = lengthsByStart.get(startAt(text, at));
       if (candidates === undefined) continue;

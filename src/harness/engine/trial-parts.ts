@@ -121,7 +121,8 @@ export function partsOf(
   outputs: TrialOutputs,
   strategy: Strategy,
 ): TrialParts {
-  const [{ config, owned }, { timeline, announcer, views }] = [cluster, outputs];
+  const { config, owned } = cluster;
+  const { timeline, announcer, views } = outputs;
   const parts = applicationPartsOf(cluster, outputs);
   const { application, dependencies, schemaRegistry, tracker, setup } = parts;
   const state = monitorOf(cluster, { ...outputs, ...parts });
@@ -382,7 +383,8 @@ function commandContextOf(
   { config: { application, audit }, owned, clientEnvironment }: TrialCluster,
   routes: Routes,
 ) {
-  const [{ guarantee = ["at-least-once"] }, brokers] = [audit, owned.cluster.bootstrapServers];
+  const { guarantee = ["at-least-once"] } = audit;
+  const brokers = owned.cluster.bootstrapServers;
   const own = { ...clientEnvironment, HOLDFAST_GUARANTEE: guarantee.join(",") };
   const env = sharedEnvironmentOf(application, brokers, own);
   return { brokers, env: routes.direct({ command: [], env }).env };

@@ -11,7 +11,8 @@ export function unsupportedRequestsIn(logs: readonly string[]): UnsupportedReque
   for (const line of logs.flatMap((log) => log.split("\n"))) {
     const { problem, apiKey, apiVersion } = parseLogLine(line).fields;
     if (problem !== "unsupported-version") continue;
-    const [key, version] = [Number(apiKey), Number(apiVersion)];
+    const key = Number(apiKey);
+    const version = Number(apiVersion);
     events.set(`${key} ${version}`, {
       kind: "unsupported-request",
       api: apiByKey(key)?.name ?? `API key ${key}`,

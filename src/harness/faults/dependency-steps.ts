@@ -173,7 +173,8 @@ function obstacleTo(
   if (summary === undefined) return null;
   if (summary.isSilent && ON_RESPONSES.has(fault.kind))
     return `${endpoint} has sent no response that could be lost or late.`;
-  const [{ protocol }, error] = [summary, "error" in fault ? fault.error : undefined];
+  const { protocol } = summary;
+  const error = "error" in fault ? fault.error : undefined;
   if (error === undefined || protocol === protocolOfError(error)) return null;
   return `${endpoint} speaks ${protocol}, which has no error ${error}.`;
 }

@@ -291,7 +291,8 @@ async function failWrites(
 ): Promise<Hold | null> {
   const write = await run.next(WRITES, undefined, topic === undefined ? undefined : { topic });
   if (write === null) return null;
-  const [{ api, clientPort, partition }, error] = [write, outageErrorOf(write)];
+  const { api, clientPort, partition } = write;
+  const error = outageErrorOf(write);
   const fault = { api, topic: write.topic, partition, action: "error", error } as const;
   const ids = await session.beginRequestFaults([fault]);
   await run.allowTraffic(WRITE_RETRY_MS);

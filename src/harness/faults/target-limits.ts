@@ -65,7 +65,8 @@ export function splitBySupport(
     }
     leftOut.push(...group);
     // Without the pause, the application would get no time to recover between the steps around the gap.
-    const [previous, pauseMs] = [kept.at(-1), group.at(-1)?.pauseMs];
+    const previous = kept.at(-1);
+    const pauseMs = group.at(-1)?.pauseMs;
     if (previous !== undefined && previous.pauseMs === undefined && pauseMs !== undefined)
       kept[kept.length - 1] = { ...previous, pauseMs };
   }

@@ -77,7 +77,8 @@ export function doubtMissingShards(shards: readonly Shard[]): Doubt[] {
 function combineCoverage(reports: readonly AuditReport[]): FaultCoverage | undefined {
   const all = reports.flatMap(({ coverage }) => coverage ?? []);
   if (all.length === 0) return undefined;
-  const [hit, missed] = [namesIn(all, "hit"), namesIn(all, "missed")];
+  const hit = namesIn(all, "hit");
+  const missed = namesIn(all, "missed");
   const stoppedProcesses = namesIn(all, "stoppedProcesses");
   const sparedProcesses = namesIn(all, "sparedProcesses", stoppedProcesses);
   return {

@@ -109,7 +109,8 @@ function reasonsCase(name: string, reasons: readonly string[], details = reasons
 
 function findingsCase(kind: FindingKind, report: Report): TestCase {
   const findings = report.findings.filter((finding) => finding.kind === kind);
-  const [errors, known] = [errorsIn({ findings }), knownIn({ findings })];
+  const errors = errorsIn({ findings });
+  const known = knownIn({ findings });
   const isKnown = errors.length === 0 && known.length > 0;
   return {
     name: `no ${kind} records`,

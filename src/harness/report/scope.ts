@@ -85,10 +85,8 @@ function describeDeliveryTimeout({ timeline, clients = [] }: Report): string[] {
     clients.some((each) => each.library === library && each.role === "producer"),
   );
   if (known === undefined || outageMs === 0 || outageMs > known.timeoutMs) return [];
-  const [seconds, longerSeconds] = [
-    known.timeoutMs / 1000,
-    (known.timeoutMs + TIMES.retryMarginMs) / 1000,
-  ];
+  const seconds = known.timeoutMs / 1000;
+  const longerSeconds = (known.timeoutMs + TIMES.retryMarginMs) / 1000;
   return [
     `By default, ${known.name} retries a write for ${seconds} s. To outlast that, pass --outage ${longerSeconds}s.`,
   ];

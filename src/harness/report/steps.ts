@@ -160,7 +160,8 @@ export interface RowLayout {
 
 /** For example `  ✗  1/24  Killed before its commit    application-crash-before-commit   1.3 s  5 records not there yet`. */
 export function stepLines(step: Step, layout: RowLayout): Line[] {
-  const [{ mark, style }, { number, name, title, note }] = [RESULT_WORDS[step.result], step];
+  const { mark, style } = RESULT_WORDS[step.result];
+  const { number, name, title, note } = step;
   const right = `${name === title ? "" : name} ${formatSeconds(step.durationMs).padStart(7)}`;
   return rowLines({ mark, number, title, right, note }, layout).map((line) => ({ ...line, style }));
 }

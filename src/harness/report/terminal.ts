@@ -42,7 +42,8 @@ const BAIL_NOTICE =
 /** How long a log stays silent before it gets the status. */
 const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
 /** How much of the application's output is shown if it does not work. */
-const [MAX_TAIL_LINES, MAX_TAIL_LENGTH] = [20, 8_000];
+const MAX_TAIL_LINES = 20;
+const MAX_TAIL_LENGTH = 8_000;
 
 /** The phases in which the application does not run. The others show its progress. */
 const ACTIVITIES: Readonly<Partial<Record<RunPhase, string>>> = {
@@ -107,7 +108,8 @@ export function terminalReporter(
 function stepReporter(log: ProgressLog, part: number | null): Reporter {
   const [prefix, margin] = part === null ? ["", "  "] : [`Part ${part}: `, `${part} `];
   const layoutOf = (count: number | null) => ({ count, margin, columns: log.columns ?? Infinity });
-  const [warnings, shown] = [new Set<string>(), new Map<number, Step>()];
+  const warnings = new Set<string>();
+  const shown = new Map<number, Step>();
   // Like the findings, the details count time from the start of the application.
   let originMs = log.nowMs;
   return {

@@ -150,7 +150,8 @@ function faultRows(
 ): Markup[] {
   const marks = timeline.faults.flatMap((fault, index) => {
     if (!isSelected(fault)) return [];
-    const [number, name] = [`${index + 1}`, `${index + 1}. ${fault.kind}`];
+    const number = `${index + 1}`;
+    const name = `${index + 1}. ${fault.kind}`;
     const widthOf = (words: string): number => (words.length + 1.5) * CHARACTER_PERCENT;
     const span = spanOf(timeline, fault.startMs, fault.endMs, widthOf(number));
     const hasName = widthOf(name) <= span.width;

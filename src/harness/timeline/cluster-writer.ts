@@ -47,10 +47,8 @@ export class ClusterWriter {
       .filter((each) => each.nodeId === nodeId)
       .reduce((sum, { eventBytes }) => sum + eventBytes, 0);
     const process = { nodeId, processId: processes.length + 1 };
-    const [events, metadata] = [
-      ledgerFileName(process, "events"),
-      ledgerFileName(process, "metadata"),
-    ];
+    const events = ledgerFileName(process, "events");
+    const metadata = ledgerFileName(process, "metadata");
     this.append({ kind: "broker-start", ...process });
     this.#guarded(process, () => {
       for (const name of [events, metadata]) this.#files.create(name);

@@ -15,7 +15,8 @@ import type { FinalLog, PartitionState } from "./source.ts";
 import { traitsOf } from "./target-traits.ts";
 
 /** The time limits of one request. A broker that takes longer may be paused, and may be replaced. */
-const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [2_000, 5_000];
+const MIN_REQUEST_MS = 2_000;
+const MAX_REQUEST_MS = 5_000;
 const FETCH_BYTES = 2 * 1024 * 1024;
 const CONSUMER_REPLICA_ID = -1;
 

@@ -9,7 +9,9 @@ import { type FrameFile, readFrames } from "./frame-reader.ts";
 
 /** The version of the files and of their events. Raise it when an earlier build would misread either. */
 export const TIMELINE_VERSION = 1;
-export const [SUPERVISOR_FILE, RUN_FILE, END_FILE] = ["supervisor", "run", "end"];
+export const SUPERVISOR_FILE = "supervisor";
+export const RUN_FILE = "run";
+export const END_FILE = "end";
 /** The name of the file `end` until it is complete. */
 export const PARTIAL_END_FILE = "end.new";
 const FILE_NAME = /^(supervisor|run|end|log-\d+|node-\d+\.\d+\.(events|metadata))$/;

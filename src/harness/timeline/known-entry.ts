@@ -44,7 +44,8 @@ export type FaultClass = (typeof FAULT_CLASSES)[number];
  * for `dependency` would hide it.
  */
 export function allowsStep(item: string, after: string): boolean {
-  const [named, kinds] = [item.split("+"), after.split("+")];
+  const named = item.split("+");
+  const kinds = after.split("+");
   return (
     named.every((kind) => kinds.includes(kind)) &&
     named.some(isInterruption) === kinds.some(isInterruption)

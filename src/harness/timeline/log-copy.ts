@@ -72,7 +72,8 @@ export class LogCopy {
   }
 
   *#batches(): Generator<FinalBatch> {
-    const [path, sizeBytes] = [this.#path, this.#sizeBytes];
+    const path = this.#path;
+    const sizeBytes = this.#sizeBytes;
     const file = { path, sizeBytes, minBytes: sizeBytes, mayBeTorn: false };
     // Going on without these batches would report their records as lost.
     const fail = (problem: string): never => {

@@ -94,8 +94,10 @@ export class Tunnel<Sent, Received> {
   }
 
   #receive(frame: Buffer): void {
-    const [id, kind] = [frame.readUInt32BE(0), KINDS[frame.readUInt8(4)]];
-    const [channel, payload] = [this.#channels.get(id), frame.subarray(HEADER_BYTES)];
+    const id = frame.readUInt32BE(0);
+    const kind = KINDS[frame.readUInt8(4)];
+    const channel = this.#channels.get(id);
+    const payload = frame.subarray(HEADER_BYTES);
     // The peer is this class, with the two types swapped.
     if (kind === "open")
       this.#options.onChannel(this.#add(id), JSON.parse(String(payload)) as Received);

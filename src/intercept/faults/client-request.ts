@@ -118,10 +118,8 @@ export class ClientRequest {
         const producerId = batchExactProducerId(records);
         if (producerId < 0) return [];
         const epoch = batchProducerEpoch(records);
-        const [baseSequence, lastSequence] = [
-          batchBaseSequence(records),
-          batchLastSequence(records),
-        ];
+        const baseSequence = batchBaseSequence(records);
+        const lastSequence = batchLastSequence(records);
         return [{ topic, partition, producerId, epoch, baseSequence, lastSequence }];
       });
     });

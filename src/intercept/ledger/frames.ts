@@ -9,7 +9,9 @@ import { crc32c } from "../../base/crc32c.ts";
 //   bytes   JSON text, then the payload
 
 export const FRAME_HEADER_BYTES = 16;
-const [SIZE_CHECK_AT, CRC_AT, JSON_SIZE_AT] = [4, 8, 12];
+const SIZE_CHECK_AT = 4;
+const CRC_AT = 8;
+const JSON_SIZE_AT = 12;
 
 /** The largest buffer that an encoder keeps for reuse. */
 const MAX_REUSED_BYTES = 8 * 1024 * 1024;

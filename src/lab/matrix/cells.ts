@@ -118,7 +118,8 @@ interface RowSpec {
 }
 
 const EITHER = [false, true] as const;
-const [OFF, ON] = [[false], [true]] as const;
+const OFF = [false] as const;
+const ON = [true] as const;
 const FLUSHES = ["never", "interval", "every"] as const;
 const FLUSH_NAMES = { never: "flush=never", interval: "flush.ms=1000", every: "flush.messages=1" };
 

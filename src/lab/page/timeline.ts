@@ -21,7 +21,8 @@ export function timelineOf({ faultEndMs, acks, leaders }: Timeline): Markup {
   const percentAt = (ms: number): number =>
     (100 * (Math.max(ms, startMs) - startMs)) / (endMs - startMs);
   const bar = (name: string, fromMs: number, toMs: number, height = 100): Markup => {
-    const [x, width] = [percentAt(fromMs), percentAt(toMs) - percentAt(fromMs)];
+    const x = percentAt(fromMs);
+    const width = percentAt(toMs) - percentAt(fromMs);
     return markup`<rect class="bar-${name}" x="${x.toFixed(1)}%" width="${width.toFixed(2)}%" y="${100 - height}%" height="${height}%"/>`;
   };
   const maxCount = Math.max(...acks.map(({ count }) => count));
@@ -62,6 +63,7 @@ function roleOf(id: number, { leader, isr }: LeaderChange): keyof typeof ROLES {
 /** Returns evenly spaced whole seconds, including 0. */
 function ticksBetween(startMs: number, endMs: number): number[] {
   const stepMs = 1000 * Math.ceil((endMs - startMs) / 1000 / MAX_TICKS);
-  const [first, last] = [Math.ceil(startMs / stepMs), Math.floor(endMs / stepMs)];
+  const first = Math.ceil(startMs / stepMs);
+  const last = Math.floor(endMs / stepMs);
   return Array.from({ length: last - first + 1 }, (_, index) => (first + index) * stepMs);
 }

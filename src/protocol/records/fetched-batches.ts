@@ -36,7 +36,8 @@ export function splitBatches(
   const end = completeBatchesBytes(bytes);
   for (let position = 0; position < end; position += batchSizeBytes(bytes, position)) {
     const batch = bytes.subarray(position, position + batchSizeBytes(bytes, position));
-    const [nextOffset, producerId] = [batchNextOffset(batch), batchProducerId(batch)];
+    const nextOffset = batchNextOffset(batch);
+    const producerId = batchProducerId(batch);
     for (
       let next = upcoming.at(-1);
       next && next.firstOffset < nextOffset;

@@ -160,7 +160,8 @@ function effectiveProtocolMap(values: BrokerValues, controllerNames: readonly st
 
 /** Checks the rules for `listeners` and `advertised.listeners` that apply to every role. */
 function checkEndPoints(raw: RawListenerConfig): void {
-  const [bound, advertised] = [allEndPoints(raw), advertisedEndPoints(raw)];
+  const bound = allEndPoints(raw);
+  const advertised = advertisedEndPoints(raw);
   rejectRepeatedNames("listeners", bound);
   rejectRepeatedNames("advertised.listeners", advertised);
   rejectSharedPorts(bound);

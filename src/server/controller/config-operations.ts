@@ -58,7 +58,8 @@ function combined(
   operation: "APPEND" | "SUBTRACT",
   values: readonly string[],
 ): readonly string[] {
-  const [known, others] = [new Set(items), new Set(values)];
+  const known = new Set(items);
+  const others = new Set(values);
   if (operation === "SUBTRACT") return items.filter((item) => !others.has(item));
   return [...items, ...values.filter((value) => !known.has(value))];
 }

@@ -83,6 +83,7 @@ function describeLeaderChange(old: PartitionImage, { leader }: PartitionImage): 
 function describeIsrChange(old: PartitionImage, { isr }: PartitionImage): string | null {
   // Sorted, so that partitions whose replicas differ only in their order share a transition.
   const textOf = (ids: readonly number[]): string => ids.toSorted((a, b) => a - b).join(",");
-  const [from, to] = [textOf(old.isr), textOf(isr)];
+  const from = textOf(old.isr);
+  const to = textOf(isr);
   return from === to ? null : `from [${from}] to [${to}]`;
 }

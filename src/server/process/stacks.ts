@@ -46,7 +46,8 @@ function mapFrame(frame: Frame, maps: Map<string, SourceMap | null>): string {
     map = readMap(`${url}.map`);
     maps.set(url, map);
   }
-  const [line, column] = [frame.getLineNumber() ?? 1, frame.getColumnNumber() ?? 1];
+  const line = frame.getLineNumber() ?? 1;
+  const column = frame.getColumnNumber() ?? 1;
   const origin = map?.findEntry(line - 1, column - 1);
   if (origin === undefined || !("originalSource" in origin)) return text;
   const source = fileURLToPath(new URL(origin.originalSource, url));

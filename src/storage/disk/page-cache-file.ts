@@ -354,7 +354,8 @@ class Generation {
         return { kind: "link", id, node, to: this.slotOf(change.to), isDirectory };
       }
       case "move": {
-        const [from, to] = [this.slotOf(change.from), this.slotOf(change.to)];
+        const from = this.slotOf(change.from);
+        const to = this.slotOf(change.to);
         const replaced = change.replaced === null ? null : this.idOf(change.replaced);
         return { kind: "move", id, node, from, to, replaced };
       }

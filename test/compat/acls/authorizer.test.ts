@@ -68,7 +68,9 @@ test("100,000 random pairs of ACL set and request are decided as StandardAuthori
 
 /** Draws a request, and ACLs that are likely to apply to it or to miss it narrowly. */
 function randomCase() {
-  const [user, address, type] = [pick(USERS), pick(ADDRESSES), pick(TYPES)];
+  const user = pick(USERS);
+  const address = pick(ADDRESSES);
+  const type = pick(TYPES);
   const operation = mostly(pick(REQUESTED), pick(["Describe", "DescribeConfigs"] as const));
   const randomAcl = (): AclBinding => ({
     resourceType: RESOURCE_TYPES[mostly(type, pick(TYPES))],

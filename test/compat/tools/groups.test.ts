@@ -26,7 +26,8 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     await producer.connect();
     const messages = PARTITIONS.flatMap((partition) =>
       Array.from({ length: 10 }, (_, n) => ({
-        ...{ partition, value: `${partition}-${n}` },
+        partition,
+        value: `${partition}-${n}`,
         timestamp: String((n < 4 ? EARLY_MS : LATE_MS) + n),
       })),
     );
@@ -43,7 +44,8 @@ describe("kafka-consumer-groups and kafka-groups", () => {
 
   const commit = (groupId: string, offsets: readonly number[]) =>
     client.admin.setOffsets({
-      ...{ groupId, topic: TOPIC },
+      groupId,
+      topic: TOPIC,
       partitions: offsets.map((offset, partition) => ({ partition, offset: String(offset) })),
     });
 
@@ -76,7 +78,9 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     expect(memberRows).toEqual(
       memberRows.map((row) => ({
         ...row,
-        ...{ GROUP: "busy", HOST: "/127.0.0.1", "#PARTITIONS": "1" },
+        GROUP: "busy",
+        HOST: "/127.0.0.1",
+        "#PARTITIONS": "1",
         "CLIENT-ID": row["CONSUMER-ID"]!.slice(0, -37), // Strip the dash and the UUID.
       })),
     );
@@ -84,8 +88,13 @@ describe("kafka-consumer-groups and kafka-groups", () => {
       Number(a["PARTITION"]) - Number(b["PARTITION"]);
     expect(tableRows(offsets, "GROUP").sort(byPartition)).toEqual(
       PARTITIONS.map((partition) => ({
-        ...{ GROUP: "busy", TOPIC, PARTITION: String(partition), HOST: "/127.0.0.1" },
-        ...{ "CURRENT-OFFSET": "10", "LOG-END-OFFSET": "10", LAG: "0" },
+        GROUP: "busy",
+        TOPIC,
+        PARTITION: String(partition),
+        HOST: "/127.0.0.1",
+        "CURRENT-OFFSET": "10",
+        "LOG-END-OFFSET": "10",
+        LAG: "0",
         "CONSUMER-ID": owners[partition],
         "CLIENT-ID": owners[partition]!.slice(0, -37),
       })),
@@ -97,8 +106,12 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     ]);
     expect(tableRows(state, "GROUP")).toEqual([
       {
-        ...{ GROUP: "busy", COORDINATOR: broker.bootstrap, "(ID)": "(1)", STATE: "Stable" },
-        ...{ "ASSIGNMENT-STRATEGY": "range", "#MEMBERS": "2" },
+        GROUP: "busy",
+        COORDINATOR: broker.bootstrap,
+        "(ID)": "(1)",
+        STATE: "Stable",
+        "ASSIGNMENT-STRATEGY": "range",
+        "#MEMBERS": "2",
       },
     ]);
     expect(tableRows(all, "GROUP")).toEqual([{ GROUP: "busy", TYPE: "Classic", STATE: "Stable" }]);
@@ -112,7 +125,8 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     const deletedOffsets = await groups("--delete-offsets", "--group", "busy", ...ofTopic);
     expect(tableRows(deletedOffsets, "TOPIC")).toEqual(
       PARTITIONS.map((partition) => ({
-        ...{ TOPIC, PARTITION: String(partition) },
+        TOPIC,
+        PARTITION: String(partition),
         STATUS: expect.stringMatching(/^Error: .*GroupSubscribedToTopicException/) as string,
       })),
     );
@@ -195,9 +209,15 @@ describe("kafka-consumer-groups and kafka-groups", () => {
     expect(names).not.toContain("gone");
     expect(tableRows(described, "GROUP")).toEqual([
       {
-        ...{ GROUP: "left", TOPIC, PARTITION: "1", LAG: "8" },
-        ...{ "CURRENT-OFFSET": "2", "LOG-END-OFFSET": "10" },
-        ...{ "CONSUMER-ID": "-", HOST: "-", "CLIENT-ID": "-" },
+        GROUP: "left",
+        TOPIC,
+        PARTITION: "1",
+        LAG: "8",
+        "CURRENT-OFFSET": "2",
+        "LOG-END-OFFSET": "10",
+        "CONSUMER-ID": "-",
+        HOST: "-",
+        "CLIENT-ID": "-",
       },
     ]);
     expect(await groups("--describe", "--group", "gone")).toContain("Group gone not found.");

@@ -40,7 +40,9 @@ describe("Kafka's log and broker tools", () => {
     await producer.connect();
     const messages = timestampsMs.flatMap((times, partition) =>
       times.map((timestamp, n) => ({
-        ...{ partition, value: `${partition}-${n}`, timestamp: String(timestamp) },
+        partition,
+        value: `${partition}-${n}`,
+        timestamp: String(timestamp),
       })),
     );
     await producer.send({ topic, messages });
@@ -111,8 +113,10 @@ describe("Kafka's log and broker tools", () => {
       // A partition that was never written to has no files and size 0.
       expect(partitions).toEqual(
         names.map((partition) => ({
-          ...{ partition, size: onDisk.get(partition) ?? 0 },
-          ...{ offsetLag: 0, isFuture: false },
+          partition,
+          size: onDisk.get(partition) ?? 0,
+          offsetLag: 0,
+          isFuture: false,
         })),
       );
     }
@@ -138,8 +142,12 @@ describe("Kafka's log and broker tools", () => {
     expect(id.trim()).toBe(`Cluster ID: ${/^cluster\.id=(.*)$/m.exec(properties)![1]}`);
     expect(tableRows(endpoints, "ID")).toEqual([
       {
-        ...{ ID: "1", HOST: "127.0.0.1", PORT: String(broker.port), RACK: "null" },
-        ...{ STATE: "unfenced", ENDPOINT_TYPE: "broker" },
+        ID: "1",
+        HOST: "127.0.0.1",
+        PORT: String(broker.port),
+        RACK: "null",
+        STATE: "unfenced",
+        ENDPOINT_TYPE: "broker",
       },
     ]);
 

@@ -15,8 +15,11 @@ type Values = Readonly<Record<string, number | null>>;
 type Component = readonly [entityType: string, matchType: number, match: string | null];
 
 const part = (entityType: string) => (entityName: string | null) => ({ entityType, entityName });
-const [user, client] = [part("user"), part("client-id")];
-const [EXACT, DEFAULT, ANY] = [0, 1, 2];
+const user = part("user");
+const client = part("client-id");
+const EXACT = 0;
+const DEFAULT = 1;
+const ANY = 2;
 const VALID = { producer_byte_rate: 1e9 };
 
 const ALTERATIONS: readonly (readonly [QuotaEntity, Values, validateOnly?: boolean])[] = [

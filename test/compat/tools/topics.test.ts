@@ -13,7 +13,11 @@ describe("kafka-topics", () => {
   const partitions = (count: number): unknown[] =>
     Array.from({ length: count }, (_, partition): unknown =>
       expect.objectContaining({
-        ...{ Topic: "made", Partition: String(partition), Leader: "1", Replicas: "1", Isr: "1" },
+        Topic: "made",
+        Partition: String(partition),
+        Leader: "1",
+        Replicas: "1",
+        Isr: "1",
       }),
     );
 

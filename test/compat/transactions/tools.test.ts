@@ -125,9 +125,12 @@ test("kafka-dump-log decodes __transaction_state", async () => {
   );
   const of = (id: string) => records.filter(({ transactionalId }) => transactionalId === id);
   // The ids of Kafka's TransactionState.
-  const [empty, ongoing, prepareCommit, prepareAbort, completeCommit, completeAbort] = [
-    0, 1, 2, 3, 4, 5,
-  ];
+  const empty = 0;
+  const ongoing = 1;
+  const prepareCommit = 2;
+  const prepareAbort = 3;
+  const completeCommit = 4;
+  const completeAbort = 5;
   const statesOf = (id: string) => of(id).map(({ transactionStatus }) => transactionStatus);
   expect(statesOf("committed")).toEqual([empty, ongoing, prepareCommit, completeCommit]);
   expect(statesOf("aborted")).toEqual([empty, ongoing, prepareAbort, completeAbort]);

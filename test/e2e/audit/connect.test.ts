@@ -21,7 +21,8 @@ import {
 
 test("under faults, the audit of Kafka Connect finds only the real duplicates", async () => {
   await using cluster = await startDurableCluster();
-  const [input, output] = [join(cluster.dataDir, "input"), join(cluster.dataDir, "output")];
+  const input = join(cluster.dataDir, "input");
+  const output = join(cluster.dataDir, "output");
   const [port] = await freePorts(1);
   const url = `http://127.0.0.1:${port}`;
   await using worker = startConnectWorker(cluster, url);

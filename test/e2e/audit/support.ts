@@ -172,7 +172,8 @@ export function expectSameLosses(
         .filter((each) => each.partition === partition)
         .map(({ offset }) => offset)
         .sort((a, b) => a - b);
-    const [known, found] = [offsetsOf(lost), offsetsOf(reported)];
+    const known = offsetsOf(lost);
+    const found = offsetsOf(reported);
     // An acknowledgement that never arrived directly follows the last one that did.
     const inFlight = found.slice(known.length).map((_, index) => known.at(-1)! + 1 + index);
     expect(found, `the lost offsets of partition ${partition}`).toEqual([...known, ...inFlight]);

@@ -61,7 +61,8 @@ describe("holdfast console with Apache Kafka", () => {
   });
 
   test("shows a group of the KIP-848 protocol", async () => {
-    const [topic, group] = ["read-by-java", "modern"];
+    const topic = "read-by-java";
+    const group = "modern";
     await createTopic(api, topic, 1);
     await api.call("produce", { topic, value: "v" });
     const tools = new KafkaTools(nodes[0]!);

@@ -124,7 +124,8 @@ describe.skipIf(!canRun)("the Helm chart on a real Kubernetes cluster", () => {
   });
 
   test("lets only one machine be drained at a time", async () => {
-    const [first, second] = [await release.podOf(0), await release.podOf(1)];
+    const first = await release.podOf(0);
+    const second = await release.podOf(1);
     await cluster.kubectl("drain", `machine-${first.machine}`, "--delete-emptydir-data");
     const eviction = {
       apiVersion: "policy/v1",

@@ -78,7 +78,8 @@ async function generateSecrets() {
   const authority = await createAuthority();
   const broker = await issueCertificate(authority, { subject: "CN=broker", hosts: ["localhost"] });
   const writeStore = async (name: string, pem: string, ...options: string[]) => {
-    const [input, output] = [join(folder, "input.pem"), join(folder, name)];
+    const input = join(folder, "input.pem");
+    const output = join(folder, name);
     await writeFile(input, pem);
     await outputOf("openssl", [
       "pkcs12",

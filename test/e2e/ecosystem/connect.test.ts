@@ -18,7 +18,8 @@ interface ConnectorStatus {
 
 test("two distributed workers lose no record when their coordinator, a leader and then a worker are killed", async () => {
   await using cluster = await startCluster({ topics: { [TOPIC]: {} }, ...WAIT });
-  const [input, output] = [join(cluster.dataDir, "input"), join(cluster.dataDir, "output")];
+  const input = join(cluster.dataDir, "input");
+  const output = join(cluster.dataDir, "output");
   const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   // A killed worker's sink task must leave its consumer group before another can take over.
   const config = { "consumer.session.timeout.ms": 10_000 };
@@ -67,7 +68,8 @@ test("two distributed workers lose no record when their coordinator, a leader an
     return owner >= 0;
   }, "the source task is running");
   await workers[owner]!.kill();
-  const [survivor, url] = [workers[1 - owner]!, urls[1 - owner]!];
+  const survivor = workers[1 - owner]!;
+  const url = urls[1 - owner]!;
   write();
   await catchUp(survivor);
   for (const name of CONNECTORS) {

@@ -119,7 +119,9 @@ function recordsOf(codec: string, count: number) {
 
 /** Returns the codecs in a topic's first segment, since a client may silently skip compression. */
 async function storedCodecs(topic: string): Promise<string[]> {
-  const [LENGTH, ATTRIBUTES, CODEC_MASK] = [8, 21, 0b111];
+  const LENGTH = 8;
+  const ATTRIBUTES = 21;
+  const CODEC_MASK = 0b111;
   const { dataDir } = await cluster.leaderOf(topic, 0, WAIT);
   const segment = readFileSync(join(dataDir, `${topic}-0`, `${"0".repeat(20)}.log`));
   const codecs = new Set<string>();

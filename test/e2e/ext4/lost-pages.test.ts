@@ -27,7 +27,8 @@ describe.skipIf(problem !== null)("replaying the journal after a segment's fsync
       const disk = await LoopDisk.createThin(join(folder, "disk"));
       try {
         const path = join(disk.mountPoint, SEGMENT);
-        const [durable, appended] = [randomBytes(durableBytes), randomBytes(100)];
+        const durable = randomBytes(durableBytes);
+        const appended = randomBytes(100);
         await mkdir(join(path, ".."));
         await writeFile(path, durable, FSYNC);
         await disk.rejectNewBlocks();

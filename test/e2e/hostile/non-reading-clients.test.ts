@@ -24,7 +24,8 @@ const RECORD_BYTES = 1_000_000;
 const LONG_NAMES = Array.from({ length: 250 }, (_, index) => String(index).padEnd(249, "x"));
 
 async function createLargeTopics(kafka: Kafka): Promise<void> {
-  const [admin, producer] = [kafka.admin(), kafka.producer()];
+  const admin = kafka.admin();
+  const producer = kafka.producer();
   await Promise.all([admin.connect(), producer.connect()]);
   const topics = ["large", ...LONG_NAMES].map((topic) => ({ topic, numPartitions: 1 }));
   await admin.createTopics({ timeout: 60_000, topics });

@@ -345,8 +345,10 @@ describe("bin/broker process", () => {
       const faults = join(folder, "faults.json");
       await writeFile(faults, "[]");
       const args = overrides({
-        ...{ listeners: "PLAINTEXT://127.0.0.1:0", "holdfast.admin.address": "" },
-        ...{ "log.dirs": join(folder, "data"), "holdfast.disk.faults": faults },
+        listeners: "PLAINTEXT://127.0.0.1:0",
+        "holdfast.admin.address": "",
+        "log.dirs": join(folder, "data"),
+        "holdfast.disk.faults": faults,
       });
       const command = `echo pid $$; exec ${process.execPath} bin/broker ${args.join(" ")}`;
       const terminal = spawn("script", ["-qec", command, "/dev/null"]);

@@ -148,7 +148,8 @@ async function servedSerialNumber(port: number): Promise<string> {
 
 /** Forwards connections to `port`, and records the bytes in both directions. */
 async function recordingProxy(port: number) {
-  const [requests, responses]: [Buffer[], Buffer[]] = [[], []];
+  const requests: Buffer[] = [];
+  const responses: Buffer[] = [];
   const server = createServer((client) => {
     const broker = connect(port, "127.0.0.1");
     client.on("data", (chunk) => requests.push(chunk)).on("error", () => broker.destroy());

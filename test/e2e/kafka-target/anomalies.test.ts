@@ -95,7 +95,8 @@ describe.each([
   describe("with healthy brokers", { concurrent: true }, () => {
     // KIP-211 and KIP-496: a group with members keeps only the offsets of its subscribed topics.
     test("redelivers a topic whose offset expired while the group read another", async () => {
-      const [dropped, kept] = [await createTopic("dropped"), await createTopic("kept")];
+      const dropped = await createTopic("dropped");
+      const kept = await createTopic("kept");
       await produce(dropped, "a");
       await produce(kept, "a");
       await consume("expiry", kept, "a");
@@ -128,7 +129,8 @@ describe.each([
 
     // KIP-447: the coordinator cannot fence a TxnOffsetCommit without a generation, as kafkajs sends.
     test("lets a former member duplicate output and rewind the group after a rebalance", async () => {
-      const [input, output] = [await createTopic("input"), await createTopic("output")];
+      const input = await createTopic("input");
+      const output = await createTopic("output");
       async function copy(transactionalId: string, values: string[]): Promise<void> {
         const transaction = await (await clients.producer({ transactionalId })).transaction();
         await send(transaction, output, ...values);

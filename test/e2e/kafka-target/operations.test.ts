@@ -219,7 +219,8 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
 
   test("elects a replica outside the ISR", async () => {
     const topic = await newTopic({ replicas: [3, 1], config: { "min.insync.replicas": 1 } });
-    const [leader, follower] = [cluster.node(3), cluster.node(1)];
+    const leader = cluster.node(3);
+    const follower = cluster.node(1);
     await follower.stop();
     expect(await cluster.waitForIsr(topic, 0, { size: 1 })).toMatchObject({ leader: 3, isr: [3] });
     await leader.kill();

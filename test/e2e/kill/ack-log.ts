@@ -102,7 +102,9 @@ export class AckLog {
     const [, ns, offset, first, last] = match;
     const ackNs = BigInt(ns!);
     const run = {
-      ...{ first: Number(first), last: Number(last), offset: Number(offset) },
+      first: Number(first),
+      last: Number(last),
+      offset: Number(offset),
       endedMs: Number(ackNs) / 1e6,
     };
     this.runs.push(run);

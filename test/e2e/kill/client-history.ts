@@ -34,12 +34,18 @@ export function historyAnomalies(histories: readonly PartitionHistory[]): string
 
 function sendOf(key: string, { first, last, offset, endedMs }: AckedRun): SendOperation {
   return {
-    ...{ kind: "send", process: `producer of ${key}`, outcome: "ok", endedMs },
+    kind: "send",
+    process: `producer of ${key}`,
+    outcome: "ok",
+    endedMs,
     // Only the order of sends is known, so derive the start time from the value. It precedes the
     // ack unless a million records were sent per second of machine uptime.
     startedMs: first / 1_000,
     steps: Array.from({ length: last - first + 1 }, (_, n) => ({
-      ...{ kind: "send", key, value: String(first + n), offset: offset + n },
+      kind: "send",
+      key,
+      value: String(first + n),
+      offset: offset + n,
     })),
   };
 }
@@ -48,8 +54,11 @@ function readOf(key: string, found: readonly ConsumedRecord[]): PollOperation {
   const atMs = nowMs();
   const records = found.map(({ offset, value }) => ({ offset, value: String(value) }));
   return {
-    ...{ kind: "poll", process: `reader of ${key}`, outcome: "ok" },
-    ...{ startedMs: atMs, endedMs: atMs },
+    kind: "poll",
+    process: `reader of ${key}`,
+    outcome: "ok",
+    startedMs: atMs,
+    endedMs: atMs,
     steps: [{ kind: "poll", key, records }],
   };
 }

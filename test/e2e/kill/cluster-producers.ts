@@ -101,8 +101,10 @@ export class JavaProducer implements StockProducer {
   get runs(): readonly AckedRun[] {
     const endedMs = nowMs();
     return this.#acked.map(({ value, offset }) => ({
-      ...{ first: Number(value), last: Number(value) },
-      ...{ offset: Number(offset), endedMs },
+      first: Number(value),
+      last: Number(value),
+      offset: Number(offset),
+      endedMs,
     }));
   }
 
@@ -164,7 +166,8 @@ export class KafkaJsProducer implements StockProducer {
     while (!this.#isOver) {
       try {
         const [sent] = await producer.send({
-          ...{ topic: this.topic, acks: -1 },
+          topic: this.topic,
+          acks: -1,
           messages: [{ partition: 0, value: String(value) }],
         });
         const offset = Number(sent!.baseOffset);

@@ -140,7 +140,8 @@ async function runRounds(
 ): Promise<Pick<ClusterKillReport, "rounds" | "gapsMs" | "ackAgeMs">> {
   const [{ acks }] = producers;
   const gapsMs: Gap[] = [];
-  let [ackAgeMs, ackedAtFault] = [0, 0];
+  let ackAgeMs = 0;
+  let ackedAtFault = 0;
   const waitForClients = async (when: string): Promise<void> => {
     const { ackedCount } = committer;
     await waitForProgress(producers, when);
@@ -194,7 +195,9 @@ async function createTopics(nodes: Servers, partitionCount: number): Promise<voi
   const admin = kafkaClient(...nodes.bootstrap.split(",")).admin();
   await admin.connect();
   const topics = TOPICS.map((topic) => ({
-    ...{ topic, numPartitions: topic === LIBRDKAFKA ? partitionCount : 1, replicationFactor: 3 },
+    topic,
+    numPartitions: topic === LIBRDKAFKA ? partitionCount : 1,
+    replicationFactor: 3,
     configEntries: [{ name: "min.insync.replicas", value: "2" }],
   }));
   // Retry: on a busy machine a broker may be fenced briefly, leaving too few for three replicas.
@@ -218,7 +221,8 @@ export async function fetchPartitions(
       try {
         const { topics } = await client.request(APIS.metadata, 12, {
           topics: null,
-          ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
+          allowAutoTopicCreation: false,
+          includeTopicAuthorizedOperations: false,
         });
         return topics.flatMap(({ name, partitions }) =>
           partitions.map((partition) => ({ topic: name, ...partition })),

@@ -155,7 +155,11 @@ async function observeOffsets(
       return [response!, sentNs, process.hrtime.bigint()] as const;
     });
     return found.partitions.map(({ partition, offset, metadata }) => ({
-      ...{ when, groupId, partition, startNs, endNs },
+      when,
+      groupId,
+      partition,
+      startNs,
+      endNs,
       // confluent-kafka includes the string's terminating NUL in the metadata.
       id: Number(offset) < 0 ? null : (metadata ?? "").replace(/\0$/, ""),
       offset: Number(offset),

@@ -65,7 +65,11 @@ describe("auditGroups", () => {
     settledNs: outcome === "unknown" ? null : triedNs + 1n,
   });
   const observe = (id: string | null, offset: number): Observation => ({
-    ...{ when: "then", groupId: "group", partition: 0, id, offset },
+    when: "then",
+    groupId: "group",
+    partition: 0,
+    id,
+    offset,
     startNs: 100n,
     endNs: 110n,
   });

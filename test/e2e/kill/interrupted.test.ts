@@ -19,7 +19,8 @@ test("trials interrupted with Ctrl-C still check and report the completed rounds
       folder,
     ];
     const child = spawn(process.execPath, trials, {
-      ...{ detached: true, stdio: ["ignore", "pipe", "inherit"] },
+      detached: true,
+      stdio: ["ignore", "pipe", "inherit"],
       env: { ...process.env, HOLDFAST_BUILT: "1" },
     });
     registerProcess(child, folder);

@@ -26,7 +26,10 @@ export class KafkaJsMember {
     this.#bootstrap = bootstrap.split(",");
     this.#topic = topic;
     this.#consumer = kafkaClient(...this.#bootstrap).consumer({
-      ...{ groupId: GROUP, sessionTimeout: 6_000, heartbeatInterval: 500, maxWaitTimeInMs: 50 },
+      groupId: GROUP,
+      sessionTimeout: 6_000,
+      heartbeatInterval: 500,
+      maxWaitTimeInMs: 50,
     });
     // Only this event proves an ack: while kafkajs restarts a consumer, commitOffsets() resolves
     // without sending a request.
@@ -98,7 +101,9 @@ export class KafkaJsMember {
 
   #progressOf(partition: number): Progress {
     const progress = this.#partitions.get(partition) ?? {
-      ...{ nextOffset: 0, triedOffset: 0, ackedOffset: 0 },
+      nextOffset: 0,
+      triedOffset: 0,
+      ackedOffset: 0,
     };
     this.#partitions.set(partition, progress);
     return progress;

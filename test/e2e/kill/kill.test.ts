@@ -27,7 +27,11 @@ function expectNothingLost(report: KillReport, plan: KillPlan): void {
   const { plain, keyed, deletions } = report;
   for (const topic of [plain, keyed]) {
     expect({ ...topic, found: 0, acked: 0 }).toEqual({
-      ...{ found: 0, acked: 0, lost: [], duplicated: [], revived: [] },
+      found: 0,
+      acked: 0,
+      lost: [],
+      duplicated: [],
+      revived: [],
     });
   }
   expect(report.failed).toBe(0);

@@ -63,7 +63,9 @@ export class OffsetCommitter {
       const { groups } = await client.request(APIS.offsetFetch, 8, {
         groups: [
           {
-            ...{ groupId: GROUP, memberId: null, memberEpoch: -1 },
+            groupId: GROUP,
+            memberId: null,
+            memberEpoch: -1,
             topics: [{ name: this.#topic, partitionIndexes: [0] }],
           },
         ],
@@ -100,13 +102,18 @@ export class OffsetCommitter {
 
   async #commit(client: Connection, committedOffset: number): Promise<boolean> {
     const { topics } = await client.request(APIS.offsetCommit, 8, {
-      ...{ groupId: GROUP, generationIdOrMemberEpoch: -1, memberId: "", groupInstanceId: null },
+      groupId: GROUP,
+      generationIdOrMemberEpoch: -1,
+      memberId: "",
+      groupInstanceId: null,
       topics: [
         {
           name: this.#topic,
           partitions: [
             {
-              ...{ partitionIndex: 0, committedOffset, committedLeaderEpoch: -1 },
+              partitionIndex: 0,
+              committedOffset,
+              committedLeaderEpoch: -1,
               committedMetadata: null,
             },
           ],
@@ -123,7 +130,8 @@ export class OffsetCommitter {
       if (client === null) continue;
       try {
         const { coordinators } = await client.request(APIS.findCoordinator, 4, {
-          ...{ keyType: GROUP_TYPE, coordinatorKeys: [GROUP] },
+          keyType: GROUP_TYPE,
+          coordinatorKeys: [GROUP],
         });
         const [found] = coordinators;
         if (found?.errorCode === 0) return await connectTo(found.port);

@@ -99,7 +99,8 @@ export async function killRounds(broker: ClusterNode, plan: KillPlan): Promise<K
     spawnPython("test/e2e/kill/producer.py", bootstrap, PLAIN, rate),
     spawnPython("test/e2e/kill/producer.py", bootstrap, KEYED, rate, String(KEYS)),
   ] as const;
-  const [plainAcks, keyedAcks] = [new AckLog(producers[0]), new AckLog(producers[1])];
+  const plainAcks = new AckLog(producers[0]);
+  const keyedAcks = new AckLog(producers[1]);
   const ackToKillMs: number[] = [];
   const restartMs: number[] = [];
   try {

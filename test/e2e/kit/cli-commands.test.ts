@@ -83,7 +83,9 @@ describe("holdfast cluster", () => {
     );
 
     const consumer = kafkaClient(...cluster.brokers).consumer({
-      ...{ groupId: "g", heartbeatInterval: 100, maxWaitTimeInMs: 100 },
+      groupId: "g",
+      heartbeatInterval: 100,
+      maxWaitTimeInMs: 100,
     });
     let joinCount = 0;
     consumer.on(consumer.events.GROUP_JOIN, () => (joinCount += 1));

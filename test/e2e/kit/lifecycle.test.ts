@@ -123,7 +123,8 @@ describe("shapes", () => {
   });
 
   test("advertise sends clients through a proxy, at the start and later", async () => {
-    const [first, second] = [await startProxy(), await startProxy()];
+    const first = await startProxy();
+    const second = await startProxy();
     const cluster = await start({ nodes: 1, advertise: { 1: `127.0.0.1:${first.port}` } });
     first.targetPort = second.targetPort = portOf(cluster.node(1).address);
     const advertised = async () =>

@@ -213,7 +213,9 @@ describe("processes", () => {
   });
 
   test("mutations take effect in order, and one that waits for a quorum blocks none", async () => {
-    const [one, two, three] = [cluster.node(1), cluster.node(2), cluster.node(3)];
+    const one = cluster.node(1);
+    const two = cluster.node(2);
+    const three = cluster.node(3);
     await Promise.all([two.kill(), two.start({ wait: false }), cluster.powerOff()]);
     expect(cluster.nodes.map(({ state }) => state)).toEqual(Array(3).fill("powered-off"));
     await expect(one.start({ timeoutMs: 0 })).rejects.toThrow(

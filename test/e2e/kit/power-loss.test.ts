@@ -62,7 +62,8 @@ test.each([
  */
 async function writeToNewTopics() {
   topicCount += 1;
-  const [never, always] = [`never-${topicCount}`, `always-${topicCount}`];
+  const never = `never-${topicCount}`;
+  const always = `always-${topicCount}`;
   await cluster.createTopic(never, { config: { "flush.messages": NEVER } });
   await cluster.createTopic(always, { config: { "flush.messages": 1 } });
   const kafka = kafkaClient(...cluster.brokers);

@@ -182,7 +182,8 @@ describe("conditions and triggers", () => {
 
   test("topic and partition fail only their part of a request", async () => {
     // With more partitions than nodes, partition 0 shares a request with another.
-    const [topic, other] = [await newTopic({ partitions: 6 }), await newTopic({ partitions: 3 })];
+    const topic = await newTopic({ partitions: 6 });
+    const other = await newTopic({ partitions: 3 });
     await inject({ topic, partition: 0, api: "Produce", ...ERROR });
     const messages = (name: string, length: number) =>
       Array.from({ length }, (_, partition) => ({ partition, value: `${name}${partition}` }));

@@ -89,7 +89,8 @@ describe("cluster.scenario", () => {
   });
 
   test("lost-ack aims only at the given topic, and makes a retry store its record twice", async () => {
-    const [other, topic] = [await newTopic(), await newTopic()];
+    const other = await newTopic();
+    const topic = await newTopic();
     const { finished } = await begin(["lost-ack"], { topic });
     await produce(other, {});
     await produce(topic, {});

@@ -71,8 +71,10 @@ test.each([
   "TxnOffsetCommit",
   "EndTxn",
 ])("an error in %s reaches only the producer with the transactional id", async (api) => {
-  const [transactionalId, error] = [`victim-${api}`, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"];
-  const [victim, bystander] = [await connect(transactionalId), await connect(`bystander-${api}`)];
+  const transactionalId = `victim-${api}`;
+  const error = "TRANSACTIONAL_ID_AUTHORIZATION_FAILED";
+  const victim = await connect(transactionalId);
+  const bystander = await connect(`bystander-${api}`);
   const fault = await cluster.injectRequestFault({ api, transactionalId, action: "error", error });
   await bystander();
   await expect(victim()).rejects.toThrow("Transactional Id authorization failed");

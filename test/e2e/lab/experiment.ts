@@ -22,7 +22,8 @@ export async function runOnProcesses(experiment: Experiment): Promise<GroupRun> 
   const directory = await mkdtemp(join(tmpdir(), "holdfast-lab-"));
   const job: WriterJob = { topics, ackFile: join(directory, "acks.jsonl") };
   const writer = fileURLToPath(new URL("writer.ts", import.meta.url));
-  const [stepEndsMs, output]: [number[], string[]] = [[], []];
+  const stepEndsMs: number[] = [];
+  const output: string[] = [];
   const reporter: Reporter = {
     onStepEnd: () => void stepEndsMs.push(clock.wallMs()),
     onOutput: (text) => void output.push(text),

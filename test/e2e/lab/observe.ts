@@ -117,7 +117,8 @@ function problemOf(
   startIsr: StartIsr,
   acked: readonly AckedRecord[],
 ): string | null {
-  const [before, last] = [leaders.findLast(({ ms }) => ms < faultMs), leaders.at(-1)];
+  const before = leaders.findLast(({ ms }) => ms < faultMs);
+  const last = leaders.at(-1);
   if (before?.leader !== NODE_OF.L || before.isr.length !== startIsr)
     return `at the fault, node ${NODE_OF.L} was not the leader of an ISR of ${startIsr}`;
   if (!acked.some(({ ackedMs }) => ackedMs <= faultMs))

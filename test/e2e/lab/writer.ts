@@ -82,7 +82,8 @@ async function createTopics(topics: readonly CellTopic[]): Promise<void> {
  * broker it is connected to, which may be a deposed leader, so a stuck client is replaced.
  */
 async function write({ name: topic, config: { acks } }: CellTopic): Promise<never> {
-  let [count, responder] = [0, ""];
+  let count = 0;
+  let responder = "";
   for (let clientCount = 0; ; clientCount += 1) {
     const producer = new kafkajs.Kafka({
       brokers: [must(brokers[clientCount % brokers.length], "a broker address must exist")],

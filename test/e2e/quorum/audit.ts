@@ -73,15 +73,18 @@ async function served(cluster: Cluster, nodeId: number): Promise<Served> {
   try {
     const { topics: all } = await client.request(APIS.metadata, 12, {
       topics: null,
-      ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: false,
     });
     const topics = all.filter(({ isInternal }) => !isInternal);
     const { results } = await client.request(APIS.describeConfigs, 4, {
       resources: topics.map(({ name }) => ({
-        ...{ resourceType: TOPIC_RESOURCE, resourceName: name! },
+        resourceType: TOPIC_RESOURCE,
+        resourceName: name!,
         configurationKeys: ["retention.ms"],
       })),
-      ...{ includeSynonyms: false, includeDocumentation: false },
+      includeSynonyms: false,
+      includeDocumentation: false,
     });
     const values = new Map(
       results.map(({ resourceName, configs: [config] }) => [

@@ -66,8 +66,12 @@ export class Changes {
 
   async #create(admin: TopicAdmin, topic: string): Promise<TopicHistory> {
     const history: TopicHistory = {
-      ...{ isCreated: false, isDeleted: false, isDeleteAttempted: false },
-      ...{ topicId: null, retentionMs: null, maybeRetentionMs: new Set() },
+      isCreated: false,
+      isDeleted: false,
+      isDeleteAttempted: false,
+      topicId: null,
+      retentionMs: null,
+      maybeRetentionMs: new Set(),
     };
     this.topics.set(topic, history);
     const outcome = this.#note(`create ${topic}`, await admin.create(topic, 1), [

@@ -38,7 +38,9 @@ interface ReaderOptions {
 async function kafkajsReader({ cluster, rack }: ReaderOptions): Promise<Reader> {
   const offsets: number[] = [];
   const consumer = kafkaClient(...cluster.brokers).consumer({
-    ...{ groupId: "kafkajs", rackId: rack, maxWaitTimeInMs: 50 },
+    groupId: "kafkajs",
+    rackId: rack,
+    maxWaitTimeInMs: 50,
     // kafkajs keeps using a dead follower until its metadata expires.
     metadataMaxAge: 1_000,
   });
@@ -60,7 +62,8 @@ async function kafkajsReader({ cluster, rack }: ReaderOptions): Promise<Reader> 
 function librdkafkaReader({ cluster, rack, folder }: ReaderOptions): Reader {
   const child = spawnPython("test/e2e/quorum/read_rack.py", cluster.bootstrapServers, TOPIC, rack);
   registerProcess(child, folder);
-  let [position, stderr] = [0, ""];
+  let position = 0;
+  let stderr = "";
   child.stderr.on("data", (text: string) => (stderr += text));
   createInterface({ input: child.stdout }).on("line", (line) => (position = Number(line)));
   return {

@@ -161,11 +161,11 @@ describe.skipIf(whyNot !== null)("Kafka's admin tools against three nodes", () =
       NODE_IDS.map(status),
     )) {
       expect(Object.fromEntries(fields)).toMatchObject({
-        ...{
-          ClusterId: await metaPropertyOf(cluster.node(1), "cluster.id"),
-          LeaderId: String(leaderId),
-        },
-        ...{ LeaderEpoch: String(leaderEpoch), HighWatermark: endOffset, MaxFollowerLag: "0" },
+        ClusterId: await metaPropertyOf(cluster.node(1), "cluster.id"),
+        LeaderId: String(leaderId),
+        LeaderEpoch: String(leaderEpoch),
+        HighWatermark: endOffset,
+        MaxFollowerLag: "0",
       });
       expect(described).toEqual(voters);
       expect(observers).toEqual([]);
@@ -179,7 +179,10 @@ describe.skipIf(whyNot !== null)("Kafka's admin tools against three nodes", () =
       );
       expect(rows).toMatchObject(
         voters.map(({ id, directoryId }) => ({
-          ...{ NodeId: String(id), DirectoryId: directoryId, LogEndOffset: endOffset, Lag: "0" },
+          NodeId: String(id),
+          DirectoryId: directoryId,
+          LogEndOffset: endOffset,
+          Lag: "0",
           Status: id === leaderId ? "Leader" : "Follower",
         })),
       );

@@ -30,7 +30,8 @@ export async function fetchLeaders(port: number): Promise<Map<string, number>> {
   const { topics } = await withClient(port, (client) =>
     client.request(APIS.metadata, 12, {
       topics: null,
-      ...{ allowAutoTopicCreation: false, includeTopicAuthorizedOperations: false },
+      allowAutoTopicCreation: false,
+      includeTopicAuthorizedOperations: false,
     }),
   );
   return new Map(

@@ -98,7 +98,8 @@ test.for([null, "static"])(
       );
       return () => send(APIS.consumerGroupHeartbeat, 1, { ...member, memberEpoch });
     };
-    const [dead, alive] = [await join(id), await join(null)];
+    const dead = await join(id);
+    const alive = await join(null);
     expect(await expireAt("ConsumerGroupHeartbeat", dead)).toEqual({
       groups: [groupId],
       error: "UNKNOWN_MEMBER_ID",

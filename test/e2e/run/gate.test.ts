@@ -35,7 +35,8 @@ test(
         known: stepsOf("known"),
       };
     };
-    const [failed, known] = [["application-crash"], ["dependency-error"]];
+    const failed = ["application-crash"];
+    const known = ["dependency-error"];
     writeFileSync(join(folder, "holdfast.yaml"), DESCRIPTION);
     const first = await run(`-- ${NOTIFIER}`);
     const entry = /^ +- \{.*after: \[sigkill, dependency\].*$/m

@@ -37,7 +37,8 @@ function meeting(): Scenario {
 
 describe.concurrent("a run in two jobs", () => {
   test("passes with one report, and saves each part as a run", async ({ folder }) => {
-    const [directory, scenario] = [join(folder, "holdfast-report"), meeting()];
+    const directory = join(folder, "holdfast-report");
+    const scenario = meeting();
     const faults = ["first", "second", "lost-ack"];
     const scenarios = { first: scenario, second: scenario };
     const options = { command: PIPELINE_WORDS, scenarios, faults, report: directory };
@@ -53,7 +54,8 @@ describe.concurrent("a run in two jobs", () => {
   });
 
   test("fails with the loss that one job has seen, and leaves no process", async ({ folder }) => {
-    const [directory, pids] = [join(folder, "holdfast-report"), join(folder, "pids")];
+    const directory = join(folder, "holdfast-report");
+    const pids = join(folder, "pids");
     const wrapper = ["sh", "-c", 'echo $$ >> "$0"; exec "$@"', pids];
     const report = await run({
       ...PIPELINE,

@@ -143,9 +143,18 @@ async function runBatch(
 }
 
 const NOTHING: RoundBatch = {
-  ...{ rounds: 0, acked: 0, lost: 0, duplicated: 0, refusedStarts: 0, divergentReplicas: 0 },
+  rounds: 0,
+  acked: 0,
+  lost: 0,
+  duplicated: 0,
+  refusedStarts: 0,
+  divergentReplicas: 0,
   ackedByTopic: {},
-  ...{ commits: 0, wrongCommits: 0, ackAgeMs: 0, gapsMs: {}, violations: [] },
+  commits: 0,
+  wrongCommits: 0,
+  ackAgeMs: 0,
+  gapsMs: {},
+  violations: [],
 };
 
 function batchOf(report: ClusterKillReport, crashes: readonly string[]): RoundBatch {

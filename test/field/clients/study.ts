@@ -29,7 +29,8 @@ checkWords(positionals, "client", [...STAGES, ...Object.keys(CLIENTS)]);
 
 const stages = chosenOf(positionals, STAGES) ?? ["explore", "confirm", "page"];
 const clients = chosenOf(positionals, Object.keys(CLIENTS)) ?? Object.keys(CLIENTS);
-const [budgetMs, jobs] = [budgetOption(values.budget), countOption("jobs", values.jobs)];
+const budgetMs = budgetOption(values.budget);
+const jobs = countOption("jobs", values.jobs);
 const replays = {
   targets: targetsOption(values.target),
   maxRuns: countOption("runs", values.runs),

@@ -21,7 +21,8 @@ const unknown = positionals.find((each) => !words.includes(each));
 if (unknown !== undefined)
   throw new Error(`"${unknown}" is unknown. Choose from: ${words.join(", ")}.`);
 
-const [targets, maxRuns] = [targetsOption(values.target), countOption("runs", values.runs)];
+const targets = targetsOption(values.target);
+const maxRuns = countOption("runs", values.runs);
 const study = new Study(resolve(values.out));
 for (const subject of subjects) {
   if (positionals.length > 0 && !positionals.includes(subject.name)) continue;

@@ -16,7 +16,8 @@ const [variant] = variantsOf(name);
 const signal = interruptSignal();
 
 await inWorkspace(variant, folder, async (description) => {
-  const [startMs, startTicks] = [performance.now(), cpuTicks()];
+  const startMs = performance.now();
+  const startTicks = cpuTicks();
   const options = { ...description, bail, report: "holdfast-report", signal };
   const run = await runChecked(variant.truth, "run.log", options);
   writeJson("result.json", {

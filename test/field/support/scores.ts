@@ -96,10 +96,8 @@ function medianOf(values: readonly number[]): number | undefined {
 }
 
 export function scorePage(variants: readonly Variant[], scores: Scores): string {
-  const [core, others] = [
-    variants.filter((each) => each.core),
-    variants.filter((each) => !each.core),
-  ];
+  const core = variants.filter((each) => each.core);
+  const others = variants.filter((each) => !each.core);
   const sections = [
     INTRODUCTION,
     ...sectionOf("The core", core, scores),
@@ -147,7 +145,8 @@ function sectionOf(
 ): string[] {
   if (variants.length === 0) return [];
   const rows = variants.flatMap(({ name }) => {
-    const [now, then] = [latest[name], first[name]];
+    const now = latest[name];
+    const then = first[name];
     if (now === undefined || then === undefined) return [];
     const cost = [`${now.seconds}${now.bail ? " with `--bail`" : ""}`, String(now.cpuSeconds)];
     const earliest = `${then.outcome} at ${then.commit}${then.isBlind ? ", blind" : ""}`;

@@ -63,8 +63,11 @@ function recordsIn(output: string): StoredRecord[] {
   const take = (size: number) =>
     size < 0 ? null : output.slice(header.lastIndex, (header.lastIndex += size));
   for (let match = header.exec(output); match !== null; match = header.exec(output)) {
-    const [partition, offset, timeMs] = [Number(match[1]), Number(match[2]), Number(match[3])];
-    const [key, value] = [take(Number(match[4])), take(Number(match[5]))];
+    const partition = Number(match[1]);
+    const offset = Number(match[2]);
+    const timeMs = Number(match[3]);
+    const key = take(Number(match[4]));
+    const value = take(Number(match[5]));
     records.push({ partition, offset, timeMs, key, value });
   }
   return records;

@@ -173,7 +173,8 @@ export class TruthReporter implements Reporter {
       const [inputs, ...outputs] = this.#reads.map((finish) => finish());
       if (inputs === undefined) throw new Error("The run ended before its audit.");
       const endMs = this.#endMs ?? Date.now();
-      const [firstStepMs, lastWaitMs] = [this.#firstStepMs ?? endMs, this.#lastWaitMs ?? endMs];
+      const firstStepMs = this.#firstStepMs ?? endMs;
+      const lastWaitMs = this.#lastWaitMs ?? endMs;
       const commits = this.#readCommits?.() ?? [];
       this.#stores = { inputs, outputs, commits, firstStepMs, lastWaitMs, endMs };
     } catch (error) {

@@ -30,7 +30,8 @@ export async function inWorkspace<T>(
   task: (options: RunOptions) => Promise<T>,
 ): Promise<T> {
   const cleanups: Parameters<OnEnd>[0][] = [];
-  const [directory, env] = [process.cwd(), process.env];
+  const directory = process.cwd();
+  const env = process.env;
   try {
     process.env = { ...env, ...(await prepare(variant, folder, (each) => cleanups.push(each))) };
     process.chdir(folder);

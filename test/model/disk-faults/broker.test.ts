@@ -46,7 +46,8 @@ function senderTo(bootstrap: string, acked: string[] = []) {
 /** Writes one record to each directory of the broker, and returns what the tests need to go on. */
 async function world(cluster: Cluster) {
   const broker = cluster.node(1);
-  const [a, b] = [broker.dataDir, join(broker.dataDir, "../b")];
+  const a = broker.dataDir;
+  const b = join(broker.dataDir, "../b");
   const acked: string[] = [];
   const send = senderTo(broker.address, acked);
   expect([await send(0), await send(1)]).toEqual(["acked", "acked"]);
@@ -127,8 +128,11 @@ test("startup waits for space in the metadata log's directory", async () => {
   await broker.kill();
   // Each startup attempt hits one of the three injected errors; the fourth succeeds.
   const fault = await broker.injectDiskFault({
-    ...{ operation: ["create", "writev"], path: `${a}/**` },
-    ...{ after: 1, times: 3, fault: DISK_FULL },
+    operation: ["create", "writev"],
+    path: `${a}/**`,
+    after: 1,
+    times: 3,
+    fault: DISK_FULL,
   });
   await broker.start();
   expect(await broker.logs()).toContain("Startup is waiting for disk space in log directory");

@@ -27,7 +27,8 @@ const MAX_STEPS = 24;
 
 const tokensOf = (issuer: TokenIssuer) =>
   new Map<string, string>(USERS.map((sub) => [sub, bearerMessage(issuer.token({ sub }))]));
-const [VALID_TOKENS, FORGED_TOKENS] = [tokensOf(ISSUER), tokensOf(new TokenIssuer())];
+const VALID_TOKENS = tokensOf(ISSUER);
+const FORGED_TOKENS = tokensOf(new TokenIssuer());
 
 /** Runs `count` conversations. Each depends only on the seed and its index. */
 export async function fuzzAuthentication(

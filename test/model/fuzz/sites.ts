@@ -145,7 +145,8 @@ class Walker {
   #add(kind: SiteKind, sizeBytes: number, value = 0): void {
     const end = this.#position + sizeBytes;
     if (end > this.#bytes.length) throw new Error("The vector is shorter than its schema requires");
-    const [start, smallValue] = [small(this.#position), small(value)];
+    const start = small(this.#position);
+    const smallValue = small(value);
     this.#sites.push({ kind, start, end: small(end), value: smallValue, element: null });
     this.#position = end;
   }

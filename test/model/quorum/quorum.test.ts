@@ -396,7 +396,11 @@ describe("a voter that has lost records (no-vote-without-state)", () => {
     world.start(intact);
     await world.until(() => intact.process?.driver !== null, "the node to start");
     intact.process?.transport.listener?.onMessage(leader.key, {
-      ...{ kind: "fetchResponse", epoch, fetchOffset, lastFetchedEpoch: epoch, highWatermark: 0 },
+      kind: "fetchResponse",
+      epoch,
+      fetchOffset,
+      lastFetchedEpoch: epoch,
+      highWatermark: 0,
       outcome: { kind: "diverging", epoch, endOffset: fetchOffset - 1 },
     });
     expect(driverOf(intact).nextOffset).toBe(fetchOffset);

@@ -51,7 +51,9 @@ async function readAll(world: ClusterWorld, node: ClusterNode): Promise<string |
 
 async function run(script: DataScript, seed = 3): Promise<void> {
   const result = await runDataSeed({
-    ...{ seed, offload, script },
+    seed,
+    offload,
+    script,
     // Disable the tail cache, so that reads reach the disk.
     plan: (drawn) => ({
       ...drawn,

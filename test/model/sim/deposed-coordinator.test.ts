@@ -188,7 +188,8 @@ test("a client cannot write a record that the next coordinator would fail to loa
     const truncated = { key: Buffer.of(0, 1), value: null };
     const records = buildBatch({ records: [truncated], timestampMs: world.clock.wallMs });
     await admin.request(APIS.produce, 11, {
-      ...{ acks: -1, timeoutMs: 10_000 },
+      acks: -1,
+      timeoutMs: 10_000,
       topicData: [{ name: OFFSETS.topic, partitionData: [{ index: 0, records }] }],
     });
     await HANDOVERS["preferred election"](scene, OFFSETS);
@@ -300,10 +301,15 @@ async function addPartition(client: SimClient, { producerId, producerEpoch }: Pr
 async function write({ world, old }: Scene, producer: Producer, leader = old): Promise<string> {
   const records = buildBatch({
     records: [{ key: null, value: Buffer.from("payment") }],
-    ...{ timestampMs: world.clock.wallMs, isTransactional: true, baseSequence: 0, ...producer },
+    timestampMs: world.clock.wallMs,
+    isTransactional: true,
+    baseSequence: 0,
+    ...producer,
   });
   const { responses } = await leader.request(APIS.produce, 11, {
-    ...{ transactionalId, acks: -1, timeoutMs: 10_000 },
+    transactionalId,
+    acks: -1,
+    timeoutMs: 10_000,
     topicData: [{ name: PARTITION.topic, partitionData: [{ index: 0, records }] }],
   });
   return errorName(responses[0]!.partitionResponses[0]!.errorCode);

@@ -67,7 +67,8 @@ describe("after leaders have failed before replicating", { timeout: 60_000 }, ()
       config: {},
       topics: [],
     });
-    const [first, observer] = [world.node(1), world.node(4)];
+    const first = world.node(1);
+    const observer = world.node(4);
     const operator = new Operator(world);
     await runScript(world, random, async () => {
       const hasThreeVoters = () => world.voters.committed.length === 3;

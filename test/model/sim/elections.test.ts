@@ -135,7 +135,9 @@ test(
   { timeout: 60_000 },
   () =>
     run("unopenable leader", async (world) => {
-      const [first, second, third] = [world.node(1), world.node(2), world.node(3)];
+      const first = world.node(1);
+      const second = world.node(2);
+      const third = world.node(3);
       await append(world);
       for (const node of [third, first]) await node.stop();
       second.kill();

@@ -105,7 +105,8 @@ test.each([
 
 test("a full leader without a successor rejects records, and resigns once it has one", () =>
   run(async (world) => {
-    const [leader, followers] = [leaderOf(world), followersOf(world)];
+    const leader = leaderOf(world);
+    const followers = followersOf(world);
     for (const follower of followers) await fill(world, follower);
     await until(world, () => partitionOf(world).isr.length === 1, "the ISR has shrunk");
     await fill(world, leader);

@@ -57,7 +57,8 @@ test("the controller replaces a response that is too large to forward with an er
 
 test("a broker retries a forwarded request only while its client is connected", () =>
   withBusyCluster(async ({ world, connect, requests }) => {
-    const [gone, patient] = [await connect(), await connect()];
+    const gone = await connect();
+    const patient = await connect();
     world.node(CONTROLLER_ID).kill();
     const usage = { api: APIS.createTopics };
     const abandoned = requests.send(gone, usage, 7, ["abandoned"]);

@@ -24,7 +24,10 @@ test("a fetch that is waiting during a leader change returns the new leader (KIP
       version: 16,
       timeoutMs: 30_000,
       body: {
-        ...{ maxWaitMs: 20_000, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0 },
+        maxWaitMs: 20_000,
+        minBytes: 1,
+        maxBytes: 1_000_000,
+        isolationLevel: 0,
         topics: [
           {
             topicId,

@@ -99,7 +99,8 @@ test.each(["leader-move", "leader-shutdown"])(
 
 test("repeats a run exactly", TIMEOUT, async () => {
   const cell = "acks=all,min-isr=2,flush.messages=1/power-loss-all";
-  const [[first], [again]] = [await run(cell, 1), await run(cell, 1)];
+  const [first] = await run(cell, 1);
+  const [again] = await run(cell, 1);
   expect(again!.hash).toBe(first!.hash);
 });
 

@@ -23,7 +23,8 @@ test.each([
     world.observer = { afterEvent: () => triggers.afterEvent() };
     const operator = new Operator(world);
     const complete = () => until(world, () => operator.isQuorumComplete, "three voters");
-    const [first, node] = [world.node(1), world.node(nodeId)];
+    const first = world.node(1);
+    const node = world.node(nodeId);
     await runScript(world, random, async () => {
       void operator.run(() => false);
       await complete();

@@ -25,10 +25,12 @@ test(
   { timeout: 120_000 },
   async () => {
     const result = await runDataSeed({
-      ...{ seed: 3, offload },
+      seed: 3,
+      offload,
       plan: (drawn) => ({
         ...drawn,
-        ...{ isElrEnabled: true, hasSecondDisk: false },
+        isElrEnabled: true,
+        hasSecondDisk: false,
         nodes: Array.from({ length: 6 }, (_, index) => {
           return { nodeId: index + 1, isBroker: index < 3, isController: index >= 3 };
         }),

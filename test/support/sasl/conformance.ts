@@ -21,15 +21,18 @@ import { outcomeOf, SaslPeer } from "./peer.ts";
 // The SASL behavior that Holdfast shares with Apache Kafka, down to the error messages. The unit
 // tests run it against Holdfast, and the compat tests against Kafka with the same config.
 
-const [issuer, attacker] = [new TokenIssuer(), new TokenIssuer()];
-const [SHA_256, SHA_512] = ["SCRAM-SHA-256", "SCRAM-SHA-512"];
+const issuer = new TokenIssuer();
+const attacker = new TokenIssuer();
+const SHA_256 = "SCRAM-SHA-256";
+const SHA_512 = "SCRAM-SHA-512";
 const SESSION_MS = 3_600_000;
 
 /** Returns the config of a SASL_PLAINTEXT listener, and writes its JWKS to `folder`. */
 export async function conformanceConfig(folder: string) {
   const jwks = join(folder, "jwks.json");
   await writeFile(jwks, issuer.jwks);
-  const [prefix, classes] = ["listener.name.sasl_plaintext", "org.apache.kafka.common.security"];
+  const prefix = "listener.name.sasl_plaintext";
+  const classes = "org.apache.kafka.common.security";
   return {
     "sasl.enabled.mechanisms": `PLAIN,${SHA_256},${SHA_512},OAUTHBEARER`,
     "connection.failed.authentication.delay.ms": 0,

@@ -40,7 +40,8 @@ export type SaslWorld = Awaited<ReturnType<typeof saslWorld>>;
  * and an in-memory network. `served` lists the user of each Metadata or Produce request that got through.
  */
 export async function saslWorld({ failureDelayMs = 0, maxConnections = 100 } = {}) {
-  const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  const clock = new ManualClock();
+  const logger = new RecordingLogger();
   const served: string[] = [];
   const scramUsers = new Set<string>(USERS);
   let accept: (connection: Connection) => void;

@@ -24,7 +24,8 @@ test("reads, adds and subtracts like a Java long", () => {
     fc.property(int64, int64, (a, b) => {
       const bytes = Buffer.alloc(8);
       bytes.writeBigInt64BE(a);
-      const [x, y] = [toWideInt64(a), toWideInt64(b)];
+      const x = toWideInt64(a);
+      const y = toWideInt64(b);
       expect(wideInt64At(bytes, 0)).toBe(x);
       expect(addInt64(x, y)).toBe(toWideInt64(BigInt.asIntN(64, a + b)));
       expect(subtractInt64(x, y)).toBe(toWideInt64(BigInt.asIntN(64, a - b)));

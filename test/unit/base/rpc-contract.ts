@@ -165,7 +165,8 @@ export function describeRpcContract(name: string, makeWorld: () => Promise<RpcWo
 
     test("keeps streams independent of each other", async () => {
       await start();
-      const [first, second] = [await connected(), await connected()];
+      const first = await connected();
+      const second = await connected();
       first.near.say("to the first");
       second.near.say("to the second");
       await world.until(() => first.far.messages.length + second.far.messages.length === 2);

@@ -75,7 +75,9 @@ describe("probe", () => {
 describe("diagnosis", () => {
   const bootstrap = { host: "kafka.example", port: 9092, clusterId: "A" };
   const reached = (nodeId: number | null, clusterId = "A"): ProbeResult => ({
-    ...{ kind: "broker", nodeId, clusterId },
+    kind: "broker",
+    nodeId,
+    clusterId,
     brokers: [{ nodeId: 1, host: "one", port: 9092 }],
     configs: new Map(),
   });

@@ -16,7 +16,9 @@ interface Body {
 /** Follows a topic of one partition on two scripted brokers. A Fetch that may wait does so until `respond`. */
 async function follower() {
   const cluster = { leaderId: 1, endOffset: 0, errorCode: 0, isDown: false, nowMs: 0 };
-  const [requests, offsets, waiting]: [string[], number[], (() => void)[]] = [[], [], []];
+  const requests: string[] = [];
+  const offsets: number[] = [];
+  const waiting: (() => void)[] = [];
   const senderTo = (nodeId: number) => async (api: { name: string }, _: number, body: Body) => {
     requests.push(`${api.name} to ${nodeId}`);
     if (body.maxWaitMs) await new Promise<void>((resolve) => waiting.push(resolve));

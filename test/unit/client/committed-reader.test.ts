@@ -32,7 +32,8 @@ test("leaves out a partial batch, wherever it ends", () => {
 });
 
 test("fetches again after the empty response to a client that is above its quota", async () => {
-  const [topic, topicId] = ["orders", ZERO_UUID];
+  const topic = "orders";
+  const topicId = ZERO_UUID;
   const partition = { partitionIndex: 0, errorCode: 0 };
   const records = buildBatch({ records: [{ key: null, value: null }], timestampMs: 0 });
   const fetched = { ...partition, highWatermark: 1, abortedTransactions: null, records };

@@ -97,7 +97,8 @@ describe("a misbehaving broker", () => {
   });
 
   test.each(["timeout", "failed"])("that hangs in the TLS handshake ends as %s", async (kind) => {
-    const [clock, aborter] = [new ManualClock(), new AbortController()];
+    const clock = new ManualClock();
+    const aborter = new AbortController();
     const server = createServer((socket) =>
       socket.once("data", () => {
         if (kind === "timeout") void clock.advance(OPTIONS.timeoutMs);
@@ -129,7 +130,8 @@ describe("SASL", () => {
   }
 
   test("authenticates again, once, after half of the session's lifetime", async () => {
-    const [broker, clock] = [await saslBroker(0), new ManualClock()];
+    const broker = await saslBroker(0);
+    const clock = new ManualClock();
     const { send } = await open(broker, { clock, security: PLAIN });
     await clock.advance(4_999);
     await send(APIS.heartbeat, 4, HEARTBEAT);

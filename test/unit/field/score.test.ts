@@ -21,7 +21,8 @@ import { checkReport } from "../../field/support/truth-reporter.ts";
 import type { Truth } from "../../field/support/truth.ts";
 
 const ALL = variantsOf("all");
-const [[CORRECT], [FAULTY]] = [variantsOf("inbox/correct"), variantsOf("inbox/commit")];
+const [CORRECT] = variantsOf("inbox/correct");
+const [FAULTY] = variantsOf("inbox/commit");
 const CLEAN: Truth = {
   accepted: 9,
   arrived: 8,

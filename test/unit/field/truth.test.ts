@@ -10,7 +10,9 @@ import {
   type TruthSources,
 } from "../../field/support/truth.ts";
 
-const [FIRST, SECOND, THIRD] = ["10000000000001", "10000000000002", "10000000000003"];
+const FIRST = "10000000000001";
+const SECOND = "10000000000002";
+const THIRD = "10000000000003";
 
 function at(timeMs: number, ...values: (string | null)[]): StoredRecord[] {
   return values.map((value) => ({ key: FIRST, value, timeMs, partition: 0 }));

@@ -113,7 +113,9 @@ function fetchOf(topic: string | null, sessionId = 0, sessionEpoch = 0) {
 }
 
 function pipelineTests(): void {
-  const [responded, accepted, lost] = ["responded", "accepted", "no-response"];
+  const responded = "responded";
+  const accepted = "accepted";
+  const lost = "no-response";
   test.each<[NewRule, acks: number, endOffsets: number[], outcomes: string[], closes: boolean]>([
     [{ action: "error", error }, -1, [1, 0, 1], [responded, responded, responded], false],
     [

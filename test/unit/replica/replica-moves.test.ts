@@ -29,8 +29,12 @@ async function start(
   const disk = new FaultyDisk(process);
   const copyPace = new CopyThrottle(clock, () => copyBytesPerSecond);
   const dependencies = {
-    ...{ disk, clock, timers, copyThrottle: copyPace },
-    ...{ logger: SILENT_LOGGER, random: new SeededRandom(1) },
+    disk,
+    clock,
+    timers,
+    copyThrottle: copyPace,
+    logger: SILENT_LOGGER,
+    random: new SeededRandom(1),
   };
   const logs = await run(LogManager.open(dependencies, { logDirs, nodeId: 1, clusterId: null }));
   const replicas = new ReplicaManager({ nodeId: 1, clock, logger: SILENT_LOGGER, logs });
@@ -40,7 +44,10 @@ async function start(
     respond: () => Promise.resolve(),
   };
   const moves = new ReplicaMoves({
-    ...{ replicas, logs, clock, logger: SILENT_LOGGER },
+    replicas,
+    logs,
+    clock,
+    logger: SILENT_LOGGER,
     assignDirectory: async (_partition, directoryId) => {
       await cluster.respond(directoryId);
       assigned.push(directoryId);

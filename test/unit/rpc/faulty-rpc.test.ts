@@ -27,7 +27,11 @@ class Side {
 
 function hello(nodeId: number): Buffer {
   return encodeHello({
-    ...{ nodeId, clusterId: "c", directoryId: ZERO_UUID, brokerEpoch: null, address: null },
+    nodeId,
+    clusterId: "c",
+    directoryId: ZERO_UUID,
+    brokerEpoch: null,
+    address: null,
   });
 }
 

@@ -11,7 +11,10 @@ describeRpcContract("GrpcRpc", () => {
     { tls: null, maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES },
   );
   return Promise.resolve({
-    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: spinUntil },
+    listening: rpc,
+    opening: rpc,
+    host: "127.0.0.1",
+    until: spinUntil,
     ...proxies(),
   });
 });

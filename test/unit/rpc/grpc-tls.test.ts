@@ -134,7 +134,10 @@ test("the listener drops a TLS connection only once nothing arrives on it", asyn
 describeRpcContract("GrpcRpc with TLS", () => {
   const rpc = rpcWith(tlsOf("cluster", "cluster"));
   return Promise.resolve({
-    ...{ listening: rpc, opening: rpc, host: "127.0.0.1", until: spinUntil },
+    listening: rpc,
+    opening: rpc,
+    host: "127.0.0.1",
+    until: spinUntil,
     ...proxies(),
   });
 });

@@ -19,7 +19,8 @@ export interface OffsetQuery {
 }
 
 export const CONSUMER_REPLICA_ID = -1;
-export const [READ_UNCOMMITTED, READ_COMMITTED] = [0, 1];
+export const READ_UNCOMMITTED = 0;
+export const READ_COMMITTED = 1;
 
 export const LOG_START: OffsetQuery = { timestamp: EARLIEST_TIMESTAMP };
 export const HIGH_WATERMARK: OffsetQuery = { timestamp: LATEST_TIMESTAMP };

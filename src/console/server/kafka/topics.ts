@@ -10,7 +10,8 @@ import { checked } from "./errors.ts";
 export const CHANGE_TIMEOUT_MS = 15_000;
 
 const TOPIC_RESOURCE = 2;
-const [SET_CONFIG, DELETE_CONFIG] = [0, 1];
+const SET_CONFIG = 0;
+const DELETE_CONFIG = 1;
 const MIN_ISR = "min.insync.replicas";
 /** The values of Kafka's ConfigSource that are not a broker's config. */
 const CONFIG_SOURCES: Readonly<Record<number, TopicConfig["source"]>> = {

@@ -92,7 +92,8 @@ export class Monitor {
     const { clock, read } = this.#dependencies;
     try {
       const reading = await read();
-      const [previous, timeMs] = [this.#sample, clock.wallMs()];
+      const previous = this.#sample;
+      const timeMs = clock.wallMs();
       this.#setProblem(null);
       this.#sample = nextSample(previous, reading, timeMs);
       this.history.addSample(previous, this.#sample, timeMs);

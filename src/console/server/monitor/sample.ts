@@ -119,7 +119,9 @@ function sampleTopic(
   const partitions = topic.partitions
     .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
     .map((each) => samplePartition(name, each, reading, before[each.partitionIndex]));
-  let [offsetCount, growth, replicationFactor] = [0, 0, Infinity];
+  let offsetCount = 0;
+  let growth = 0;
+  let replicationFactor = Infinity;
   for (const { partition, replicas, logStartOffset, highWatermark } of partitions) {
     replicationFactor = Math.min(replicationFactor, replicas.length);
     if (highWatermark === null) continue;

@@ -25,7 +25,8 @@ export interface MergeResult {
 /** The bytes that one page may fetch and decompress. */
 export const MAX_SCAN_BYTES = 48 * 1024 * 1024;
 /** The time to find the first record of each partition, and the time to scan from there. */
-const [MAX_START_MS, MAX_SCAN_MS] = [10_000, 2000];
+const MAX_START_MS = 10_000;
+const MAX_SCAN_MS = 2000;
 /** A page is full when its JSON has about this many characters. */
 const MAX_PAGE_LENGTH = 4 * 1024 * 1024;
 
@@ -52,7 +53,8 @@ export class Merge {
   async run(): Promise<MergeResult> {
     const { direction, limit, matches } = this.#options;
     const records: TopicRecord[] = [];
-    let [scannedCount, pageLength] = [0, 0];
+    let scannedCount = 0;
+    let pageLength = 0;
     this.#endMs = this.#clock.nowMs() + MAX_START_MS;
     await this.#load(this.#scans);
     this.#endMs = this.#clock.nowMs() + MAX_SCAN_MS;
@@ -104,7 +106,8 @@ export class Merge {
 
   #maybeEnqueue(scan: PartitionScan): void {
     if (scan.head === undefined) return;
-    let [low, high] = [0, this.#ready.length];
+    let low = 0;
+    let high = this.#ready.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#precedes(scan, this.#ready[middle] ?? scan)) low = middle + 1;

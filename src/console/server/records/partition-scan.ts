@@ -84,7 +84,8 @@ export class PartitionScan {
 
   /** Everything between the start offset and this one has been taken or skipped. */
   get offset(): number {
-    const [head, batch] = [this.head, this.#batches.at(-1)];
+    const head = this.head;
+    const batch = this.#batches.at(-1);
     if (head !== undefined) return this.#isForward ? head.offset : head.offset + 1;
     if (batch === undefined) return this.#fetchedOffset;
     const { from, to } = this.#range;
@@ -111,7 +112,8 @@ export class PartitionScan {
   /** Returns the next fetch, which never crosses the last stable offset. */
   plan(): FetchPlan {
     const { logStartOffset, lastStableOffset, endOffset } = this.#options.bounds;
-    const [offset, maxBytes] = [this.#fetchedOffset, this.#fetchBytes];
+    const offset = this.#fetchedOffset;
+    const maxBytes = this.#fetchBytes;
     if (this.#isForward) {
       const isStable = offset < lastStableOffset;
       const end = isStable ? lastStableOffset : endOffset;

@@ -64,7 +64,8 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
   const { services: given = {} } = options;
   const roles = rolesOf(original, kafka, given);
   const named = (role: Role): string[] => [...roles.keys()].filter((n) => roles.get(n) === role);
-  const [omitted, applications] = [named("omitted"), named("application")];
+  const omitted = named("omitted");
+  const applications = named("application");
   const members = [...applications, ...(options.processes ?? [])];
   if (members.length === 0) {
     throw invalid(

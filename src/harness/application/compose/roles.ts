@@ -108,7 +108,8 @@ export function rolesOf(
     return usesKafka(name) || isOwnProgram(name, service) ? "application" : "support";
   };
   const roleOf = (name: string, service: Service): Role => {
-    const [role, guessed] = [given[name], guess(name, service)];
+    const role = given[name];
+    const guessed = guess(name, service);
     if (role === "application" || role === "driver") return role;
     return role === "dependency" && guessed === "application" ? "tool" : guessed;
   };

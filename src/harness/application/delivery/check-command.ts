@@ -66,7 +66,8 @@ export class CheckCommand {
   #lineOf({ id, key, value, input }: SentInput): object {
     const { deliveries } = this.#options;
     if (input === undefined) return { id, status: "uncertain", key, value };
-    const [variant, offset] = [deliveries.variants.get(input), deliveries.offsets[input]];
+    const variant = deliveries.variants.get(input);
+    const offset = deliveries.offsets[input];
     const { status, reason } = statusOf(deliveries, input, "check");
     const word = status === "required" ? "accepted" : "uncertain";
     const position = offset !== undefined && { partition: deliveries.partitions[input], offset };

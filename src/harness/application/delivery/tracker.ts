@@ -142,7 +142,9 @@ export class DeliveryTracker {
 
   /** The means by which scenarios steer the feed, if there is one. */
   get feedControl(): FeedControl | undefined {
-    const [feed, feeder, { deliveries }] = [this.#feed, this.#feeder, this];
+    const feed = this.#feed;
+    const feeder = this.#feeder;
+    const { deliveries } = this;
     if (feed === null || feeder === null) return undefined;
     const inputOf = (id: string) => this.#fedInputs.get(id);
     const isStored = (this.#spec.feed?.topic ?? this.#spec.feed?.path) !== undefined;
@@ -302,7 +304,8 @@ export class DeliveryTracker {
   }
 
   #openSink(spec: DeliverySpec["sinks"][number]) {
-    const [{ shortName: name }, { timeline, clock }] = [spec, this.#dependencies];
+    const { shortName: name } = spec;
+    const { timeline, clock } = this.#dependencies;
     const sink = spec.open(this.#dependencies, this.#schemas);
     const watcher = new SinkWatcher({
       timeline,

@@ -134,7 +134,8 @@ export class SchemaRegistryRelay implements Routes, SchemaRegistryControl {
 
   /** Rejects with INVALID_ARGUMENT if the registry cannot be reached, or a fixed port is in use. */
   async open(): Promise<void> {
-    const [{ address: upstream }, { listen, entrance }] = [this.#location, this.#spec];
+    const { address: upstream } = this.#location;
+    const { listen, entrance } = this.#spec;
     await checkIsReachable(SCHEMA_REGISTRY, upstream);
     if (listen === null) return;
     const relay = {

@@ -27,7 +27,8 @@ export type { ApplicationExit };
 const MAX_EXIT_COUNT = 4;
 /** An exit after this much uptime does not count as one in a row. */
 const STABLE_UPTIME_MS = 30_000;
-const [MIN_BACKOFF_MS, MAX_BACKOFF_MS] = [250, 4_000];
+const MIN_BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 4_000;
 
 const clock = new SystemClock();
 
@@ -190,7 +191,8 @@ export class Application {
   async servers(): Promise<Address[]> {
     const socketsOf = async (instances: readonly Instance[]) =>
       (await Promise.all(instances.map((each) => each.sockets()))).flat();
-    const [ofTargets, ofDrivers] = [await socketsOf(this.#targets), await socketsOf(this.#drivers)];
+    const ofTargets = await socketsOf(this.#targets);
+    const ofDrivers = await socketsOf(this.#drivers);
     const ownPorts = this.#listenerPorts;
     for (const { localPort, remote } of [...ofTargets, ...ofDrivers])
       if (remote === null) ownPorts.add(localPort);

@@ -31,8 +31,10 @@ export function explainAbsences(
   arrivals: Outputs,
   inputs: readonly number[],
 ): Map<number, Absence> {
-  const [positions, absences] = [new Positions(evidence), new Map<number, Absence>()];
-  const [{ deliveries }, arrived] = [arrivals, new ArrivedOffsets(evidence, arrivals)];
+  const positions = new Positions(evidence);
+  const absences = new Map<number, Absence>();
+  const { deliveries } = arrivals;
+  const arrived = new ArrivedOffsets(evidence, arrivals);
   const explainProbe = (input: number, copies: readonly Copy[]): Absence | undefined => {
     // A sink does not depend on a consumer that began after a record which has arrived there.
     const isSkippedFor = (sink: SinkOutputs): boolean =>

@@ -1,14 +1,16 @@
 // A fed id is a number of 14 digits, and the first of a run is random. It therefore does not occur by chance, and can be
 // found without a schema: every reading of a text or of bytes is tried, and a wrong one is just not an id.
 
-const [MIN_ID, MAX_ID] = [3e13, 1e14];
+const MIN_ID = 3e13;
+const MAX_ID = 1e14;
 const DIGIT_COUNT = 14;
 /** The digits that hold an id, or the id as Java and Go print a double. */
 const DECIMAL = /\d{14,}|(?<!\d)[3-9]\.\d{1,13}[eE]\+?13(?!\d)/g;
 /** The end of a `{uuid}`, which is the id in hexadecimal. */
 const UUID_END = /8000-?(?=([\da-f]{12}))/gi;
 /** The size of an id as an integer without leading zeros, and as a varint. */
-const [INTEGER_BYTES, VARINT_BYTES] = [6, 7];
+const INTEGER_BYTES = 6;
+const VARINT_BYTES = 7;
 /** The sign and the start of the exponent of a double that is as large as an id. */
 const DOUBLE_HIGH_BYTE = 0x42;
 

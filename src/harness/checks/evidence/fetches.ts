@@ -40,7 +40,8 @@ export class Fetches {
 
   #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {
     for (const fetched of partitions) {
-      const [first, last] = [fetched.fetchOffset, fetched.batches.at(-1)?.lastOffset ?? -1];
+      const first = fetched.fetchOffset;
+      const last = fetched.batches.at(-1)?.lastOffset ?? -1;
       const fetch = { first, last, timeMs, clientId };
       const buckets = getOrCreate(this.#buckets, logs.of(fetched), () => []);
       for (let index = bucketOf(first); index <= bucketOf(last); index += 1)

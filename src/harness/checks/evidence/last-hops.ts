@@ -67,7 +67,8 @@ export class LastHops {
   }
 
   of(input: number, history: IdHistory): LastHop {
-    const [{ activity }, { deliveries }] = [this.evidence, this.arrivals];
+    const { activity } = this.evidence;
+    const { deliveries } = this.arrivals;
     const topic = this.#lastTopicOf(history);
     const stored = history.copies.find((copy) => copy.log.topic === topic && isReadable(copy));
     const [source, firstHalf] = this.#sourcesOf(history, stored ?? this.#inputsOf(history).at(-1));
@@ -89,10 +90,8 @@ export class LastHops {
   /** Returns the record of an input that the feed has written to a topic. */
   fedRecordOf(input: number): Consumption | undefined {
     const { deliveries } = this.arrivals;
-    const [log, offset] = [
-      this.evidence.logs.ofInput(deliveries, input),
-      deliveries.offsets[input],
-    ];
+    const log = this.evidence.logs.ofInput(deliveries, input);
+    const offset = deliveries.offsets[input];
     return log === null || offset === undefined ? undefined : this.#consumptionOf({ log, offset });
   }
 
@@ -139,7 +138,8 @@ export class LastHops {
   /** A group that reads an id from two topics joins them, unless it has written the second itself, as for a retry. */
   #sourcesOf(history: IdHistory, copy: Copy | undefined): Consumption[] {
     if (copy === undefined) return [];
-    const [last, send] = [this.#consumptionOf(copy), attemptBehind(history, copy)?.send];
+    const last = this.#consumptionOf(copy);
+    const send = attemptBehind(history, copy)?.send;
     const writer = send && this.evidence.activity.processOf("Produce", send, send.resultMs);
     const isOwn = programOf(writer ?? "") === programOf(last.process ?? "");
     if (last.commitMs === undefined || isOwn) return [last];

@@ -81,7 +81,8 @@ export function sortHistories(
 
 /** Whether an interruption explains a repeat. One that may be a retry may as well be a replay. */
 function mayBeReplay(evidence: Evidence, { attempts }: RecordHistory, reason: Reason): boolean {
-  const [first, last] = [attempts[0]?.send, attempts.at(-1)?.send];
+  const first = attempts[0]?.send;
+  const last = attempts.at(-1)?.send;
   if (reason !== "possible-retry" || !first || !last) return reason === "replay";
   return wasInterrupted(evidence, first, last);
 }

@@ -202,7 +202,8 @@ function mayHaveTimedOut(
   sends: readonly Send[],
   fault: RecordedFault | null,
 ): boolean {
-  const [first, last] = [sends[0], sends.at(-1)];
+  const first = sends[0];
+  const last = sends.at(-1);
   if (first === undefined || last === undefined) return false;
   const endMs = Math.max(last.resultMs, fault === null ? 0 : (fault.endMs ?? Infinity));
   return (

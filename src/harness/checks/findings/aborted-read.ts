@@ -88,7 +88,8 @@ function unfilteredIn({ consumers }: Evidence, log: LogIndex): Incident {
 /** The run has aborted these inputs itself, so they do not show that the application's real input has transactions. */
 function excuseAbortedInput({ logs }: Evidence, deliveries: Deliveries, findings: Findings): void {
   for (const input of deliveries.variants.keys()) {
-    const [log, offset = -1] = [logs.ofInput(deliveries, input), deliveries.offsets[input]];
+    const log = logs.ofInput(deliveries, input);
+    const offset = deliveries.offsets[input] ?? -1;
     if (log !== null) findings.tallyAt(log, "aborted-read", offset)?.replaced.add(offset);
   }
 }

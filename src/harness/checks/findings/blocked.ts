@@ -14,7 +14,8 @@ export function findBlocked(
   findings: Findings,
 ): void {
   for (const { input, variant, sign, endMs, isSkipped } of blocks) {
-    const [log, offset] = [evidence.logs.ofInput(deliveries, input), deliveries.offsets[input]];
+    const log = evidence.logs.ofInput(deliveries, input);
+    const offset = deliveries.offsets[input];
     const startMs = deliveries.acceptedMs[input] ?? endMs;
     const isCrashing = evidence.activity.isCrashing(startMs, endMs);
     const isCompacted = variant === "tombstone" && log?.isCompacted === true;
@@ -81,7 +82,8 @@ export function findPassedOver(
         fix: generalFix(),
       },
     });
-    const [offset = null, timeMs = 0] = [deliveries.offsets[input], deliveries.acceptedMs[input]];
+    const offset = deliveries.offsets[input] ?? null;
+    const timeMs = deliveries.acceptedMs[input] ?? 0;
     tally.addId(deliveries.ids[input], offset, timeMs);
   }
 }

@@ -75,7 +75,8 @@ function explainByItself(
 }
 
 function explain(hops: LastHops, missing: MissingInput): Explanation {
-  const [{ evidence, arrivals }, { hop, known, fault, clues }] = [hops, missing];
+  const { evidence, arrivals } = hops;
+  const { hop, known, fault, clues } = missing;
   const { input, source, write } = hop;
   const atBrokers = known?.incident.explanation ?? explainLateStart(hops, missing);
   if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;

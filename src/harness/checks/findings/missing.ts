@@ -62,7 +62,8 @@ export function findLikelyLosses(
     (input) => isFinal && !uncertain.has(input) && deliveries.isLongOvertaken(input),
   );
   if (inputs.length === 0) return [];
-  const [hops, likely] = [new LastHops(evidence, arrivals), new Findings()];
+  const hops = new LastHops(evidence, arrivals);
+  const likely = new Findings();
   const explain = explainerOf(hops, areIdsVisible(hops, inputs));
   // An application may keep its offsets elsewhere.
   const { logs, consumers, transactions } = evidence;
@@ -188,7 +189,8 @@ function locate(
 ): LocatedInput {
   const hop = hops.of(input, history);
   const observed = readNonDelivery(hops, hop);
-  const [{ source, write }, { ending, event }] = [hop, observed.facts];
+  const { source, write } = hop;
+  const { ending, event } = observed.facts;
   const nowhere: LocatedInput = {
     ...observed,
     hop,
@@ -217,7 +219,8 @@ function lacksResponse({ outcome, error }: Send): boolean {
 }
 
 function locateWrite(evidence: Evidence, { send, index, isMissing }: Attempt, findings: Findings) {
-  const [{ clientId, arrivalMs: timeMs }, log] = [send, evidence.logs.of(send) ?? null];
+  const { clientId, arrivalMs: timeMs } = send;
+  const log = evidence.logs.of(send) ?? null;
   const isAcknowledged = send.outcome === "acknowledged";
   const hasFinding = isAcknowledged ? isMissing : explainTooLarge(evidence, send) === null;
   // Under acks=0, a record that the broker has rejected counts as lost.
@@ -238,7 +241,8 @@ function addMissing(
   findings: Findings,
 ): void {
   const { hop, facts, log, clientId, group, offset, timeMs, unnamedTopic, explanation } = located;
-  const [id, lacking] = [arrivals.deliveries.ids[hop.input], arrivals.sinksLacking(hop.input)];
+  const id = arrivals.deliveries.ids[hop.input];
+  const lacking = arrivals.sinksLacking(hop.input);
   const { reason } = arrivals.statusOf(hop.input);
   // An application may give up the write of an input that it does not accept. The harm of a dual write is the other write.
   const known = explanation.cause.code === "dual-write" ? undefined : located.known?.incident;
@@ -273,7 +277,8 @@ function addIfLostInput(
   const log = write && evidence.logs.of(write.send);
   if (write?.send.clientId !== FEED_CLIENT_ID || !write.isMissing || log === undefined)
     return false;
-  const [{ send }, offset] = [write, write.send.baseOffset + write.index];
+  const { send } = write;
+  const offset = write.send.baseOffset + write.index;
   const tally = tallyOfLostInput(evidence, findings, { log, send, offset });
   tally.addId(arrivals.deliveries.ids[input], offset, send.arrivalMs);
   findings.byInput.set(input, tally);

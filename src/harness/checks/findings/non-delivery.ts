@@ -69,7 +69,8 @@ export function lastSeenOf(hop: LastHop): LastSeen {
 
 /** Returns what happened around a record while it was in flight. */
 function circumstanceOf(hops: LastHops, hop: LastHop): LastEvent {
-  const [{ evidence }, period] = [hops, inFlightPeriodOf(hops, hop)];
+  const { evidence } = hops;
+  const period = inFlightPeriodOf(hops, hop);
   const faults = faultsTouching(evidence, hop.source?.log, ...period);
   const outage = outageAround(evidence, hop, period);
   const rebalance = rebalanceDuring(evidence, hop, period, faults);
@@ -89,15 +90,14 @@ function outageAround(
   hop: LastHop,
   [, toMs]: InFlightPeriod,
 ): LastEvent | undefined {
-  const [lastSeen, endMs] = [lastSeenOf(hop), hop.source?.commitMs ?? toMs];
+  const lastSeen = lastSeenOf(hop);
+  const endMs = hop.source?.commitMs ?? toMs;
   const { failures, failuresWithoutId } = evidence.activity;
   const suspects = hop.calls.length === 0 ? failures : failuresWithoutId;
   const next = partitionPoint(suspects, ({ timeMs }) => timeMs <= endMs);
   // An application that does not wait for a call may commit just before it fails.
-  const [sinceMs, untilMs] = [
-    receivedMsOf(hop) - SAMPLING_MS,
-    Math.min(toMs, endMs + TIMES.recordingLagMs),
-  ];
+  const sinceMs = receivedMsOf(hop) - SAMPLING_MS;
+  const untilMs = Math.min(toMs, endMs + TIMES.recordingLagMs);
   const call = suspects
     .slice(Math.max(next - 1, 0), next + 1)
     .find(({ timeMs }) => sinceMs <= timeMs && timeMs <= untilMs);
@@ -171,7 +171,8 @@ export function inFlightPeriodOf(hops: LastHops, hop: LastHop): InFlightPeriod {
 
 /** Returns the end of the last process that has received the record, or the first half of a join. */
 function exitOf({ evidence: { activity } }: LastHops, hop: LastHop): Exit | undefined {
-  const [held, send] = [hop.firstHalf ?? hop.source, hop.write?.send];
+  const held = hop.firstHalf ?? hop.source;
+  const send = hop.write?.send;
   if (held !== undefined)
     return activity.exitAfter(held.fetchesMs.at(-1) ?? Infinity, held.process);
   if (send !== undefined)
@@ -185,7 +186,8 @@ function exitOf({ evidence: { activity } }: LastHops, hop: LastHop): Exit | unde
 
 /** Whether a process may still have been working on a record when it ended, rather than having given it up. */
 function wasPendingAt(exit: Exit, hops: LastHops, hop: LastHop, lastEvent: LastEvent): boolean {
-  const [{ event }, receivedMs] = [lastEvent.facts, receivedMsOf(hop)];
+  const { event } = lastEvent.facts;
+  const receivedMs = receivedMsOf(hop);
   if (isBetweenHalves(hop, exit.timeMs)) return true;
   if (event === "second-attempt" || event === "overtaken") return false;
   if (isFailure(lastEvent.facts)) return wasRetryDueAt(exit, hop, lastEvent);

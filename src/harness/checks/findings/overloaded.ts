@@ -46,7 +46,8 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
 }
 
 function hasPrintedError({ source }: Evidence, { process, timeMs }: Interruption): boolean {
-  const [fromMs, toMs] = [timeMs - TIMES.complaintMs, timeMs + TIMES.recordingLagMs];
+  const fromMs = timeMs - TIMES.complaintMs;
+  const toMs = timeMs + TIMES.recordingLagMs;
   for (const message of messagesIn(source.runEvents())) {
     const isNear = fromMs <= message.timeMs && message.timeMs <= toMs;
     if (isNear && message.process === process && ERROR_KINDS.has(message.kind)) return true;

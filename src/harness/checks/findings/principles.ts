@@ -60,7 +60,8 @@ function fixOfExit(
 }
 
 function fixOfFailure(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
-  const [{ call, releasedBy, retries }, { consumer = null, producer = null }] = [facts, clients];
+  const { call, releasedBy, retries } = facts;
+  const { consumer = null, producer = null } = clients;
   const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
   if (facts.lastSeen === "transaction") {
     if (releasedBy === "own-position") return generalFix("position-with-output");

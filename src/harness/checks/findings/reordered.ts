@@ -137,7 +137,8 @@ function overtakenIn(evidence: Evidence, pipeline: StoredRecord[]): StoredRecord
  */
 function overtakes({ cluster }: Evidence, later: StoredRecord, retried: StoredRecord): boolean {
   if (later.offset >= retried.offset || later.stored === retried.stored) return false;
-  const [a, b] = [later.first, retried.first];
+  const a = later.first;
+  const b = retried.first;
   const isSameProducer = a.producerId === b.producerId && a.producerEpoch === b.producerEpoch;
   if (isSameProducer && a.baseSequence < b.baseSequence) return false;
   return (

@@ -190,7 +190,8 @@ function explainByGap(
   deliveries: Arrivals["deliveries"],
   input: number,
 ): Explanation {
-  const [log, offset = 0] = [logs.ofInput(deliveries, input), deliveries.offsets[input]];
+  const log = logs.ofInput(deliveries, input);
+  const offset = deliveries.offsets[input] ?? 0;
   if (log?.hasGapBefore(offset) !== true) return UNEXPLAINED;
   const clue = { afterGap: { log, offset }, timeMs: deliveries.acceptedMs[input] ?? 0 };
   return {

@@ -133,11 +133,10 @@ function lastEventOf(hops: LastHops, hop: LastHop, stall: Stall): LastEvent {
 
 /** Returns the last event of a waiting record that has no failed write. */
 function lastEventOfWait(evidence: Evidence, hop: LastHop, stall: Stall): LastEvent {
-  const [{ source, acceptedMs }, lastSeen] = [hop, lastSeenOf(hop)];
-  const [{ facts }, timeMs] = [
-    lastEventOfProcess(evidence, stall),
-    source?.fetchesMs[0] ?? acceptedMs,
-  ];
+  const { source, acceptedMs } = hop;
+  const lastSeen = lastSeenOf(hop);
+  const { facts } = lastEventOfProcess(evidence, stall);
+  const timeMs = source?.fetchesMs[0] ?? acceptedMs;
   // A transactional application leaves gaps all the time, so only one in the feed's topic stands out.
   const isFed = source !== undefined && source.log.topic === stall.topic;
   if (facts.event !== "nothing" || !isFed || !source.log.hasGapBefore(source.offset))
@@ -159,10 +158,8 @@ function closestTo(timeMs: number, faults: readonly RecordedFault[]): RecordedFa
 /** Without ids, only the last request of the process shows what has happened. */
 function lastEventOfProcess(evidence: Evidence, stall: Stall): LastEvent {
   const { lastRequest, pending, lastProgressMs: timeMs } = stall;
-  const [lastSeen, error] = [
-    pending === "write" ? "write" : "topic",
-    lastRequest?.errors?.[0],
-  ] as const;
+  const lastSeen = pending === "write" ? "write" : "topic";
+  const error = lastRequest?.errors?.[0];
   const faults = faultsTouching(evidence, undefined, timeMs - TIMES.faultReachMs, stall.endMs);
   return {
     facts: { lastSeen, event: error === undefined ? "nothing" : "error", error },

@@ -96,7 +96,8 @@ export function markingCallOf({ calls }: LastHop): Call | undefined {
   );
   const effects = writes.map(({ effect }) => effect);
   const index = writes.lastIndexOf(call);
-  const [before, since] = [effects.slice(0, index), effects.slice(index)];
+  const before = effects.slice(0, index);
+  const since = effects.slice(index);
   // If a later write to the same database has failed, that write is the missing output.
   const isMark = before.includes("applied") && since.includes("applied") && !since.includes("none");
   return isMark ? call : undefined;

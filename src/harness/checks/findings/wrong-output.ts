@@ -42,12 +42,11 @@ function explainLateWrite(
 ): Explanation | undefined {
   const nextWrites = new Map<number, Call | undefined>();
   for (const input of [...deliveries.offsets.keys()].reverse()) {
-    const [calls, partition] = [evidence.activity.callsOf(input), deliveries.partitionOf(input)];
-    const [failed, call, overtaker] = [
-      calls.find(hasFailed),
-      storingCallOf({ calls }),
-      nextWrites.get(partition),
-    ];
+    const calls = evidence.activity.callsOf(input);
+    const partition = deliveries.partitionOf(input);
+    const failed = calls.find(hasFailed);
+    const call = storingCallOf({ calls });
+    const overtaker = nextWrites.get(partition);
     nextWrites.set(partition, call);
     if (!failed || !call || !overtaker || call.startMs < Math.max(sinceMs, overtaker.timeMs))
       continue;

@@ -89,7 +89,8 @@ export class Backlog {
 
   #readLag(lag: GroupLagEvent): boolean {
     if (lag.startMs < this.#beginMs) return false;
-    const [{ group, committed }, oldCommitted] = [lag, lag.committed - this.#countNewCommits(lag)];
+    const { group, committed } = lag;
+    const oldCommitted = lag.committed - this.#countNewCommits(lag);
     const known = this.#groups.get(group) ?? { first: lag, committed, oldCommitted };
     this.#groups.set(group, {
       first: known.first,

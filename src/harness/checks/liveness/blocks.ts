@@ -44,7 +44,8 @@ export class Blocks {
   /** Records and returns the block that explains another label, if there is one. */
   explain(status: WaitStatus, endMs: number): Block | null {
     const { unpassed, latest } = this.#deliveries.irregular;
-    const [suspect, sign] = [unpassed ?? latest, this.#sign];
+    const suspect = unpassed ?? latest;
+    const sign = this.#sign;
     if (suspect === undefined || (sign !== "exits" && !this.#mayBeBlocked(status))) return null;
     const block = { input: suspect.input, variant: suspect.variant, sign, endMs, isSkipped: false };
     // An application that returns to a skipped input has not reached later ones.

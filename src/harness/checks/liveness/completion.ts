@@ -43,7 +43,8 @@ export class Completion {
 
   /** The reasons why the run broke come first. */
   doubts(): LivenessDoubt[] {
-    const [exit, { run, traffic }] = [this.#exit, this.#work];
+    const exit = this.#exit;
+    const { run, traffic } = this.#work;
     const breakdowns = [...this.#breakdowns];
     const doubts = traffic.unusedGroups.map(({ name }): LivenessDoubt => ({
       code: "unused-group",

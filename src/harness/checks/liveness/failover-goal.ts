@@ -70,7 +70,8 @@ export class SuccessorGoal implements Goal {
   }
 
   label(silence: Silence): WaitStatus {
-    const [work, { isAcksAll, downNode }] = [this.#work, this.#goal];
+    const work = this.#work;
+    const { isAcksAll, downNode } = this.#goal;
     if (!work.run.isService) return IDLE;
     const stalls = this.#stalls({ ...silence, downNode });
     if (stalls.length > 0) return { state: "stalled", stalls };
@@ -100,7 +101,8 @@ export class SuccessorGoal implements Goal {
 
   /** Returns the work that has not moved since the first half of the wait. */
   #stalls(silence: Silence): Stall[] {
-    const [work, { groups, topic }] = [this.#work, this.#goal];
+    const work = this.#work;
+    const { groups, topic } = this.#goal;
     const isInputStuck = this.#inputStuckSinceMs <= this.#midpointMs;
     if (isInputStuck) return [stallOfInputs(work, silence, work.deliveries.pendingInputs(), null)];
     const isAffected = (group: string): boolean =>
@@ -111,7 +113,8 @@ export class SuccessorGoal implements Goal {
   }
 
   #isAwaited(request: RequestLogEntry): boolean {
-    const [goal, { api, timestampMs, errors, sender }] = [this.#goal, request];
+    const goal = this.#goal;
+    const { api, timestampMs, errors, sender } = request;
     const isServed =
       errors === null ? sender.acks === 0 : !errors.some((each) => MISDIRECTED.has(each));
     if (!isServed || api !== goal.api || timestampMs < goal.downMs) return false;

@@ -21,7 +21,8 @@ export function labelInputs(
   silence: Silence,
   { inputs, groups, isStuck }: AwaitedInput,
 ): WaitStatus {
-  const [{ irregular }, [group = null]] = [work.deliveries, [...groups, ...work.groupsWithLag]];
+  const { irregular } = work.deliveries;
+  const [group = null] = [...groups, ...work.groupsWithLag];
   const isInTopic =
     (group !== null && inputs.some((input) => irregular.isCommitted(input) !== true)) ||
     (groups.length > 0 && irregular.hasLaterStage);
@@ -49,7 +50,8 @@ export function labelStoppedGroups(
 
 /** Nothing has happened, and it is not known whether the application had work. */
 export function noProgress({ isFed }: Work, silence: Silence, process = "application"): WaitStatus {
-  const [{ downNode }, waitedMs] = [silence, silence.endMs - silence.lastProgressMs];
+  const { downNode } = silence;
+  const waitedMs = silence.endMs - silence.lastProgressMs;
   return { state: "unknown", doubt: { code: "no-progress", process, waitedMs, downNode, isFed } };
 }
 
@@ -59,7 +61,8 @@ export function findBlindSpot({ deliveries, starts }: Work, nowMs: number): Live
   if (sinkError !== null) return { code: "sink-unreadable", error: sinkError };
   const start = starts.ours.find(({ hasConnected }) => !hasConnected);
   if (start === undefined) return null;
-  const [{ process }, waitedMs] = [start, nowMs - start.beginMs];
+  const { process } = start;
+  const waitedMs = nowMs - start.beginMs;
   // A process may connect only when it has accepted an input.
   if (isLockedOut) return { code: "input-rejected", waitedMs, error: inputError, isLockedOut };
   return { code: "not-started", process, waitedMs };
@@ -76,7 +79,8 @@ export function stallOfInputs(
     Math.max(writes.lastMs, fetches.lastMs);
   const known = [...work.traffic.processes.values()].filter(({ name }) => name !== UNKNOWN_PROCESS);
   const [oldest] = known.filter((each) => lastMs(each) > 0).sort((a, b) => lastMs(a) - lastMs(b));
-  const [count, topic] = [inputs.length, work.inputTopic];
+  const count = inputs.length;
+  const topic = work.inputTopic;
   return {
     ...silence,
     ...suspectOf(known, oldest, silence),
@@ -98,7 +102,8 @@ export function stallWithoutInput(work: Work, silence: Silence, pending: Stall["
 /** Describes the lag of a group as a stall of the member that keeps failing, or else of its first member. */
 export function stallOfGroup({ traffic }: Work, silence: Silence, group: string): Stall {
   const { processes = [], topics = [] } = traffic.groups.get(group) ?? {};
-  const [[first], [topic = null]] = [processes, topics];
+  const [first] = processes;
+  const [topic = null] = topics;
   const count = traffic.lags.get(group)?.pending ?? 0;
   return {
     ...silence,

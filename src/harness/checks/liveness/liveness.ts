@@ -175,7 +175,8 @@ export class Liveness {
 
   /** Returns the result after the last event. `sinks` is null if the run has none. */
   result(sinks: FinalSinks | null): LivenessResult {
-    const [general, { hasFinished }] = [this.#completion.doubts(), this.#completion];
+    const general = this.#completion.doubts();
+    const { hasFinished } = this.#completion;
     const statuses = this.#expiredWaits.finalStatuses(sinks);
     const { isRight, last } = this.aggregate;
     if (this.#checkStall !== null && isRight && last !== null && hasAnswered(last))
@@ -293,7 +294,8 @@ export class Liveness {
 
   /** A blind spot or a block explains a wait that has run out better than the goal's own label. */
   #label(goal: Goal, silence: Silence): WaitStatus {
-    const [status, name] = [goal.label(silence), this.goalName];
+    const status = goal.label(silence);
+    const name = this.goalName;
     if (status.state === "recovered" || name === "check" || !this.#work.run.isService)
       return status;
     // A sink that the application serves may be what waits for input. If it stays unreadable, the next wait says so.

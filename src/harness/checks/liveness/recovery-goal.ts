@@ -66,7 +66,8 @@ export class RecoveryGoal implements Goal {
   }
 
   label(silence: Silence): WaitStatus {
-    const [work, stuck] = [this.#work, this.stuckPartitions];
+    const work = this.#work;
+    const stuck = this.stuckPartitions;
     // A command never stalls, because it may have nothing more to send.
     if (!work.run.isService) return IDLE;
     if (this.#worksAgain) return this.#labelPartial(silence);

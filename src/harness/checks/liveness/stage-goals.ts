@@ -53,7 +53,8 @@ export function allCommits(work: Work, beginMs: number): Goal {
 
 /** The command of the option `check` passes. Lines that it has not printed before are progress. */
 export function passingCheck(work: Work, beginMs: number): Goal {
-  const [{ aggregate, run }, backlog] = [work, new Backlog(work, beginMs)];
+  const { aggregate, run } = work;
+  const backlog = new Backlog(work, beginMs);
   let last: CheckResult | null = null;
   return {
     // The first output belongs to the application's start.

@@ -83,7 +83,8 @@ export function* messagesIn(events: Iterable<RunEvent>): Generator<LogMessage> {
   for (const event of events) {
     if (event.kind !== "output") continue;
     const { process, stream, printedMs: timeMs = event.timeMs } = event;
-    const [key, text] = [`${stream} ${process}`, stripVTControlCharacters(event.text)];
+    const key = `${stream} ${process}`;
+    const text = stripVTControlCharacters(event.text);
     const last = unfinished.get(key);
     if (last !== undefined && continues(last, text, timeMs)) last.lines.push(text);
     else if (text.trim() !== "") {

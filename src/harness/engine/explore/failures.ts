@@ -162,7 +162,8 @@ export class Failures {
   #correctBlame({ played, signature, shrinking }: Failure, suspect: Point): void {
     const { results } = this.#state;
     const [culprit = suspect, ...earlier] = played.toReversed();
-    const [ofSuspect, ofCulprit] = [results[suspect.id], results[culprit.id]];
+    const ofSuspect = results[suspect.id];
+    const ofCulprit = results[culprit.id];
     if (ofSuspect === undefined || ofCulprit === undefined) return;
     results[suspect.id] = { ...ofSuspect, state: "untried", signature: null };
     const ids = earlier.toReversed().map(({ id }) => id);

@@ -123,7 +123,8 @@ export function scenarioPointOf(
     operation === undefined ? (endpoint ?? process ?? topic) : `${operation} at ${endpoint}`;
   const subject = aim === undefined ? "Scenario" : `Scenario for ${aim}`;
   const length = longerMs === undefined ? "" : ` for ${longerMs / 1_000} s`;
-  const [id, isRoutine] = [`${subject}: ${name}${length}`, name === "application-restart"];
+  const id = `${subject}: ${name}${length}`;
+  const isRoutine = name === "application-restart";
   const pauseMs = isRoutine ? TIMES.longPointPauseMs : TIMES.pointPauseMs;
   return {
     id,

@@ -154,7 +154,8 @@ function doubtsOf(points: readonly SearchPoint[], state: State): Doubt[] {
   const doubts: Doubt[] = [];
   const untried = byState.get("untried");
   if (untried !== undefined) {
-    const [count, total] = [untried.length, points.length];
+    const count = untried.length;
+    const total = points.length;
     const areAllPairs = untried.every(({ faultCount }) => faultCount === 2);
     doubts.push(doubtUntried({ count, total, end, areAllPairs }));
   }

@@ -38,7 +38,8 @@ export class Selection {
   }): boolean {
     if (this.#names === null) return true;
     if (traits === null) return this.#names.includes(outcome);
-    const [apis, outcomes] = [this.#apis, this.#outcomes];
+    const apis = this.#apis;
+    const outcomes = this.#outcomes;
     if (apis.length + outcomes.length === 0) return false;
     return (
       (apis.length === 0 || apis.includes(traits.api)) &&

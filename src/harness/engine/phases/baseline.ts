@@ -32,7 +32,8 @@ export interface BaselineDependencies {
 /** Sends probes until they come through. Resolves with whether the application works. */
 export async function waitForBaseline(dependencies: BaselineDependencies): Promise<boolean> {
   const { state, tracker, deadlineMs, signal, onWait } = dependencies;
-  const [{ deliveries }, { traffic }] = [tracker, state];
+  const { deliveries } = tracker;
+  const { traffic } = state;
   const waitFor = (subject: string, condition: () => boolean): Promise<boolean> => {
     onWait(subject);
     return state.until((nowMs) => condition() || nowMs > deadlineMs, signal);
@@ -71,7 +72,8 @@ function noteSlowFlush(
   { state, tracker: { deliveries }, onSlowFlush }: BaselineDependencies,
   firstOutputMs: number,
 ): void {
-  const [{ acceptedMs, source }, [oldest = -1]] = [deliveries, deliveries.pendingInputs()];
+  const { acceptedMs, source } = deliveries;
+  const [oldest = -1] = deliveries.pendingInputs();
   const firstFetchMs = state.traffic.firstFetchesMs.get(source?.topic ?? "") ?? 0;
   const flushMs = firstOutputMs - Math.max(firstFetchMs, acceptedMs[0] ?? Infinity);
   const isHeld = state.nowMs - (acceptedMs[oldest] ?? Infinity) >= TIMES.outputSpreadMs;

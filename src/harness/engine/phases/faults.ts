@@ -79,7 +79,8 @@ export class FaultPhase {
       },
       onResult: (result) => this.#onResult(result),
     });
-    const [named, { fromSets }] = [strategy.named.map(stepNameOf), strategy];
+    const named = strategy.named.map(stepNameOf);
+    const { fromSets } = strategy;
     this.names = [...named, ...fromSets];
     this.#log = new StepLog(timeline);
     timeline.append({ kind: "faults-chosen", named, fromSets, skipped: skip });
@@ -261,7 +262,8 @@ export class FaultPhase {
 
   /** Waits, and restarts the application if it has stalled (rule `harm-stays`). Resolves with whether the faults go on. */
   async #waitOrRestart(goal: "recovery" | "catch-up", signal: AbortSignal): Promise<boolean> {
-    const [{ recovery }, { bails, catchUp }] = [this.#dependencies, this.#config];
+    const { recovery } = this.#dependencies;
+    const { bails, catchUp } = this.#config;
     const { liveness } = recovery;
     // A wait within the step may have run out already.
     const works = liveness.hasRecovered && (await recovery.waitFor(goal, signal));
@@ -272,7 +274,8 @@ export class FaultPhase {
 
   /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
   async #lookForHarm(signal: AbortSignal): Promise<boolean> {
-    const [{ likely, state }, { bails, catchUp }] = [this.#dependencies, this.#config];
+    const { likely, state } = this.#dependencies;
+    const { bails, catchUp } = this.#config;
     // An output cannot be taken back, but a missing input may still arrive.
     if (bails && likely.current !== null && likely.current.kind !== "missing") return this.#bail();
     if (catchUp || (bails && likely.expectsLoss(state.nowMs))) return await this.#endStage(signal);

@@ -93,7 +93,9 @@ export class Phases {
     const config = this.#config;
     await this.#lifetime.prepare();
     const onWait = (subject: string): void => void (this.#subject = subject);
-    let [deadlineMs, isSetUp] = [clock.wallMs() + config.startTimeoutMs, true];
+    let deadlineMs = clock.wallMs() + config.startTimeoutMs;
+    // The callback assigns it, so the compiler must not narrow it to `true`.
+    let isSetUp = true as boolean;
     const problem = await application.start(config.startTimeoutMs, signal, async () => {
       const readyMs = clock.wallMs();
       isSetUp = await setUp({ signal, onWait, isUnderFaults: faults.isArmed });

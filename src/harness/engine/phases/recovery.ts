@@ -109,7 +109,8 @@ export class Recovery {
     signal: AbortSignal,
     { onBegin, isCalledOff }: WaitHooks,
   ): Promise<WaitStatus> {
-    const [state, { liveness }] = [this.#state, this];
+    const state = this.#state;
+    const { liveness } = this;
     const isCutOff = (): boolean => state.nowMs > liveness.cutOffMs;
     const isOver = (): boolean =>
       liveness.wait?.goal.isMet === true ||

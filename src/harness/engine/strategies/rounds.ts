@@ -215,7 +215,8 @@ export class Rounds implements Strategy {
 
   /** Even a pause of 0 ends a point, after which the run waits until new input has come through each partition. */
   #choosePauseMs(): number {
-    const [{ minMs, maxMs }, { hasFeed, sink }] = [LATER_PAUSE, this.#config.situation];
+    const { minMs, maxMs } = LATER_PAUSE;
+    const { hasFeed, sink } = this.#config.situation;
     if (this.#count > 0) return minMs + randomBelow(this.#random, maxMs - minMs);
     return hasFeed && sink !== null ? 0 : TIMES.pointPauseMs;
   }
@@ -285,7 +286,8 @@ export class Rounds implements Strategy {
   }
 
   #pointsOf(selected: Selected): ScenarioPoint[] {
-    const [{ name, isNamed }, scenario] = [selected, this.#scenarioOf(selected.name)];
+    const { name, isNamed } = selected;
+    const scenario = this.#scenarioOf(selected.name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     return aimsOf(selected, scenario, this.#traffic, this.#config.situation).map(
       ({ label, ...aim }) => ({ id: name + label, steps: [{ scenario: name, ...aim }] }),

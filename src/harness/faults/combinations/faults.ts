@@ -230,7 +230,8 @@ function onRequests(
     async inject(run, moment) {
       const first = await triggerOf(run, moment, apis);
       if (first === null) return false;
-      const [{ api }, action] = [first, actionOf(first, run.durationMs)];
+      const { api } = first;
+      const action = actionOf(first, run.durationMs);
       const topic = api === "Produce" ? first.topic : undefined;
       const subject = topic === undefined ? `${api} requests` : `The writes to ${topic}`;
       run.log(`${subject} ${"error" in action ? `failed with ${action.error}` : "were delayed"}.`);

@@ -60,7 +60,10 @@ class KafkaBackend implements Backend {
   }
 
   async start(listeners: NodeListeners): Promise<void> {
-    const [kafka, cluster, spec, relays] = [this.#kafka, this.#cluster, this.#spec, this.#relays];
+    const kafka = this.#kafka;
+    const cluster = this.#cluster;
+    const spec = this.#spec;
+    const relays = this.#relays;
     const proxy = (this.#proxy = this.#startProxy());
     const wired = await Promise.all(cluster.nodes.map((layout) => this.#wire(layout)));
     const voters = wired

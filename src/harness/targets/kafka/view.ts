@@ -17,7 +17,8 @@ import type { PartitionId, PartitionOffset } from "../nodes/node.ts";
 const REQUEST_TIMEOUT_MS = 10_000;
 const METADATA_TOPIC = "__cluster_metadata";
 /** The replica ids in a ListOffsets request whose latest offset is the high watermark, and the log end offset. */
-const [CONSUMER, DEBUGGING_REPLICA] = [-1, -2];
+const CONSUMER = -1;
+const DEBUGGING_REPLICA = -2;
 const SOFTWARE = { clientSoftwareName: "holdfast", clientSoftwareVersion: "1" };
 
 type Metadata = Pick<NodeView, "offset" | "brokers" | "partitions">;

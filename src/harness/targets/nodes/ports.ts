@@ -12,7 +12,8 @@ const BASE_PORT_STEP = 100;
 const BLOCK_SIZE = 4;
 const GUARD_OFFSET = 3;
 /** The range of the blocks. It is below the ephemeral ports, which outgoing connections may take at any time. */
-const [FIRST_PORT, END_PORT] = [12_000, 20_000];
+const FIRST_PORT = 12_000;
+const END_PORT = 20_000;
 const MAX_ATTEMPTS = 1_000;
 
 /** The ports of one node. */

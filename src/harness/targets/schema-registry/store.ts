@@ -103,7 +103,8 @@ export class SchemaStore {
 
   async lookUp(subject: string, definition: Definition): Promise<Version> {
     const parse = await this.#parserOf(definition);
-    const [versions, schema] = [this.versionsOf(subject), parse()];
+    const versions = this.versionsOf(subject);
+    const schema = parse();
     const found = versions.find((each) => each.schema === schema);
     if (found !== undefined) return found;
     throw new RegistryError("schemaNotFound", `Schema not found under subject '${subject}'`);

@@ -14,7 +14,8 @@ import { nameOf, type Snapshot } from "./snapshot.ts";
 import { type Deadline, Pending } from "../../../client/wait.ts";
 
 /** The time limits of one request. A broker that takes longer may be paused, so another is tried. */
-const [MIN_REQUEST_MS, MAX_REQUEST_MS] = [1_000, 5_000];
+const MIN_REQUEST_MS = 1_000;
+const MAX_REQUEST_MS = 5_000;
 const PREFERRED_ELECTION = 0;
 
 /** The internal topics, each with the FindCoordinator key type that makes a broker create it. */

@@ -55,7 +55,8 @@ export class FaultHistory {
 
   /** Records a change of a topic's configs, which has no duration either. */
   onConfigChange({ topic, config }: NonNullable<RecordedFault["change"]>): void {
-    const [kind, change] = ["configure-topic", { topic, config }] as const;
+    const kind = "configure-topic";
+    const change = { topic, config };
     const startMs = this.#dependencies.nowMs();
     this.#add(
       { kind, description: sentenceOf(kind, change), nodeIds: [] },

@@ -15,7 +15,8 @@ type ConsumerGroup = ConsumerGroupDescribeResponse["groups"][number] & {
 type Group = ClassicGroup | ConsumerGroup;
 
 /** The member epochs with which a ConsumerGroupHeartbeat joins and leaves. */
-const [JOIN_EPOCH, LEAVE_EPOCH] = [0, -1];
+const JOIN_EPOCH = 0;
+const LEAVE_EPOCH = -1;
 
 /**
  * Makes a group rebalance, and resolves when it is stable again. Kafka has no request for that, so

@@ -100,7 +100,8 @@ function isExcluded(request: NodeRequest, server: Server, query: RequestQuery): 
 }
 
 function coordinatorKeyOf(server: Server, request: NodeRequest): CoordinatorKey {
-  const [[group = ""], [transactionalId = ""]] = [request.groups, request.transactionalIds];
+  const [group = ""] = request.groups;
+  const [transactionalId = ""] = request.transactionalIds;
   return server === "group" ? { group } : { transactionalId };
 }
 

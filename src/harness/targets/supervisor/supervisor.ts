@@ -530,7 +530,8 @@ export class Supervisor implements Operations {
   async degrade({ from, to, latencyMs }: InputOf<"degrade">): Promise<OutputOf<"degrade">> {
     this.#capabilities.checkFault("degrade");
     return this.#mutate([from, to], (selection) => {
-      const [senders, receivers] = [selection.many([from]), selection.many([to])];
+      const senders = selection.many([from]);
+      const receivers = selection.many([to]);
       if (new Set([...senders, ...receivers]).size === 1) {
         throw new ClusterError(
           "INVALID_ARGUMENT",

@@ -333,7 +333,9 @@ export class ClusterSession implements TargetSession {
 
   async expire(kind: ExpiryFaultKind, request: HeldRequest): Promise<boolean> {
     const { groups, transactionalIds, sender } = this.#requests.get(request);
-    const [[group], [id], { memberId }] = [groups, transactionalIds, sender];
+    const [group] = groups;
+    const [id] = transactionalIds;
+    const { memberId } = sender;
     const name = kind === "expire-transaction" ? id : group;
     if (name === undefined) return false;
     const hasExpired = await this.#administer(EXPIRY_TIMEOUT_MS, async (admin) =>

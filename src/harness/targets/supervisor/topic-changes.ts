@@ -10,7 +10,8 @@ import { nameOf } from "./snapshot.ts";
 const TIMEOUT_MS = 5_000;
 const TOPIC_RESOURCE = 2;
 const DYNAMIC_TOPIC_CONFIG = 1;
-const [SET, DELETE] = [0, 1];
+const SET = 0;
+const DELETE = 1;
 const UNCLEAN_ELECTION = 1;
 
 /** A topic's own configs by name. Null stands for the brokers' default. */

@@ -131,7 +131,8 @@ export class DependencyRelays implements DependencyControl {
   }
 
   #endpointOf(dependency: Dependency): Endpoint {
-    const [{ name }, candidates] = [dependency, candidatesOf(dependency)];
+    const { name } = dependency;
+    const candidates = candidatesOf(dependency);
     const { numberOf = (input: number) => input } = this.#options;
     return {
       name,

@@ -153,7 +153,8 @@ export class ProxyConnection {
   }
 
   #maybeStartNext(): boolean {
-    const [upstream, frame] = [this.#upstream, this.#waiting[0]];
+    const upstream = this.#upstream;
+    const frame = this.#waiting[0];
     if (upstream === null || frame === undefined || !this.#mayStart(frame)) return false;
     this.#waiting.shift();
     this.#waitingBytes -= frame.length;

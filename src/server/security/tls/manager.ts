@@ -255,7 +255,8 @@ function checkSameIdentity(
   next: X509Certificate,
   config: TlsConfig,
 ): void {
-  const [oldSubject, newSubject] = [subjectOf(current), subjectOf(next)];
+  const oldSubject = subjectOf(current);
+  const newSubject = subjectOf(next);
   if (!config["ssl.allow.dn.changes"] && oldSubject.toLowerCase() !== newSubject.toLowerCase()) {
     throw new ConfigError(
       `The new certificate's subject is ${newSubject} instead of ${oldSubject}. ` +

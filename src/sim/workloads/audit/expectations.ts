@@ -195,7 +195,8 @@ function* vanishedReads(truth: Truth, log: StoredLog, group: GroupTruth): Genera
 
 function* abortedReads(log: StoredLog, group: GroupTruth): Generator<Expectation> {
   if (group.options.isReadCommitted) return;
-  const [received, possible] = [receivedFrom(log, group), possiblyDelivered(group)];
+  const received = receivedFrom(log, group);
+  const possible = possiblyDelivered(group);
   for (const { offset, state } of log.records.values()) {
     if (state !== "aborted" || !(received.has(offset) || possible.has(offset))) continue;
     const record = recordName(log.partition.key, group.options.name, offset);
@@ -206,7 +207,8 @@ function* abortedReads(log: StoredLog, group: GroupTruth): Generator<Expectation
 /** The records that a group will never read again, and has not received. */
 function* passedRecords(truth: Truth, log: StoredLog, group: GroupTruth): Generator<Expectation> {
   const { options, lastCommit, committedOffset } = group;
-  const [received, possible] = [receivedFrom(log, group), possiblyDelivered(group)];
+  const received = receivedFrom(log, group);
+  const possible = possiblyDelivered(group);
   const isStable = lastCommit !== null && lastCommit.sentMs >= truth.stableSinceMs;
   for (const { offset, state } of log.records.values()) {
     if (state !== "committed" || offset >= committedOffset) continue;

@@ -75,7 +75,8 @@ export class SimTrial {
   }
 
   async run(): Promise<void> {
-    const [world, timeline] = [this.#world, this.#timeline];
+    const world = this.#world;
+    const timeline = this.#timeline;
     for (const node of world.nodes) world.start(node);
     await until(world, isQuorumConverged, "the cluster to form");
     await new TopicAdmin(world, "admin").createAll();
@@ -123,7 +124,8 @@ export class SimTrial {
   }
 
   async #playStep(): Promise<void> {
-    const [world, name] = [this.#world, "faults"];
+    const world = this.#world;
+    const name = "faults";
     this.#timeline.append({ kind: "step-begin", names: [name] });
     await this.#faults.run(world.clock.nowMs + STEP_MS);
     await until(world, isInSync, "all replicas to be in sync");
@@ -179,7 +181,8 @@ export class SimTrial {
 
   /** Records the contents of the sink, and the lag of the group. */
   #poll(): void {
-    const [timeline, outputs] = [this.#timeline, this.#outputs()];
+    const timeline = this.#timeline;
+    const outputs = this.#outputs();
     const arrived = [...new Set(outputs)].filter((input) => !this.#arrived.has(input));
     for (const input of arrived) this.#arrived.add(input);
     const arrivalCount = outputs.length;
@@ -199,11 +202,9 @@ export class SimTrial {
   }
 
   async #finish(): Promise<void> {
-    const [world, timeline, { sink, hasStalled }] = [
-      this.#world,
-      this.#timeline,
-      this.#application,
-    ];
+    const world = this.#world;
+    const timeline = this.#timeline;
+    const { sink, hasStalled } = this.#application;
     timeline.append({ kind: "application-exit", status: "was stopped", code: 0, hasStarted: true });
     timeline.append({ kind: "phase", phase: "auditing" });
     const inputs = this.#outputs();

@@ -123,7 +123,8 @@ export class CommittedLog {
 
   /** The index of the batch that contains `offset`, or the number of batches if there is none. */
   #indexOf(offset: number): number {
-    let [low, high] = [0, this.#batches.length];
+    let low = 0;
+    let high = this.#batches.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.#batches[middle]?.nextOffset ?? 0) > offset) high = middle;

@@ -41,7 +41,8 @@ async function simulateRecords(
   offload: Offload,
 ): Promise<SimulatedRun> {
   const { kind, startIsr, isElrEnabled } = group;
-  const [fault, topics] = [faultOf(kind, seed), topicsOf(group, seed)];
+  const fault = faultOf(kind, seed);
+  const topics = topicsOf(group, seed);
   const plan = { profile, startIsr, isElrEnabled, fault, isSlow: seed % 2 === 0, topics };
   const random = new SeededRandom(`matrix-${kind}-${startIsr}-${isElrEnabled}-${seed}`);
   const world = createWorld(clusterPlanOf(plan), random, { offload });
@@ -61,7 +62,8 @@ async function simulateTransactions(
   offload: Offload,
 ): Promise<SimulatedRun> {
   const [row] = rows;
-  const [cell, fault] = [cellName({ row, kind }), faultOf(kind, seed)];
+  const cell = cellName({ row, kind });
+  const fault = faultOf(kind, seed);
   const random = new SeededRandom(`matrix-${cell}-${seed}`);
   const world = createWorld(transactionClusterOf(row, { fault, seed, profile }), random, {
     offload,
@@ -70,7 +72,8 @@ async function simulateTransactions(
   let run = failedRun({ cell, seed, variant: fault.variant, violations: [] });
   const result = await driveWorld(world, random.fork("stalls"), async () => {
     const outcome = await scenario.run(fault, profile);
-    const [anomalies, allowed] = [anomaliesOf(outcome), allowedAnomalies(row, kind)];
+    const anomalies = anomaliesOf(outcome);
+    const allowed = allowedAnomalies(row, kind);
     run = {
       ...run,
       allowed,

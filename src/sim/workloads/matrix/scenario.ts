@@ -344,7 +344,8 @@ export class MatrixScenario {
   /** Writes one more record to learn where the log ends, then reads up to it. Returns the values by offset. */
   async #readBack(topic: string): Promise<ReadonlyMap<number, string>> {
     const world = this.#world;
-    const [name, key] = [`${topic}-last`, `${topic}-0`];
+    const name = `${topic}-last`;
+    const key = `${topic}-0`;
     await this.#producer(topic, { name, acks: -1 }, () => this.#ackedOf(name).length > 0).run();
     const { offset } = must(this.#ackedOf(name)[0], "the final record must have been acknowledged");
     const consumer = new SimConsumer(

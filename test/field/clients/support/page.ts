@@ -161,7 +161,8 @@ function titleOf({ role }: Result, { point, holdfast }: Failure): string {
 function entryOf(result: Result, failure: Failure, reports: Reports[string]): string {
   const { role, variant } = result;
   const { point, safest } = failure;
-  const [holdfast, plan] = [failure.holdfast!, failure.plan!];
+  const holdfast = failure.holdfast!;
+  const plan = failure.plan!;
   const { url, note } = reports[`${role}: ${point}`] ?? {};
   const lines = [
     `With the ${variant === "safest" ? "safest settings" : "defaults"} on Holdfast: ${describeReplay(holdfast)}`,

@@ -112,7 +112,8 @@ describe("a sample", () => {
   });
 
   test("keeps a transaction while its coordinator does not respond, and lists it once while it moves", () => {
-    const [open, silent] = [{ coordinators: [1] }, { highWatermark: null }];
+    const open = { coordinators: [1] };
+    const silent = { highWatermark: null };
     expect(sampleOf(open, silent).transactions).toMatchObject([{ coordinator: 1 }]);
     expect(sampleOf(open, { coordinators: [1, 2] }).transactions).toHaveLength(1);
     expect(sampleOf(open, silent, { isr: [2, 3] }).transactions).toEqual([]);

@@ -221,7 +221,8 @@ describe("the framework", () => {
 
   /** Returns the advice for the client "app" of the process "application". */
   function adviceAfter(software: string, lines: string[], process = "application"): Advice {
-    const [script, run] = [new Script(), new ScriptedRun()];
+    const script = new Script();
+    const run = new ScriptedRun();
     script.connect("app", software);
     run.send("Fetch");
     for (const text of lines) run.append({ kind: "output", process, stream: "stdout", text });

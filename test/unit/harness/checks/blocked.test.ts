@@ -93,7 +93,8 @@ describe("blocked", () => {
       },
     ],
   ])("has the sign %s, but only after the recovery timeout", ([sign, act]) => {
-    const [stuck, going] = [new IrregularRun(), new IrregularRun()];
+    const stuck = new IrregularRun();
+    const going = new IrregularRun();
     expect(stuck.waitForInput(() => act(stuck))).toMatchObject({
       block: { input: stuck.irregular, sign },
     });
@@ -167,14 +168,16 @@ describe("blocked", () => {
   });
 
   test("without a sink, a commit shows that the application has got past the record", () => {
-    const [stuck, going] = [new IrregularRun("empty", []), new IrregularRun("empty", [])];
+    const stuck = new IrregularRun("empty", []);
+    const going = new IrregularRun("empty", []);
     for (const run of [stuck, going]) run.commitUpTo([run.before]);
     expect(stuck.wait("input").state).toBe("blocked");
     expect(going.wait("input", () => going.commitUpTo([going.after])).state).toBe("recovered");
   });
 
   test("the run's own commit does not show that", () => {
-    const [stuck, going] = [new IrregularRun("empty", []), new IrregularRun("empty", [])];
+    const stuck = new IrregularRun("empty", []);
+    const going = new IrregularRun("empty", []);
     for (const run of [stuck, going]) {
       run.skip(run.irregular);
       run.commitUpTo([run.irregular]);

@@ -19,9 +19,17 @@ async function findingOf(calls: readonly Partial<Call>[], arrived = [0, 2, 3], d
   script.fault("dependency-down");
   const timeMs = script.nowMs;
   const events = calls.map((call): Call => ({
-    ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: "INSERT" },
-    ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs: timeMs + durationMs },
-    ...{ status: "00000", fault: null, effect: "applied" },
+    kind: "dependency-call",
+    endpoint: "db",
+    protocol: "postgresql",
+    operation: "INSERT",
+    inputs: [1],
+    clientPort: 1,
+    startMs: timeMs,
+    timeMs: timeMs + durationMs,
+    status: "00000",
+    fault: null,
+    effect: "applied",
     ...call,
   }));
   script.wait(30);
@@ -64,9 +72,17 @@ describe("a missing id", () => {
     script.fault("application-crash");
     const timeMs = script.nowMs;
     const call: Call = {
-      ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation: "INSERT" },
-      ...{ inputs: [1], clientPort: 1, startMs: timeMs - 7_000, timeMs },
-      ...{ status: null, fault: "stall", effect: "none" },
+      kind: "dependency-call",
+      endpoint: "db",
+      protocol: "postgresql",
+      operation: "INSERT",
+      inputs: [1],
+      clientPort: 1,
+      startMs: timeMs - 7_000,
+      timeMs,
+      status: null,
+      fault: "stall",
+      effect: "none",
     };
     const { findings } = await script.audit({
       runEvents: [...delivered([0, 2, 3]).runEvents, call],
@@ -181,7 +197,8 @@ describe("a missing id", () => {
 });
 
 test("a missing id whose call was held for a shutdown names that shutdown as its fault", async () => {
-  const [script, scenario] = [new Script(), "stopping/dependency-error"];
+  const script = new Script();
+  const scenario = "stopping/dependency-error";
   script.send(IDS, { clientId: FEED_CLIENT_ID });
   script.join();
   script.fetch(0, 3);
@@ -190,9 +207,17 @@ test("a missing id whose call was held for a shutdown names that shutdown as its
   script.wait(700);
   script.commit(4);
   const call: Call = {
-    ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
-    ...{ inputs: [1], clientPort: 1, startMs, timeMs: startMs + 200 },
-    ...{ status: null, fault: "stall", effect: "none" },
+    kind: "dependency-call",
+    endpoint: "db",
+    protocol: "tcp",
+    operation: "call",
+    inputs: [1],
+    clientPort: 1,
+    startMs,
+    timeMs: startMs + 200,
+    status: null,
+    fault: "stall",
+    effect: "none",
   };
 
   const { findings } = await script.audit({ runEvents: [...delivered([0, 2, 3]).runEvents, call] });
@@ -207,7 +232,8 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     { abandonedMs, commitMs, exitMs }: { abandonedMs: number; commitMs: number; exitMs?: number },
     retries: readonly Partial<Call>[] = [],
   ) {
-    const [script, scenario] = [new Script(), "dependency-hang-pair"];
+    const script = new Script();
+    const scenario = "dependency-hang-pair";
     script.send(IDS, { clientId: FEED_CLIENT_ID });
     script.join();
     script.fetch(0, 3);
@@ -220,9 +246,17 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     script.commit(4);
     script.wait(12_000);
     const call: Call = {
-      ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
-      ...{ inputs: [1], clientPort: 1, startMs, timeMs: startMs + abandonedMs + 10 },
-      ...{ status: null, fault: null, effect: "applied" },
+      kind: "dependency-call",
+      endpoint: "db",
+      protocol: "tcp",
+      operation: "call",
+      inputs: [1],
+      clientPort: 1,
+      startMs,
+      timeMs: startMs + abandonedMs + 10,
+      status: null,
+      fault: null,
+      effect: "applied",
     };
     const hung = { timeMs: startMs + 12_000, abandonedMs: startMs + abandonedMs };
     const calls = [...retries, { ...hung, fault: "stall" } as const];
@@ -298,9 +332,17 @@ describe("a duplicate whose calls have all succeeded", () => {
     const timeMs = script.nowMs;
     const usual = [0, 0, 1, 1, 2, 2, 3, 3].map((input) => ({ inputs: [input] }));
     const events = [...usual, ...extra].map((call): Call => ({
-      ...{ kind: "dependency-call", endpoint: "db", protocol: "tcp", operation: "call" },
-      ...{ inputs: [1], clientPort: 1, startMs: timeMs, timeMs },
-      ...{ status: null, fault: null, effect: "applied" },
+      kind: "dependency-call",
+      endpoint: "db",
+      protocol: "tcp",
+      operation: "call",
+      inputs: [1],
+      clientPort: 1,
+      startMs: timeMs,
+      timeMs,
+      status: null,
+      fault: null,
+      effect: "applied",
       ...call,
     }));
     script.fault("application-restart");
@@ -349,9 +391,17 @@ function summaryOf(...script: readonly Entry[]) {
     else {
       const [operation = "", status = "00000"] = each.split(" ");
       traffic.read({
-        ...{ kind: "dependency-call", endpoint: "db", protocol: "postgresql", operation },
-        ...{ inputs: [], clientPort: 1, startMs: timeMs, timeMs },
-        ...{ status, fault: null, effect: operation === "connect" ? "none" : "applied" },
+        kind: "dependency-call",
+        endpoint: "db",
+        protocol: "postgresql",
+        operation,
+        inputs: [],
+        clientPort: 1,
+        startMs: timeMs,
+        timeMs,
+        status,
+        fault: null,
+        effect: operation === "connect" ? "none" : "applied",
       });
     }
   }

@@ -15,7 +15,8 @@ class Pipeline extends ScriptedRun {
   }
 
   get view(): EarlyCommits {
-    const [deliveries, traffic] = [new Deliveries(), new Traffic()];
+    const deliveries = new Deliveries();
+    const traffic = new Traffic();
     const view = new EarlyCommits(deliveries, traffic);
     for (const event of this.events)
       for (const each of [deliveries, traffic, view]) each.read(event);

@@ -37,7 +37,8 @@ test.for<[string, number[] | null, boolean]>([
 });
 
 describe("a record that is too large", () => {
-  const [LOW, UNDO] = [{ "max.message.bytes": "78" }, { "max.message.bytes": null }];
+  const LOW = { "max.message.bytes": "78" };
+  const UNDO = { "max.message.bytes": null };
 
   /** The write of 102 fails, during or after the time in which a topic's configs are changed. */
   function rejected(result: "MESSAGE_TOO_LARGE" | "INVALID_RECORD", isDuring: boolean): Script {
@@ -191,7 +192,8 @@ describe("missing", () => {
   });
 
   test("blames a shutdown, and not the discarding of the write that it has not waited for", async () => {
-    const [script, scenario] = [new Script(), "application-restart"];
+    const script = new Script();
+    const scenario = "application-restart";
     script.send(["101", "102"]);
     script.fault("application-restart", [], { scenario, durationMs: 3_000 });
     script.wait(100);

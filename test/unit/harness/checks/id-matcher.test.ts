@@ -93,7 +93,8 @@ describe("an id in a stored record", () => {
 });
 
 test("a location is in the value of a record, and in any field of a request", () => {
-  const [matcher, fields] = [IdMatcher.of(["1", "2", "3"]), ["1", Buffer.from("2"), "3"]];
+  const matcher = IdMatcher.of(["1", "2", "3"]);
+  const fields = ["1", Buffer.from("2"), "3"];
   expect(matcher.at(["column:1"], { isTopic: true }).find(fields)).toEqual([1]);
   expect(matcher.at(["column:1"], { isTopic: false }).find(fields)).toEqual([0, 1, 2]);
 });

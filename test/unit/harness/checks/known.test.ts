@@ -139,7 +139,8 @@ test.for([
 
 /** Returns an edit after which the first step's wait runs out, and each later one for all input is cut short. */
 function failingAtFirstStep() {
-  let [waitCount, isCutShort] = [0, false];
+  let waitCount = 0;
+  let isCutShort = false;
   return (event: RunEvent): RunEvent => {
     if (event.kind === "wait-end" && isCutShort) return { ...event, isCalledOff: true };
     if (event.kind !== "wait-begin") return event;
@@ -168,7 +169,8 @@ test("a run with two mistakes fails until each is known", async () => {
 
 test("an entry that has matched in one job gets no warning", async () => {
   const known = await pastedFrom(LOSS);
-  const [hit, other] = [await audit(LOSS, { known }), await audit("slow-start", { known })];
+  const hit = await audit(LOSS, { known });
+  const other = await audit("slow-start", { known });
   expect(unmatchedIn(combine([hit, other]))).toEqual([]);
   expect(unmatchedIn(combine([other, other]))).toHaveLength(known.length);
 });

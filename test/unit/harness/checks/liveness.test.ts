@@ -398,7 +398,8 @@ describe("while a node stays down", () => {
     ["before the crash does not count", 500, { state: "recovered", isIdle: true }],
   ] as const)("a transaction that has ended %s", ([, downAfterMs, status]) => {
     const run = pipeline();
-    const [transactionalIds, downMs] = [["billing-89"], run.nowMs + downAfterMs];
+    const transactionalIds = ["billing-89"];
+    const downMs = run.nowMs + downAfterMs;
     run.send("EndTxn", { transactionalIds });
     run.tick();
     const goal = { ...WRITE, api: "EndTxn", server: "transaction", transactionalIds, downMs };
@@ -825,7 +826,8 @@ describe("a run", () => {
   });
 
   test("of a command holds if it ends by itself, and not if it is cut off", () => {
-    const [ended, cut] = [pipeline({ isService: false }), pipeline({ isService: false })];
+    const ended = pipeline({ isService: false });
+    const cut = pipeline({ isService: false });
     ended.append(EXIT);
     cut.wait("end");
     expect(ended.finish()).toMatchObject({ ...HELD, hasCommandSucceeded: true });

@@ -16,7 +16,8 @@ function mainKindOf(...faults: RecordedFault[]): string | undefined {
 }
 
 test("a fault on a request has prepared the next kill of its scenario, however late that comes", () => {
-  const [delay, kill] = [faultOf("delay-response", 0), faultOf("application-crash", 5_000)];
+  const delay = faultOf("delay-response", 0);
+  const kill = faultOf("application-crash", 5_000);
   expect(mainKindOf(delay, kill)).toBe("application-crash");
   expect(mainKindOf(delay, faultOf("kill", 2_000, "leader-crash"), kill)).toBe("delay-response");
 });

@@ -5,7 +5,9 @@ const record = (key: string | null, value: string | null) => ({
   key: key === null ? null : Buffer.from(key),
   value: value === null ? null : Buffer.from(value),
 });
-const [FIRST, SECOND, TOMBSTONE] = [record("a", "1"), record("a", "2"), record("a", null)];
+const FIRST = record("a", "1");
+const SECOND = record("a", "2");
+const TOMBSTONE = record("a", null);
 
 type Steps = (script: Script) => void;
 

@@ -122,7 +122,8 @@ describe("an input that was not accepted", () => {
 });
 
 describe("the ids of a record", () => {
-  const [A, B] = ["50000000000001", "50000000000002"];
+  const A = "50000000000001";
+  const B = "50000000000002";
 
   test.for<[string, (string | null)[], number[]]>([
     ["leave out the key's if the value has another", [A, B], [1]],
@@ -130,7 +131,8 @@ describe("the ids of a record", () => {
     ["are the key's and the header's if the value has none", [A, "{}", B], [0, 1]],
     ["are all of the value's", [A, `${A} ${B}`], [0, 1]],
   ])("%s, in a sink as in the ledger", ([, record, inputs]) => {
-    const [matcher, { deliveries }] = [IdMatcher.of([A, B]), new PipelineRun(["topic:out"])];
+    const matcher = IdMatcher.of([A, B]);
+    const { deliveries } = new PipelineRun(["topic:out"]);
     expect(matcher.inSink({ topic: "out" }).find(record)).toEqual(inputs);
     expect(finderOf(deliveries, matcher, "out").find(record)).toEqual(inputs);
   });

@@ -55,7 +55,8 @@ class Pipeline extends ScriptedRun {
 
   /** Reads the events so far, and returns the results that a reporter would have got. */
   read() {
-    const [views, live] = [new RunViews(), [] as CodedStep[]];
+    const views = new RunViews();
+    const live = [] as CodedStep[];
     const steps = new Steps(views.liveness, (step) => void live.push(step));
     for (const event of this.events) for (const reader of [views, steps]) reader.read(event);
     return { steps, live };
@@ -131,9 +132,17 @@ describe("a step", () => {
     const name = "leader-stays-down";
     run.append({ kind: "step-begin", names: [name] });
     run.append({
-      ...{ kind: "wait-begin", goal: "failover", downNode: 1, downMs: 0, server: "leader" },
-      ...{ api: "Produce", topic: "invoices", partition: 0, isAcksAll: true },
-      ...{ groups: [], transactionalIds: [] },
+      kind: "wait-begin",
+      goal: "failover",
+      downNode: 1,
+      downMs: 0,
+      server: "leader",
+      api: "Produce",
+      topic: "invoices",
+      partition: 0,
+      isAcksAll: true,
+      groups: [],
+      transactionalIds: [],
     });
     run.append({ kind: "wait-end", isCalledOff: true });
     run.append({ kind: "step-end", name, steps: [], outcome: "hit" });
@@ -168,7 +177,8 @@ describe("the steps of a saved run", () => {
   });
 
   test("leave no record behind if the run has no sink", () => {
-    const [views, live] = [new RunViews(), [] as CodedStep[]];
+    const views = new RunViews();
+    const live = [] as CodedStep[];
     const steps = new Steps(views.liveness, (step) => void live.push(step));
     for (const event of sourceOf("unchecked-output").runEvents())
       for (const reader of [views, steps]) reader.read(event);
@@ -177,7 +187,8 @@ describe("the steps of a saved run", () => {
 
   test("have the cause and the fix of a likely finding before any wait has run out", async () => {
     const source = sourceOf("commit-before-write");
-    const [views, found] = [new RunViews(), [] as (LikelyFinding | null)[]];
+    const views = new RunViews();
+    const found = [] as (LikelyFinding | null)[];
     const likely = new LikelyFindings(views.liveness, {}, (each) => void found.push(each));
     const events = [...source.runEvents()];
     const count = events.findIndex((event) => {

@@ -105,7 +105,8 @@ describe("a probe that never arrives", () => {
     ["began after it", 1, "1 before the consumer's start"],
     ["has read a topic that no longer exists", null, "1 removed by a step"],
   ] as const)("before a removal, with a consumer that %s", async ([, firstOffset, term]) => {
-    const [run, script] = [probed(), new Script()];
+    const run = probed();
+    const script = new Script();
     run.append({ kind: "inputs-removed" });
     if (firstOffset !== null) {
       script.send(["101", "102"], FED);

@@ -11,8 +11,12 @@ import { loadSchema } from "../../../../src/harness/codecs/load.ts";
 import { HEADER_BYTES, headerOf } from "../../../../src/harness/codecs/wire-format.ts";
 import type { Schema } from "../../../../src/harness/timeline/run-events.ts";
 
-const [ID, NOW, TRACE] = [31234567890120, 1_800_000_000_123, "9007199254740994"];
-const [AVRO, PROTOBUF, JSON_SCHEMA] = ["order.avsc", "order.proto#Events.Order", "order.json"];
+const ID = 31234567890120;
+const NOW = 1_800_000_000_123;
+const TRACE = "9007199254740994";
+const AVRO = "order.avsc";
+const PROTOBUF = "order.proto#Events.Order";
+const JSON_SCHEMA = "order.json";
 const common = { id: ID, trace: TRACE, state: "PAID", note: "12" };
 /** The values that golden/record.py and record.cjs serialize. */
 const VALUES: Record<string, object> = {

@@ -138,9 +138,11 @@ test.for([
 test("two sinks whose names differ only in a hidden part stay apart", () => {
   const facts: RunFact[] = [];
   const writer = { append: (fact: RunFact) => void facts.push(fact) } as unknown as TimelineWriter;
-  const [orders, refunds] = ["http://api/orders", "http://api/refunds"];
+  const orders = "http://api/orders";
+  const refunds = "http://api/refunds";
   const timeline = redacting(writer, redactorOf(secretsOf({}), {}, { orders, refunds }));
-  const [first, second] = [`exec:curl ${orders}`, `exec:curl ${refunds}`];
+  const first = `exec:curl ${orders}`;
+  const second = `exec:curl ${refunds}`;
   timeline.append({
     kind: "description",
     source: { name: "topic:in", topic: "in", isFed: true, hasDriver: false },

@@ -34,7 +34,9 @@ function setUp({
   isSilent = false,
 }: Setup = {}) {
   const target = new FakeTarget([]);
-  const [rules, ends, results]: [CallRule[], string[], ScenarioResult[]] = [[], [], []];
+  const rules: CallRule[] = [];
+  const ends: string[] = [];
+  const results: ScenarioResult[] = [];
   const dependencies: DependencyControl = {
     list: () => [{ name: "db", protocol }],
     add(rule) {

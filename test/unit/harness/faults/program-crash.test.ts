@@ -32,7 +32,8 @@ async function crash(process: string, target: FakeTarget, more: Partial<Applicat
 }
 
 test("discards the COMMIT of a program without a Kafka client, and lets that of another pass", async () => {
-  const [target, ports] = [new FakeTarget([]), [2, API_PORT]];
+  const target = new FakeTarget([]);
+  const ports = [2, API_PORT];
   const db = { name: "db", protocol: "postgresql" } as const;
   const interval = { lastMs: 1, maxGapMs: 1, isSteady: true };
   const operations = ["INSERT", "COMMIT"].map((name) => ({ name, carriesInput: true, interval }));

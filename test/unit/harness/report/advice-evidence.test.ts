@@ -59,7 +59,8 @@ const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transaction
 
 /** Returns the saved timeline of a variant or a pitfall, if it has one that this run checks. */
 function timelineOf(name: string): string | undefined {
-  const [flat, folder] = [name.replace("/", "-"), name.replace(/\/buggy$/, "")];
+  const flat = name.replace("/", "-");
+  const folder = name.replace(/\/buggy$/, "");
   return [`core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder, flat]
     .map((each) => `${FIXTURE_DIRECTORY}/${each}.br`)
     .find((path) => existsSync(path) && isSampled(path));

@@ -23,7 +23,9 @@ function issueAfter(
     stall,
   }: { software?: string; kind?: string; stall?: Partial<Stall> } = {},
 ): string | undefined {
-  const [script, run, [name, version]] = [new Script(), new ScriptedRun(), software.split(" ")];
+  const script = new Script();
+  const run = new ScriptedRun();
+  const [name, version] = software.split(" ");
   script.connect("app", name, 3, version);
   play(run);
   const evidence = new Evidence({ ...script.source(), runEvents: () => run.events });
@@ -156,8 +158,12 @@ test("kafkajs is not blamed for an aborted record whose transaction overlaps wit
   script.send(["a"], { isTransactional: true });
   script.endTransaction("aborted");
   const finding = {
-    ...{ kind: "aborted-read", cause: { code: "aborted-not-dropped" }, clientId: "kafkajs" },
-    ...{ topic: "orders", partition: 0, offsets: [{ first: 0, last: 0 }] },
+    kind: "aborted-read",
+    cause: { code: "aborted-not-dropped" },
+    clientId: "kafkajs",
+    topic: "orders",
+    partition: 0,
+    offsets: [{ first: 0, last: 0 }],
   } as unknown as CodedFinding;
   expect(clientBugOf(new Evidence(script.source()), finding)).toBeUndefined();
 });
@@ -184,7 +190,9 @@ test.for([
   ["Started", EXITED, undefined],
   ["Started", EVICTED, undefined],
 ] as const)("after the line %j, the finding %j matches a bug of %s", ([text, facts, framework]) => {
-  const [script, run, clientId] = [new Script(), new ScriptedRun(), "rdkafka"];
+  const script = new Script();
+  const run = new ScriptedRun();
+  const clientId = "rdkafka";
   script.send(["a"], { clientId, isTransactional: true });
   run.send("Produce", { clientId });
   run.append({ kind: "output", process: "application", stream: "stderr", text });

@@ -122,7 +122,10 @@ test("a failed run says that it was interrupted", () => {
 function lossOf(step: string, after: string, sinks = ["a"], process = "app"): Finding {
   return {
     ...LOST,
-    ...{ kind: "missing", causeCode: "committed-after-error", count: 1, steps: [step] },
+    kind: "missing",
+    causeCode: "committed-after-error",
+    count: 1,
+    steps: [step],
     signatures: sinks.map((sink) => ({ principle: "output-first", process, sink, after })),
   };
 }

@@ -51,7 +51,8 @@ function setUp(columns: number | null, isVerbose = false, bails = false) {
 
 test("a step is one line in a log, and its note goes below it in a narrow terminal", () => {
   const row = "  ✗  1/24  Killed while output is unacknowledged      application-crash   1.3 s";
-  const [log, narrow] = [setUp(null), setUp(80)];
+  const log = setUp(null);
+  const narrow = setUp(80);
   for (const { reporter } of [log, narrow]) reporter.onStepResult!(LATE, 24);
   expect(log.screen.lines).toEqual([`${row}  5 records not there yet`]);
   expect(narrow.screen.lines).toEqual([row, "           5 records not there yet"]);
@@ -124,7 +125,8 @@ test.for([true, false])("a failed run says whether --bail has stopped it: %s", a
 
 test("a likely finding has its cause and its fix, and says how long the run will wait", () => {
   const { screen, reporter } = setUp(80);
-  const [audited, awaited] = [LOST, { inputs: [7], timeoutMs: 90_000 }];
+  const audited = LOST;
+  const awaited = { inputs: [7], timeoutMs: 90_000 };
   reporter.onLikelyFinding!({ kind: "missing", count: 1, steps: ["lost-ack"], awaited }, audited);
   expect(screen.lines.filter((line) => line.length > 80)).toEqual([]);
   const text = screen.lines.join(" ").replaceAll(/ +/g, " ");

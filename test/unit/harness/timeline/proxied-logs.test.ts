@@ -130,7 +130,8 @@ test.each([
 );
 
 test("does not copy from a leader that has been replaced", async () => {
-  const [stale, leader] = [await startBroker(), await startBroker({ leaderId: 2, leaderEpoch: 1 })];
+  const stale = await startBroker();
+  const leader = await startBroker({ leaderId: 2, leaderEpoch: 1 });
   await copy([stale, leader], sent());
   const sampled = { ...sent().source().partitionStates[0]!, leaderEpoch: 1 };
   const { problems } = await copy([stale], sent(), {}, [sampled]);

@@ -67,7 +67,9 @@ function setUp() {
 describe("the events", () => {
   test("of all nodes and their restarts are merged by time, and can be read again", () => {
     const { open, read } = setUp();
-    const [first, other, restarted] = [open(1), open(2), open(1)];
+    const first = open(1);
+    const other = open(2);
+    const restarted = open(1);
     first.produce(1);
     other.produce(2);
     first.respond(3, 1);
@@ -104,7 +106,8 @@ describe("the events", () => {
 
   test("give no response to a request whose process exited, and leave one in flight pending", () => {
     const { open, read } = setUp();
-    const [killed, running] = [open(1), open(2)];
+    const killed = open(1);
+    const running = open(2);
     killed.produce(1);
     running.produce(2);
     killed.exit(9);

@@ -74,7 +74,8 @@ describe("a saved timeline", () => {
   test.for(["supervisor", "run", "node-1.1.events", "node-2.2.metadata", "log-0", "end"])(
     "is rejected if %s is truncated at or within any frame, corrupt, foreign or missing",
     (name) => {
-      const [directory, other] = [ended(), ended()];
+      const directory = ended();
+      const other = ended();
       const file = join(directory, name);
       const expectRejection = (problem: RegExp): void => {
         expect(() => openTimeline(directory)).toThrow(file);

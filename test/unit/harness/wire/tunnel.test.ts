@@ -9,7 +9,8 @@ import { splice, SPLICED_SOCKET, Tunnel } from "../../../../src/harness/wire/tun
 type Request = "echo" | "reset" | "hold";
 
 function startTunnel() {
-  const [up, down] = [new PassThrough(), new PassThrough()];
+  const up = new PassThrough();
+  const down = new PassThrough();
   const held: Duplex[] = [];
   const onChannel = (channel: Duplex, request: Request): void => {
     if (request === "echo") channel.pipe(channel);
@@ -32,7 +33,8 @@ test("channels from both ends keep their bytes apart, and respond after a half-c
 
 test("a channel that is not read stops its own writer, and no other", async () => {
   const { near, held } = startTunnel();
-  const [channel, chunk] = [near.open("hold"), Buffer.alloc(64 * 1024)];
+  const channel = near.open("hold");
+  const chunk = Buffer.alloc(64 * 1024);
   for (let count = 0; count < 100; count += 1) {
     channel.write(chunk);
     expect(await text(near.open("echo").end("ping"))).toBe("ping");

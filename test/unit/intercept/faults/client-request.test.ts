@@ -377,8 +377,12 @@ describe("error responses", () => {
       const context = fetchSessions.begin(request as FetchRequest, true, "ANONYMOUS");
       if (typeof context === "string") throw new Error(context);
       const results = targets.map(({ partition }) => ({
-        ...{ partitionIndex: partition, errorCode: 0, highWatermark: 3, logStartOffset: 0 },
-        ...{ preferredReadReplica: -1, records: Buffer.alloc(0) },
+        partitionIndex: partition,
+        errorCode: 0,
+        highWatermark: 3,
+        logStartOffset: 0,
+        preferredReadReplica: -1,
+        records: Buffer.alloc(0),
       }));
       return { ...context.finish(targets, results as PartitionResponse[]), errorCode: 0 };
     };

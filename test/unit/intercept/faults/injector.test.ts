@@ -71,7 +71,10 @@ function setUp(action: Action, times = Infinity) {
     return acks === 0 ? NO_RESPONSE : { responses: [{ name: "t", partitionResponses }] };
   });
   const injector = new FaultInjector({
-    ...{ host, clock, budget, fetchSessions: newFetchSessions() },
+    host,
+    clock,
+    budget,
+    fetchSessions: newFetchSessions(),
     topicNameOf: () => undefined,
   });
   const dispatcher = new Dispatcher(
@@ -85,11 +88,20 @@ function setUp(action: Action, times = Infinity) {
     const connection = new ClientConnection(
       {
         sasl: null,
-        ...{ connection: socket, clock, logger, budget, pool },
-        ...{ partialFrames: new PartialFrameQueue(), tickBudget: new TickBudget(clock) },
+        connection: socket,
+        clock,
+        logger,
+        budget,
+        pool,
+        partialFrames: new PartialFrameQueue(),
+        tickBudget: new TickBudget(clock),
         startRequest: (...request) => dispatcher.start(...request),
-        ...{ mayOverlap: () => true, bypassesMemoryBudget: () => true, admitsLarge: () => true },
-        ...{ onVerified: ignore, onMisbehavior: ignore, onClosed: ignore },
+        mayOverlap: () => true,
+        bypassesMemoryBudget: () => true,
+        admitsLarge: () => true,
+        onVerified: ignore,
+        onMisbehavior: ignore,
+        onClosed: ignore,
       },
       { connectionId: "c", listenerName: "PLAINTEXT", maxRequestBytes: 1e6, maxIdleMs: -1 },
     );
@@ -303,7 +315,8 @@ test.each<Action>([
 
 test("the node crashes once the response has left, and sends no later response", async () => {
   const node = setUp({ action: "kill" });
-  const [client, other] = [node.connect(), node.connect()];
+  const client = node.connect();
+  const other = node.connect();
   client.socket.isWritable = false;
   await client.send(SLOW_PARTITION, 1, 2);
   await node.clock.advance(1);

@@ -70,7 +70,8 @@ test("does not fail a request if the file cannot be written", () => {
 
 test("a tail yields each arrival and each response once, also when a new file begins", () => {
   const { open, path } = setUp(300);
-  const [writer, tail] = [open(), new RequestLogTail(path)];
+  const writer = open();
+  const tail = new RequestLogTail(path);
   onTestFinished(() => tail.close());
   const seen = [...tail.read()];
   for (let id = 1; id <= 6; id += 1) {

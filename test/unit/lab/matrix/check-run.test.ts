@@ -10,14 +10,19 @@ const FAULT_MS = 10_000;
  */
 function observation(changes: Partial<PartitionObservation> = {}): PartitionObservation {
   const acked = [0, 1, 2].map((offset) => ({
-    ...{ value: `r${offset}`, offset, ackedMs: FAULT_MS - 30 + 10 * offset },
+    value: `r${offset}`,
+    offset,
+    ackedMs: FAULT_MS - 30 + 10 * offset,
     ackedBy: "L" as const,
   }));
   return {
     profile: "durable",
     config: {
-      ...{ acks: "all", minInsyncReplicas: 2, flush: "never" },
-      ...{ isUncleanElectionEnabled: false, isElrEnabled: true },
+      acks: "all",
+      minInsyncReplicas: 2,
+      flush: "never",
+      isUncleanElectionEnabled: false,
+      isElrEnabled: true,
     },
     startIsr: 3,
     fault: { kind: "power-loss-all", variant: "all nodes return" },
@@ -27,7 +32,8 @@ function observation(changes: Partial<PartitionObservation> = {}): PartitionObse
     successor: null,
     syncedEndOffsets: { L: 0, F1: 0, F2: 0 },
     writesContinued: null,
-    ...{ flushIntervalMs: 300, leaseMs: 1_000 },
+    flushIntervalMs: 300,
+    leaseMs: 1_000,
     ...changes,
   };
 }
@@ -72,7 +78,8 @@ describe("checkRun", () => {
       {
         config: { ...config, acks: 1 },
         fault: { kind: "zombie-leader", variant: "default" },
-        ...{ successor: "F1", faultMs: FAULT_MS - 5_000 },
+        successor: "F1",
+        faultMs: FAULT_MS - 5_000,
       },
       /lease had expired/,
     ],

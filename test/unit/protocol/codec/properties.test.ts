@@ -56,7 +56,8 @@ describe.each(everyMessage())("$message.name v$version", ({ message, version }) 
         for (const position of positionsIn(bytes.length)) {
           const corrupt = Buffer.from(bytes);
           corrupt[position]! ^= difference;
-          const [one, other] = [outcome(compiled, corrupt), outcome(interpreted, corrupt)];
+          const one = outcome(compiled, corrupt);
+          const other = outcome(interpreted, corrupt);
           if (!isDeepStrictEqual(one, other)) expect(one, `byte ${position}`).toStrictEqual(other);
         }
       }),

@@ -33,7 +33,8 @@ describe("Writer", () => {
   test("is unaffected by concurrent or abandoned writers", () => {
     const abandoned = new Writer();
     abandoned.int32(-1);
-    const [one, other] = [new Writer(), new Writer()];
+    const one = new Writer();
+    const other = new Writer();
     one.int32(1);
     other.int32(2);
     one.int32(3);

@@ -70,7 +70,9 @@ describe("quorum formation (quorum-bootstrap)", () => {
   test("forms immediately with a single voter", () => {
     const self = { nodeId: 4, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
     const formation = new Formation({
-      ...{ self, clusterId: "c", voterIds: [4] },
+      self,
+      clusterId: "c",
+      voterIds: [4],
       state: { kind: "empty" },
     });
     const formed = { kind: "formed", quorumId: self.directoryId, voters: [self] } as const;

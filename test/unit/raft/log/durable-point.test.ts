@@ -15,7 +15,8 @@ async function world() {
   const clock = new ManualClock();
   const failures: unknown[] = [];
   const dependencies = {
-    ...{ disk, timers: new TimerQueue(clock) },
+    disk,
+    timers: new TimerQueue(clock),
     onDiskFailure: (error: unknown) => void failures.push(error),
   };
   const open = () => DurablePoint.open(dependencies, DIRECTORY);

@@ -95,7 +95,9 @@ describe("PeerTransport", () => {
   }
 
   test("routes a message by node id and identifies the sender and its directory", async () => {
-    const [one, two, three] = [await start(1), await start(2), await start(3)];
+    const one = await start(1);
+    const two = await start(2);
+    const three = await start(3);
     one.transport.send(2, fetch(10));
     two.transport.send(3, fetch(20));
     three.transport.send(1, fetch(30));
@@ -119,7 +121,8 @@ describe("PeerTransport", () => {
 
   test("fetches on a voter's own stream only while that is new (two-way-reachability)", async () => {
     nodes.net.addFirewallRule({ machine: "node-2", direction: "inbound", action: "reset" });
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(100);
     one.transport.send(2, fetch(1));
     await nodes.runFor(10_000);
@@ -129,7 +132,8 @@ describe("PeerTransport", () => {
   });
 
   test("queues a fetch on a connecting link if the voter's own stream is old", async () => {
-    const [one, two] = [await start(1, { addresses: new Map() }), await start(2)];
+    const one = await start(1, { addresses: new Map() });
+    const two = await start(2);
     await nodes.runFor(10_000);
     one.transport.setAddress(2, addressOf(2));
     one.transport.send(2, fetch(1));
@@ -193,7 +197,8 @@ describe("PeerTransport", () => {
   });
 
   test("delivers nothing from a process that claims the node id of a running voter", async () => {
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(1_000);
     const duplicate = await start(8, { nodeId: 2, directoryByte: 8 });
     await nodes.runFor(100);
@@ -206,7 +211,8 @@ describe("PeerTransport", () => {
 
   test("silently ignores its own address in the bootstrap list", async () => {
     const all = { addresses: new Map(), bootstrap: [addressOf(1), addressOf(2)] };
-    const [one, two] = [await start(1, all), await start(2, all)];
+    const one = await start(1, all);
+    const two = await start(2, all);
     await nodes.runFor(10_000);
     one.transport.send(2, fetch(1));
     two.transport.send(1, fetch(2));
@@ -224,7 +230,8 @@ describe("PeerTransport", () => {
   });
 
   test("reports refused connections promptly and repeatedly (fast-failure-detection)", async () => {
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(1_000);
     one.unreachable.length = 0;
     two.kill();
@@ -233,7 +240,8 @@ describe("PeerTransport", () => {
   });
 
   test("reports a node whose address has vanished, but not one that reconnects (fast-failure-detection)", async () => {
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(2_000);
     one.unreachable.length = 0;
     nodes.net.breakConnections("node-1", "node-2");
@@ -312,7 +320,8 @@ describe("PeerTransport", () => {
   });
 
   test("bounds the queue for a stalled peer and drops the rest", async () => {
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(100);
     nodes.net.links.block("node-1", "node-2");
     const bytes = Buffer.alloc(1024 * 1024);
@@ -357,7 +366,8 @@ describe("PeerTransport", () => {
   });
 
   test("sends and delivers nothing after close, and rejects new streams", async () => {
-    const [one, two] = [await start(1), await start(2)];
+    const one = await start(1);
+    const two = await start(2);
     await nodes.runFor(100);
     two.transport.send(1, fetch(1));
     await one.transport.close();

@@ -13,8 +13,16 @@ import { batch } from "../support.ts";
 function emptied(baseOffset: number): Buffer {
   return encodeBatch(
     {
-      ...{ baseOffset, leaderEpoch: 0, attributes: 0, lastOffsetDelta: 0, recordCount: 0 },
-      ...{ baseTimestamp: 1, maxTimestamp: -1, producerId: 1, producerEpoch: 0, baseSequence: 0 },
+      baseOffset,
+      leaderEpoch: 0,
+      attributes: 0,
+      lastOffsetDelta: 0,
+      recordCount: 0,
+      baseTimestamp: 1,
+      maxTimestamp: -1,
+      producerId: 1,
+      producerEpoch: 0,
+      baseSequence: 0,
     },
     Buffer.alloc(0),
   );

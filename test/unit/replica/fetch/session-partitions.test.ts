@@ -138,7 +138,8 @@ test("a closed session stops watching its replicas, but still wakes its waiting 
 
 test("wakes the newer of two overlapping requests", async () => {
   const world = await World.open(2);
-  const [older, newer] = [world.fetch(1), world.fetch(1)];
+  const older = world.fetch(1);
+  const newer = world.fetch(1);
   expect(await older).toEqual([]);
   world.write(1);
   expect(await newer).toMatchObject([{ partitionIndex: 1, highWatermark: 1 }]);

@@ -62,7 +62,8 @@ describe("AckQueue", () => {
 
   test("never settles a removed waiter", () => {
     const queue = new AckQueue();
-    const [gone, stays] = [waiter(1), waiter(1)];
+    const gone = waiter(1);
+    const stays = waiter(1);
     queue.add(gone);
     queue.add(stays);
     queue.remove(gone);

@@ -150,7 +150,9 @@ describe("FollowerPartition", () => {
     const result = { kind: "outOfRange", logStartOffset: 40, logEndOffset: 90 } as const;
     expect(await partition.reconcile(result)).toBe("now");
     expect(partition.position).toEqual({
-      ...{ fetchOffset: 40, lastFetchedEpoch: -1, logStartOffset: 40 },
+      fetchOffset: 40,
+      lastFetchedEpoch: -1,
+      logStartOffset: 40,
     });
   });
 
@@ -190,7 +192,9 @@ describe("FollowerPartition", () => {
         await partition.appendFrame(frame(records, { highWatermark, logStartOffset }));
       }
       expect(partition.position).toEqual({
-        ...{ fetchOffset: 42, lastFetchedEpoch: 5, logStartOffset: 40 },
+        fetchOffset: 42,
+        lastFetchedEpoch: 5,
+        logStartOffset: 40,
         committed: { leaderEpoch: 5, endOffset: 42 },
       });
     },

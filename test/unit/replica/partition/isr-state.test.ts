@@ -177,7 +177,8 @@ describe("IsrState: ISR expansion", () => {
     const isr = state();
     isr.progress(three, at(100), offsets(), 1);
     expect(propose(isr, 1)).toEqual({
-      ...{ leaderEpoch: 4, partitionEpoch: 10 },
+      leaderEpoch: 4,
+      partitionEpoch: 10,
       members: [
         { brokerId: 1, brokerEpoch: 10 },
         { brokerId: 2, brokerEpoch: 20 },

@@ -193,7 +193,8 @@ describe("LeaderPartition high watermark", () => {
 
   test("notifies each watcher once per advance, with the bytes committed", () => {
     const { log, partition } = lead();
-    const [first, second] = [watcher(), watcher()];
+    const first = watcher();
+    const second = watcher();
     partition.watch(first);
     partition.watch(second);
     const bytes = batch(1).length + batch(3).length;
@@ -257,7 +258,8 @@ describe("LeaderPartition.appendPrepared", () => {
 
   test("appends in arrival order, whichever batch is ready first", async () => {
     const { log, partition } = lead();
-    const [first, second] = [later(), later()];
+    const first = later();
+    const second = later();
     const results = [
       partition.appendPrepared(batch(), first.prepare, CLIENT_ONE),
       partition.appendPrepared(batch(), () => batch(2), CLIENT_ONE),

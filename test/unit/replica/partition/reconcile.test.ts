@@ -22,7 +22,8 @@ function logOf(start: number, ...epochs: readonly (readonly [epoch: number, end:
 }
 
 const position = (fetchOffset: number, lastFetchedEpoch: number) => ({
-  ...{ fetchOffset, lastFetchedEpoch },
+  fetchOffset,
+  lastFetchedEpoch,
   logStartOffset: 0,
 });
 
@@ -115,7 +116,8 @@ describe("truncationOffset", () => {
     // Try every reachable pair of logs with up to four epochs of up to two offsets each.
     for (const leaderEpochs of histories()) {
       for (const followerEpochs of histories()) {
-        const [leader, follower] = [written(leaderEpochs), written(followerEpochs)];
+        const leader = written(leaderEpochs);
+        const follower = written(followerEpochs);
         if (!canCoexist(leader, follower)) continue;
         pairCount += 1;
         const common = leader.findIndex((epoch, offset) => epoch !== follower[offset]);

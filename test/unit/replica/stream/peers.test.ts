@@ -33,8 +33,16 @@ function fetchPosition(
   overrides: Partial<FetchPosition> = {},
 ): FetchPosition {
   return {
-    ...{ slot, session, topicId: topicOf(slot), partitionIndex: 0, leaderEpoch: 0 },
-    ...{ fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, directory: 0, ...overrides },
+    slot,
+    session,
+    topicId: topicOf(slot),
+    partitionIndex: 0,
+    leaderEpoch: 0,
+    fetchOffset: 0,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
+    directory: 0,
+    ...overrides,
   };
 }
 
@@ -284,7 +292,9 @@ describe("a follower with a scripted leader", () => {
     const { rpc } = world.nodes.process("node-1");
     const received: FollowerMessage[] = [];
     leader = {
-      ...{ hello: encodeHello(helloOf(1, 1)), streams: [], received },
+      hello: encodeHello(helloOf(1, 1)),
+      streams: [],
+      received,
       send: (message) =>
         leader.streams
           .at(-1)!
@@ -312,7 +322,11 @@ describe("a follower with a scripted leader", () => {
 
   function frame(session: number, offset: number, overrides: Partial<Frame> = {}): Frame {
     return {
-      ...{ slot: 0, session, leaderEpoch: 0, highWatermark: 0, logStartOffset: 0 },
+      slot: 0,
+      session,
+      leaderEpoch: 0,
+      highWatermark: 0,
+      logStartOffset: 0,
       records: testBatch(offset, 0).bytes,
       ...overrides,
     };

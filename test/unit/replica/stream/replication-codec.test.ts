@@ -60,15 +60,24 @@ const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
   droppedSlots: fc.array(small),
   fetchPositions: fc.array(
     fc.record({
-      ...{ slot: small, session: large, topicId, partitionIndex: small, leaderEpoch: small },
-      ...{ fetchOffset: large, lastFetchedEpoch: orNone(small), logStartOffset: large },
+      slot: small,
+      session: large,
+      topicId,
+      partitionIndex: small,
+      leaderEpoch: small,
+      fetchOffset: large,
+      lastFetchedEpoch: orNone(small),
+      logStartOffset: large,
       directory: small,
     }),
   ),
   progress: fc.array(
     fc.record(
       {
-        ...{ slot: small, session: large, receivedOffset: large, safeOffset: large },
+        slot: small,
+        session: large,
+        receivedOffset: large,
+        safeOffset: large,
         logStartOffset: large,
         isThrottled: fc.constant(true),
       },
@@ -79,8 +88,12 @@ const followerMessage: fc.Arbitrary<FollowerMessage> = fc.record({
 });
 
 const frameFields = {
-  ...{ slot: small, session: large, leaderEpoch: small },
-  ...{ highWatermark: large, logStartOffset: large, records: bytes },
+  slot: small,
+  session: large,
+  leaderEpoch: small,
+  highWatermark: large,
+  logStartOffset: large,
+  records: bytes,
 };
 const frame: fc.Arbitrary<Frame> = fc.oneof(
   fc.record(frameFields),
@@ -134,7 +147,9 @@ describe("the replication codec", () => {
   test("round-trips a request for missing batches and keeps its wire format", () => {
     const anchor = { offset: 2 ** 41, leaderEpoch: -1 };
     const request = {
-      ...{ topicId: TOPIC_ID, partitionIndex: 2, offset: 2 ** 40 },
+      topicId: TOPIC_ID,
+      partitionIndex: 2,
+      offset: 2 ** 40,
       range: { offset: 2 ** 40, endOffset: 2 ** 41, anchor },
     };
     expect(decodeMissingBatchesRequest(encodeMissingBatchesRequest(request))).toEqual(request);
@@ -330,7 +345,11 @@ describe("the replication codec", () => {
 });
 
 const FRAME: Omit<Frame, "records"> = {
-  ...{ slot: 1, session: 2, leaderEpoch: 3, highWatermark: 4, logStartOffset: 5 },
+  slot: 1,
+  session: 2,
+  leaderEpoch: 3,
+  highWatermark: 4,
+  logStartOffset: 5,
 };
 
 /**

@@ -179,7 +179,8 @@ describe("replication streams", () => {
     led.append();
     follow(0);
     await world.nodes.runFor(1_000);
-    const [messageCount, readCount] = [leader.wire.messages.length, led.readCount];
+    const messageCount = leader.wire.messages.length;
+    const readCount = led.readCount;
     await world.nodes.runFor(600_000);
     expect(leader.wire.messages.length).toBe(messageCount);
     expect(led.readCount).toBe(readCount);
@@ -242,7 +243,8 @@ describe("replication streams", () => {
 
   test("does not block in-sync partitions behind a batch that lacks credit", async () => {
     const stuck = [lead(0), lead(1), lead(2)];
-    const [large, small] = [lead(3), lead(4)];
+    const large = lead(3);
+    const small = lead(4);
     for (const led of stuck) led.append({ sizeBytes: 3_000_000 });
     const waiting = stuck.map((_, topic) =>
       follow(topic, { writeMs: Infinity, directory: "/stuck" }),
@@ -278,7 +280,8 @@ describe("replication streams", () => {
       );
       await world.nodes.runFor(1_000);
       expect(leader.wire.recordBytes).toBeLessThanOrEqual(CREDIT_BYTES + 2 * sizeBytes);
-      const [small, large] = [lead(0), lead(1)];
+      const small = lead(0);
+      const large = lead(1);
       const healthy = [follow(0, { directory }), follow(1, { directory })];
       large.append({ sizeBytes: 9 * MIB });
       for (let i = 0; i < 20; i += 1) small.append({ sizeBytes: 20_000 });
@@ -304,7 +307,8 @@ describe("replication streams", () => {
   });
 
   test("splits a batch larger than the whole credit, and serves other partitions in between", async () => {
-    const [large, small] = [lead(0), lead(1)];
+    const large = lead(0);
+    const small = lead(1);
     const all = [follow(0), follow(1)];
     await world.nodes.runFor(50);
     large.append({ sizeBytes: CREDIT_BYTES + 2 * MIB });
@@ -336,7 +340,8 @@ describe("replication streams", () => {
   });
 
   test("blocks only its own partition when a read hangs", async () => {
-    const [hanging, quick] = [lead(0), lead(1)];
+    const hanging = lead(0);
+    const quick = lead(1);
     let resume: () => void = () => undefined;
     hanging.append();
     hanging.beforeRead = () => new Promise((resolve) => (resume = resolve));
@@ -393,7 +398,8 @@ describe("replication streams", () => {
   });
 
   test("releases all buffers when a session ends during a read or before a send", async () => {
-    const [led, busy] = [lead(0), lead(1)];
+    const led = lead(0);
+    const busy = lead(1);
     led.append({ sizeBytes: CREDIT_BYTES });
     let resume: () => void = () => undefined;
     led.beforeRead = () => new Promise((resolve) => (resume = resolve));
@@ -437,7 +443,8 @@ describe("replication streams", () => {
   });
 
   test("sends what it has read before reading again", async () => {
-    const [hanging, led] = [lead(0), lead(1)];
+    const hanging = lead(0);
+    const led = lead(1);
     hanging.append();
     hanging.beforeRead = () => new Promise(() => undefined);
     follow(0);
@@ -474,7 +481,8 @@ describe("replication streams", () => {
   );
 
   test("coalesces updates while the network is slow", async () => {
-    const [led, other] = [lead(0), lead(1)];
+    const led = lead(0);
+    const other = lead(1);
     const [followed] = [follow(0), follow(1)];
     await world.nodes.runFor(50);
     world.nodes.net.links.delay("node-1", "node-2", 100);
@@ -663,7 +671,8 @@ describe("replication streams", () => {
   });
 
   test("stops sending to a failed log, returns its credit, and resumes later", async () => {
-    const [led, other] = [lead(0), lead(1)];
+    const led = lead(0);
+    const other = lead(1);
     for (let index = 0; index < 100; index += 1) {
       led.append({ sizeBytes: 100_000 });
       other.append({ sizeBytes: 100_000 });

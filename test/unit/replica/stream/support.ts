@@ -45,8 +45,10 @@ export function testBatches(records: Buffer): TestBatch[] {
   for (let at = 0; at < records.length;) {
     const bytes = records.subarray(at, at + records.readUInt32BE(at));
     batches.push({
-      ...{ epoch: bytes.readUInt32BE(4), baseOffset: bytes.readDoubleBE(8) },
-      ...{ endOffset: bytes.readDoubleBE(16), bytes },
+      epoch: bytes.readUInt32BE(4),
+      baseOffset: bytes.readDoubleBE(8),
+      endOffset: bytes.readDoubleBE(16),
+      bytes,
     });
     at += bytes.length;
   }
@@ -184,7 +186,10 @@ export class TestLeaderPartition implements ReplicationSource {
     // oxlint-disable-next-line typescript/no-this-alias -- the getters of the object below
     const led = this;
     const session: TestSession = {
-      ...{ follower, watcher, leaderEpoch: this.leaderEpoch, purgedEndOffset: 0 },
+      follower,
+      watcher,
+      leaderEpoch: this.leaderEpoch,
+      purgedEndOffset: 0,
       get hasSpareReplica() {
         return led.hasSpareReplica;
       },

@@ -58,7 +58,8 @@ export class Wire {
     ) => ReturnType<Extract<ReturnType<RpcService>, { kind: "admitted" }>["onStream"]>,
   ) {
     this.openedCount += 1;
-    let [sentBytes, consumedBytes] = [0, 0];
+    let sentBytes = 0;
+    let consumedBytes = 0;
     const ended = new Set<number>();
     const listener = onStream({
       remote: stream.remote,

@@ -57,7 +57,8 @@ function firstConfigs(change: (configs: Configs) => Configs) {
 }
 
 function reporter(value: string) {
-  const [name, entry] = ["metric.reporters", { isSensitive: false, documentation: null }];
+  const name = "metric.reporters";
+  const entry = { isSensitive: false, documentation: null };
   const synonym = { name, value, source: 3 };
   return { ...entry, value, readOnly: false, configSource: 3, synonyms: [synonym], configType: 7 };
 }
@@ -201,10 +202,13 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
 test("DescribeConfigs limits the number of non-topic resources per request", async () => {
   const node = await ConfigNode.start();
   const resources = Array.from({ length: 1002 }, (_, index) => ({
-    ...{ resourceType: 32, resourceName: `g${index}`, configurationKeys: null },
+    resourceType: 32,
+    resourceName: `g${index}`,
+    configurationKeys: null,
   }));
   const response = await node.send({
-    ...{ api: "describeConfigs", version: 4 },
+    api: "describeConfigs",
+    version: 4,
     request: { resources, includeSynonyms: false },
   });
   const { results } = response as { readonly results: { errorMessage: string }[] };
@@ -344,7 +348,8 @@ describe("ConfigAdmin", () => {
       configs: [{ name: "interval.ms", configOperation: 0, value: "1000" }],
     }));
     const response = await node.send({
-      ...{ api: "incrementalAlterConfigs", version: 1 },
+      api: "incrementalAlterConfigs",
+      version: 1,
       request: { resources, validateOnly: false },
     });
     const { responses } = response as { readonly responses: { errorMessage: string }[] };

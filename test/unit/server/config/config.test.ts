@@ -218,7 +218,7 @@ describe("config from environment variables", () => {
     expect(config["num.partitions"]).toBe(3);
     expect(config["message.max.bytes"]).toBe(2000);
     expect(config["listeners"]).toEqual(["PLAINTEXT://:9092"]);
-    const [without] = [readCommandLine(["config/server.properties"], environment)];
+    const without = readCommandLine(["config/server.properties"], environment);
     expect(loadedBy(without).config["num.partitions"]).toBe(2);
   });
 

@@ -79,8 +79,13 @@ function creation(name: string) {
 function heartbeat(image: MetadataImage, over: Partial<ControllerContext> = {}) {
   const { brokerEpoch } = image.brokers.get(1)!;
   const beat = {
-    ...{ brokerId: 1, brokerEpoch, currentMetadataOffset: image.offset },
-    ...{ wantFence: false, wantShutDown: false, offlineLogDirs: [], cordonedLogDirs: null },
+    brokerId: 1,
+    brokerEpoch,
+    currentMetadataOffset: image.offset,
+    wantFence: false,
+    wantShutDown: false,
+    offlineLogDirs: [],
+    cordonedLogDirs: null,
   };
   return BROKER_HEARTBEAT.decide(beat, { ...CONTEXT, ...over });
 }

@@ -67,13 +67,11 @@ function requestIsr(image: MetadataImage, isr: readonly number[], over: Override
           topicId: id,
           partitions: [
             {
-              ...{
-                partitionIndex,
-                leaderEpoch,
-                partitionEpoch,
-                leaderRecoveryState: 0,
-                newIsr: [],
-              },
+              partitionIndex,
+              leaderEpoch,
+              partitionEpoch,
+              leaderRecoveryState: 0,
+              newIsr: [],
               ...fields,
               newIsrWithEpochs: isr.map((member) => ({
                 brokerId: member,
@@ -101,7 +99,10 @@ describe("AlterPartition", () => {
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({ isr: [1, 2], leader: 1, leaderEpoch: 0, partitionEpoch: 1 });
     expect(result).toMatchObject({
-      ...{ leaderId: 1, leaderEpoch: 0, partitionEpoch: 1, isr: [1, 2] },
+      leaderId: 1,
+      leaderEpoch: 0,
+      partitionEpoch: 1,
+      isr: [1, 2],
       leaderRecoveryState: 0,
     });
   });
@@ -112,7 +113,9 @@ describe("AlterPartition", () => {
     expect(shrunk).toMatchObject({ isr: [1], eligibleLeaderReplicas: [2] });
     const again = changed({ isr: [1], eligibleLeaderReplicas: [2], lastKnownElr: [3] });
     expect(requestIsr(again, [1, 2]).partition).toMatchObject({
-      ...{ isr: [1, 2], eligibleLeaderReplicas: [], lastKnownElr: [] },
+      isr: [1, 2],
+      eligibleLeaderReplicas: [],
+      lastKnownElr: [],
     });
   });
 
@@ -187,7 +190,9 @@ describe("AlterPartition", () => {
     const { error, records } = requestIsr(alone, []);
     expect(error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, records))).toMatchObject({
-      ...{ leader: 3, isr: [3], eligibleLeaderReplicas: [1] },
+      leader: 3,
+      isr: [3],
+      eligibleLeaderReplicas: [1],
     });
     const last = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
     expect(requestIsr(last, [])).toMatchObject({ error: "INELIGIBLE_REPLICA", records: [] });
@@ -199,13 +204,18 @@ describe("AlterPartition", () => {
     const next = requestIsr(led, [2, 3], over);
     expect(next.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(led, next.records))).toMatchObject({
-      ...{ leader: 2, leaderEpoch: 2, isr: [2, 3], eligibleLeaderReplicas: [] },
+      leader: 2,
+      leaderEpoch: 2,
+      isr: [2, 3],
+      eligibleLeaderReplicas: [],
     });
     const alone = changed({ leader: 1, isr: [1], eligibleLeaderReplicas: [] });
     const again = requestIsr(alone, [], over);
     expect(again.error).toBe("NEW_LEADER_ELECTED");
     expect(partitionOf(apply(alone, again.records))).toMatchObject({
-      ...{ leader: 1, leaderEpoch: 2, isr: [1] },
+      leader: 1,
+      leaderEpoch: 2,
+      isr: [1],
     });
   });
 
@@ -270,8 +280,12 @@ describe("partition reassignment", () => {
   test("adds the new replicas first and removes the old ones once the new ones are in the ISR", () => {
     const { partition, image } = reassign(IMAGE, [2, 4]);
     expect(partition).toMatchObject({
-      ...{ replicas: [2, 4, 1, 3], addingReplicas: [4], removingReplicas: [1, 3] },
-      ...{ leader: 1, isr: [1, 2, 3], leaderEpoch: 0 },
+      replicas: [2, 4, 1, 3],
+      addingReplicas: [4],
+      removingReplicas: [1, 3],
+      leader: 1,
+      isr: [1, 2, 3],
+      leaderEpoch: 0,
     });
     expect(partition.directories[1]).toBe(image.brokers.get(4)!.logDirs[0]);
     const half = requestIsr(image, [1, 2]);
@@ -279,8 +293,13 @@ describe("partition reassignment", () => {
     const whole = requestIsr(image, [1, 2, 3, 4]);
     expect(whole.error).toBe("NEW_LEADER_ELECTED");
     expect(whole.partition).toMatchObject({
-      ...{ replicas: [2, 4], addingReplicas: [], removingReplicas: [], isr: [2, 4] },
-      ...{ leader: 2, leaderEpoch: 1, eligibleLeaderReplicas: [] },
+      replicas: [2, 4],
+      addingReplicas: [],
+      removingReplicas: [],
+      isr: [2, 4],
+      leader: 2,
+      leaderEpoch: 1,
+      eligibleLeaderReplicas: [],
     });
     expect(whole.partition.directories).toHaveLength(2);
   });
@@ -289,7 +308,10 @@ describe("partition reassignment", () => {
     const isDown = { isr: [1, 3] };
     const same = requestIsr(changed(isDown, reassign(IMAGE, [1, 2, 4]).image), [1, 3, 4]);
     expect(same.partition).toMatchObject({
-      ...{ replicas: [1, 2, 4], addingReplicas: [], removingReplicas: [], isr: [1, 4] },
+      replicas: [1, 2, 4],
+      addingReplicas: [],
+      removingReplicas: [],
+      isr: [1, 4],
       leader: 1,
     });
     const fewer = requestIsr(changed(isDown, reassign(IMAGE, [2, 4]).image), [1, 3, 4]);
@@ -305,7 +327,10 @@ describe("partition reassignment", () => {
 
   test("completes immediately if it only reorders the replicas", () => {
     expect(reassign(IMAGE, [3, 1, 2]).partition).toMatchObject({
-      ...{ replicas: [3, 1, 2], addingReplicas: [], removingReplicas: [], leader: 1 },
+      replicas: [3, 1, 2],
+      addingReplicas: [],
+      removingReplicas: [],
+      leader: 1,
     });
     const { directories } = reassign(IMAGE, [3, 1, 2]).partition;
     expect(directories).toEqual([3, 1, 2].map((id) => IMAGE.brokers.get(id)!.logDirs[0]));
@@ -314,7 +339,9 @@ describe("partition reassignment", () => {
   test("still waits for the new replicas if it is replaced while in progress", () => {
     const first = reassign(IMAGE, [1, 2, 4]).image;
     expect(reassign(first, [1, 4]).partition).toMatchObject({
-      ...{ replicas: [1, 4, 2, 3], addingReplicas: [4], removingReplicas: [2, 3] },
+      replicas: [1, 4, 2, 3],
+      addingReplicas: [4],
+      removingReplicas: [2, 3],
     });
   });
 
@@ -323,7 +350,10 @@ describe("partition reassignment", () => {
     const { partition, error } = reassign(image, null);
     expect(error).toBe("NONE");
     expect(partition).toMatchObject({
-      ...{ replicas: [2, 1, 3], addingReplicas: [], removingReplicas: [], isr: [1, 2, 3] },
+      replicas: [2, 1, 3],
+      addingReplicas: [],
+      removingReplicas: [],
+      isr: [1, 2, 3],
       leader: 1,
     });
     expect(reassign(IMAGE, null).error).toBe("NO_REASSIGNMENT_IN_PROGRESS");
@@ -409,8 +439,10 @@ describe("partition reassignment", () => {
         name: "x",
         partitions: [
           {
-            ...{ partitionIndex: 0, replicas: [2, 4, 1, 3] },
-            ...{ addingReplicas: [4], removingReplicas: [1, 3] },
+            partitionIndex: 0,
+            replicas: [2, 4, 1, 3],
+            addingReplicas: [4],
+            removingReplicas: [1, 3],
           },
         ],
       },
@@ -429,7 +461,8 @@ describe("AssignReplicasToDirs", () => {
     const { records, response } = assignReplicasToDirs(
       IMAGE,
       {
-        ...{ brokerId, brokerEpoch: epochOf(IMAGE, brokerId) },
+        brokerId,
+        brokerEpoch: epochOf(IMAGE, brokerId),
         directories: [
           { id: directoryId, topics: [{ topicId: id, partitions: [{ partitionIndex }] }] },
         ],

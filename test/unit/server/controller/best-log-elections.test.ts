@@ -28,7 +28,10 @@ const { topicId } = PLACED.topicsByName.get("x")!;
 const LEADERLESS = reachable(
   apply(PLACED, [
     metadataRecord("partitionChange", {
-      ...{ topicId, partitionId: 0, leader: -1, isr: [] },
+      topicId,
+      partitionId: 0,
+      leader: -1,
+      isr: [],
       lastKnownElr: [2, 3],
     }),
   ]),
@@ -94,7 +97,8 @@ describe("BestLogElections", () => {
     };
     return new BestLogElections({
       controller: controller as ActiveController,
-      ...{ fetchLogEnds: askLogEnds, clock },
+      fetchLogEnds: askLogEnds,
+      clock,
       logger: { ...SILENT_LOGGER, warn: (_fields, message) => void warnings.push(message) },
       topicConfigs: DEFAULTS.topicConfigs,
       waitMs: () => WAIT_MS,

@@ -30,7 +30,12 @@ const log = (
   endOffset: number,
   over: Partial<ReportedLogEnd> = {},
 ): ReportedLogEnd => ({
-  ...{ brokerEpoch: 1, lastEpoch, endOffset, highWatermark: 0, isCorrupt: false, isOffline: false },
+  brokerEpoch: 1,
+  lastEpoch,
+  endOffset,
+  highWatermark: 0,
+  isCorrupt: false,
+  isOffline: false,
   ...over,
 });
 
@@ -42,7 +47,9 @@ describe("chooseBestLog", () => {
     const logEnds = new Map([[1, log(3, 10)]]);
     expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({ kind: "wait", awaited: [2] });
     expect(chooseBestLog([1, 2], logEnds, UNCLEAN)).toEqual({
-      ...{ kind: "elect", brokerId: 1, mayLoseData: true },
+      kind: "elect",
+      brokerId: 1,
+      mayLoseData: true,
     });
     expect(chooseBestLog([1, 2], new Map(), UNCLEAN)).toEqual({ kind: "noCandidate" });
   });
@@ -104,7 +111,9 @@ describe("chooseBestLog", () => {
       [2, two],
     ]);
     expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
-      ...{ kind: "elect", brokerId, mayLoseData: false },
+      kind: "elect",
+      brokerId,
+      mayLoseData: false,
     });
   });
 
@@ -114,7 +123,9 @@ describe("chooseBestLog", () => {
       [2, log(3, 5)],
     ]);
     expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
-      ...{ kind: "elect", brokerId: 2, mayLoseData: true },
+      kind: "elect",
+      brokerId: 2,
+      mayLoseData: true,
     });
   });
 
@@ -124,7 +135,9 @@ describe("chooseBestLog", () => {
       [2, log(3, 15, { isCorrupt: true })],
     ]);
     expect(chooseBestLog([1, 2], logEnds, CLEAN)).toEqual({
-      ...{ kind: "elect", brokerId: 2, mayLoseData: true },
+      kind: "elect",
+      brokerId: 2,
+      mayLoseData: true,
     });
   });
 });
@@ -184,7 +197,10 @@ describe("electBestLog", () => {
     const { error, partition } = elect(image, reported(image, [2, 5], [3, 9]));
     expect(error).toBeNull();
     expect(partition).toMatchObject({
-      ...{ leader: 3, isr: [3], lastKnownElr: [2], leaderRecoveryState: 0 },
+      leader: 3,
+      isr: [3],
+      lastKnownElr: [2],
+      leaderRecoveryState: 0,
       leaderEpoch: 2,
     });
   });
@@ -402,7 +418,8 @@ describe("electBestLog", () => {
     const late = { isDeadlinePassed: true };
     expect(elect(image, logEnds, late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
     expect(elect(withUncleanElections(image), logEnds, late).partition).toMatchObject({
-      ...{ leader: 3, leaderRecoveryState: 1 },
+      leader: 3,
+      leaderRecoveryState: 1,
     });
     const alone = new Map([[2, failed]]);
     expect(elect(image, alone, late).error).toBe("ELIGIBLE_LEADERS_NOT_AVAILABLE");
@@ -415,8 +432,10 @@ describe("electBestLog", () => {
 function withUncleanElections(image: MetadataImage): MetadataImage {
   return apply(image, [
     metadataRecord("config", {
-      ...{ resourceType: 2, resourceName: "x" },
-      ...{ name: "unclean.leader.election.enable", value: "true" },
+      resourceType: 2,
+      resourceName: "x",
+      name: "unclean.leader.election.enable",
+      value: "true",
     }),
   ]);
 }

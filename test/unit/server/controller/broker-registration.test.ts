@@ -211,7 +211,8 @@ describe("a replica whose log directory is gone", () => {
   });
 
   test("does not affect replicas in other directories", () => {
-    const [left, right] = [uuid(), uuid()];
+    const left = uuid();
+    const right = uuid();
     const image = runOperations(
       EMPTY_IMAGE,
       (current) => registerBroker(current, registration(1, { logDirs: [left, right] }), 0),

@@ -239,13 +239,11 @@ export class ClusterModel {
           topicId: this.#topic().topicId,
           partitions: [
             {
-              ...{
-                partitionIndex,
-                leaderEpoch,
-                partitionEpoch,
-                leaderRecoveryState: 0,
-                newIsr: [],
-              },
+              partitionIndex,
+              leaderEpoch,
+              partitionEpoch,
+              leaderRecoveryState: 0,
+              newIsr: [],
               newIsrWithEpochs: isr.map((id) => ({
                 brokerId: id,
                 brokerEpoch: this.#machine(id).brokerEpoch ?? -1,
@@ -296,8 +294,12 @@ export class ClusterModel {
     if (brokerEpoch === null || !this.#isCurrent(brokerId)) return;
     const currentMetadataOffset = this.image.offset - this.#below(2);
     const beat = {
-      ...{ brokerId, brokerEpoch, currentMetadataOffset, wantShutDown },
-      ...{ wantFence: false, offlineLogDirs: [] },
+      brokerId,
+      brokerEpoch,
+      currentMetadataOffset,
+      wantShutDown,
+      wantFence: false,
+      offlineLogDirs: [],
     };
     const params = { heartbeatManager: this.#heartbeatManager, topicConfigs };
     const response = this.#run("heartbeat", (image) => brokerHeartbeat(image, beat, params));
@@ -419,11 +421,9 @@ export class ClusterModel {
         electBestLog(
           image,
           {
-            ...{
-              topicId: found.topicId,
-              partitionIndex: partition.partitionIndex,
-              logEnds,
-            },
+            topicId: found.topicId,
+            partitionIndex: partition.partitionIndex,
+            logEnds,
             partitionEpoch: partition.partitionEpoch,
             isDeadlinePassed: this.#below(2) === 0,
           },
@@ -449,7 +449,8 @@ export class ClusterModel {
         {
           resources: [
             {
-              ...{ resourceType: 2, resourceName: TOPIC },
+              resourceType: 2,
+              resourceName: TOPIC,
               change: { kind: "incremental", operations: [change] },
             },
           ],
@@ -529,7 +530,10 @@ export class ClusterModel {
       assertInvariants(deltaBetween(before, this.image), topicConfigs);
     }
     const { problem, elections } = checkInvariants({
-      ...{ before, image: this.image, operation, replication: this.#replication },
+      before,
+      image: this.image,
+      operation,
+      replication: this.#replication,
       isRunning: (brokerId) => this.#isCurrent(brokerId),
       isUncleanEnabled: this.#isUncleanEnabled(before),
       minInsyncReplicas: this.#minInsync(),

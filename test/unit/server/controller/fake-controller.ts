@@ -24,8 +24,14 @@ export const CONFIG_RULES = {
 
 /** The quorum of a single node with an empty log. */
 const QUORUM: QuorumDescription = {
-  ...{ leaderId: 1, leaderEpoch: 1, voters: [], replicas: [] },
-  ...{ highWatermark: 0, endOffset: 0, flushedEndOffset: 0, leadsUntilMs: Infinity },
+  leaderId: 1,
+  leaderEpoch: 1,
+  voters: [],
+  replicas: [],
+  highWatermark: 0,
+  endOffset: 0,
+  flushedEndOffset: 0,
+  leadsUntilMs: Infinity,
   isCommittedVoter: true,
 };
 
@@ -33,7 +39,10 @@ const QUORUM: QuorumDescription = {
 export const CONTEXT: ControllerContext = {
   bestAvailable: () => null,
   isTopicDeletionEnabled: true,
-  ...{ nodeId: 1, defaults: DEFAULTS, configRules: CONFIG_RULES, access: UNRESTRICTED },
+  nodeId: 1,
+  defaults: DEFAULTS,
+  configRules: CONFIG_RULES,
+  access: UNRESTRICTED,
   random: new SeededRandom("deciding"),
   heartbeatManager: new BrokerHeartbeatManager({ sessionTimeoutMs: 9000 }),
   nowMs: () => 0,

@@ -50,8 +50,10 @@ describe("PeriodicTasks", () => {
         fencer,
         fetchLogEnds: null,
         config: () => ({
-          ...{ isAutoRebalanceEnabled: false, balanceIntervalMs: Infinity },
-          ...{ electionIntervalMs: Infinity, recoveryWaitMs: Infinity },
+          isAutoRebalanceEnabled: false,
+          balanceIntervalMs: Infinity,
+          electionIntervalMs: Infinity,
+          recoveryWaitMs: Infinity,
         }),
       },
       { bootstrapTransactionVersion: 2 },

@@ -93,7 +93,10 @@ test.each([
   // The request is within the decoder's memory limit. The member's record is more compact.
   const codec = codecFor(joinGroupRequest, 3);
   const request = codec.encode({
-    ...{ groupId: "group", memberId: "", sessionTimeoutMs: 10_000, protocolType: "consumer" },
+    groupId: "group",
+    memberId: "",
+    sessionTimeoutMs: 10_000,
+    protocolType: "consumer",
     protocols: [...protocolsOwning([]), ...unused],
   });
   const join = world.join({ version: 3, protocols: codec.decode(request).protocols });

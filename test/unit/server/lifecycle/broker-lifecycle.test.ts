@@ -24,7 +24,8 @@ async function registered() {
   const reportedOffsets: number[] = [];
   const controller = { committedOffset: image.offset };
   const metadata = {
-    ...{ image, hasFailed: false },
+    image,
+    hasFailed: false,
     submit: () => Promise.resolve({ errorCode: 0, brokerEpoch }),
     submitWithOffset: (_command: object, request: { readonly currentMetadataOffset: number }) => {
       reportedOffsets.push(request.currentMetadataOffset);
@@ -42,7 +43,9 @@ async function registered() {
   const lifecycle = new BrokerLifecycle(
     {
       metadata: metadata as unknown as MetadataManager,
-      ...{ clock, timers: new TimerQueue(clock), logger: SILENT_LOGGER },
+      clock,
+      timers: new TimerQueue(clock),
+      logger: SILENT_LOGGER,
       random: new SeededRandom("lifecycle"),
     },
     {

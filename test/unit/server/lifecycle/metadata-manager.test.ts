@@ -289,7 +289,8 @@ describe("broker startup", () => {
     const logDirs = [uuid(), uuid()];
     const disks: ReturnType<typeof fillable>[] = [];
     const { manager, raft } = await startNode(world, {
-      ...{ logDirs, directoryOf: () => logDirs[1]! },
+      logDirs,
+      directoryOf: () => logDirs[1]!,
       wrapDisk: (disk) => {
         disks.push(fillable(disk));
         return disks[0]!.disk;

@@ -101,7 +101,8 @@ describe("BrokerMetadataPublisher", () => {
   });
 
   test("yields to the event loop while removing a topic with many partitions", async () => {
-    const [host, clock] = [new RecordingHost(), new ManualClock()];
+    const host = new RecordingHost();
+    const clock = new ManualClock();
     // Each removal takes one millisecond.
     clock.nowMs = () => host.events.length;
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(100).fill(1))));
@@ -114,7 +115,8 @@ describe("BrokerMetadataPublisher", () => {
   });
 
   test("yields to the event loop while changing the leader of many partitions", async () => {
-    const [host, clock] = [new RecordingHost(), new ManualClock()];
+    const host = new RecordingHost();
+    const clock = new ManualClock();
     // Each change takes one millisecond.
     clock.nowMs = () => host.events.length;
     const image = withTopics(IMAGE, topic("wide", on(...Array<number>(500).fill(1))));

@@ -14,7 +14,8 @@ const image = withTopics(
   topic("again-elsewhere", on(2)),
 );
 const idOf = (name: string): Uuid => image.topicsByName.get(name)!.topicId;
-const [deletedId, unknownId] = [uuid(), uuid()];
+const deletedId = uuid();
+const unknownId = uuid();
 
 test.each<[string, string, Uuid, string, number?]>([
   ["a replica of this broker", "here", idOf("here"), "kept"],

@@ -44,7 +44,8 @@ function metrics(over: Partial<MetadataMetricsParts> = {}, committedOffset = IMA
   const text = new MetricsText();
   metadataMetrics(text, {
     metadata: {
-      ...{ image: IMAGE, controllerId: 1 },
+      image: IMAGE,
+      controllerId: 1,
       committed: { offset: committedOffset, timestampMs: 9_000 },
     },
     clock: { wallMs: () => 10_000 },
@@ -70,9 +71,13 @@ function metrics(over: Partial<MetadataMetricsParts> = {}, committedOffset = IMA
 
 test("every controller reports the cluster metrics and whether it is active", () => {
   expect(metrics()).toMatchObject({
-    ...{ activecontrollercount: 1, activebrokercount: 2, fencedbrokercount: 1 },
-    ...{ globaltopiccount: 1, globalpartitioncount: 4 },
-    ...{ offlinepartitionscount: 1, preferredreplicaimbalancecount: 1 },
+    activecontrollercount: 1,
+    activebrokercount: 2,
+    fencedbrokercount: 1,
+    globaltopiccount: 1,
+    globalpartitioncount: 4,
+    offlinepartitionscount: 1,
+    preferredreplicaimbalancecount: 1,
     kafka_controller_controllerstats_uncleanleaderelections_total: 5,
   });
   expect(metrics({ nodeId: 2 })).toMatchObject({ activecontrollercount: 0 });
@@ -89,12 +94,14 @@ test("reports the lag behind the committed metadata", () => {
   const offset = "kafka_server_brokermetadatametrics_last_applied_record_offset";
   expect(metrics({ isController: false })).toEqual({ [offset]: IMAGE.offset, [lag]: 0 });
   expect(metrics({ isController: false }, IMAGE.offset + 1)).toEqual({
-    ...{ [offset]: IMAGE.offset, [lag]: 1000 },
+    [offset]: IMAGE.offset,
+    [lag]: 1000,
   });
   const controller = metrics({ isBroker: false }, IMAGE.offset + 1);
   expect(controller).not.toHaveProperty(lag);
   expect(controller).toMatchObject({
-    ...{ lastcommittedrecordoffset: IMAGE.offset + 1, lastappliedrecordoffset: IMAGE.offset },
+    lastcommittedrecordoffset: IMAGE.offset + 1,
+    lastappliedrecordoffset: IMAGE.offset,
     lastappliedrecordlagms: 1000,
   });
 });

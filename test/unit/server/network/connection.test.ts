@@ -432,7 +432,8 @@ describe("memory", () => {
   test("lets only the oldest partial frame keep reading when the budget is exhausted", () => {
     const budget = new MemoryBudget(MIB);
     const partialFrames = new PartialFrameQueue();
-    const [first, second] = [setUp({ budget, partialFrames }), setUp({ budget, partialFrames })];
+    const first = setUp({ budget, partialFrames });
+    const second = setUp({ budget, partialFrames });
     first.connection.send(partOf(2 * MIB, 60_000));
     second.connection.send(partOf(2 * MIB, 60_000));
     expect(budget.hasCapacity).toBe(false);

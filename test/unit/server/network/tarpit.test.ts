@@ -53,7 +53,9 @@ test("does not let a flood from one address delay another", async () => {
 test("skips a connection that closed on its own, and leaves no timer", async () => {
   const { clock, tarpit, gone: released, add, flood } = setUp();
   flood();
-  const [first, second, third] = [add("a", "1"), add("a", "2"), add("b")];
+  const first = add("a", "1");
+  const second = add("a", "2");
+  const third = add("b");
   tarpit.delete(first);
   expect(tarpit.oldestOf("a")).toBe(second);
   await clock.advance(TARPIT_INTERVAL_MS);

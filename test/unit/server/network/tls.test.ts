@@ -312,7 +312,8 @@ describe("backpressure on a TLS connection", () => {
 describe("a dynamically configured truststore", () => {
   const KEY = "listener.name.ssl.ssl.truststore.certificates";
   const MUTUAL = { ...INLINE_STORES, "ssl.client.auth": "required" };
-  const [UNUSABLE, USABLE] = [new Map([[KEY, "no certificate"]]), new Map([[KEY, AUTHORITY.cert]])];
+  const UNUSABLE = new Map([[KEY, "no certificate"]]);
+  const USABLE = new Map([[KEY, AUTHORITY.cert]]);
 
   test("that cannot be loaded closes the listener until it is replaced", async () => {
     const { tls, port } = await serve(MUTUAL);

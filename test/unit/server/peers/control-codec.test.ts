@@ -37,7 +37,9 @@ const RESPONSES: readonly ControlResponse[] = [
   {
     correlationId: 7,
     outcome: {
-      ...{ kind: "error", error: "STALE_BROKER_EPOCH", message: "" },
+      kind: "error",
+      error: "STALE_BROKER_EPOCH",
+      message: "",
       leader: { leaderId: null, leaderEpoch: 0 },
     },
   },
@@ -75,14 +77,20 @@ describe("the control stream codec", () => {
   test("writes each value to the right field of control.proto", () => {
     const [request] = REQUESTS;
     expect(control.message("ControlRequest").decode(encodeControlRequest(request!))).toMatchObject({
-      ...{ correlationId: 2 ** 40, apiKey: 63, apiVersion: 1, brokerEpoch: 7 },
+      correlationId: 2 ** 40,
+      apiKey: 63,
+      apiVersion: 1,
+      brokerEpoch: 7,
       body: Buffer.from("body"),
     });
     expect(
       control.message("ControlResponse").decode(encodeControlResponse(RESPONSES[2]!)),
     ).toMatchObject({
-      ...{ correlationId: 6, error: "NOT_CONTROLLER", errorMessage: "not me" },
-      ...{ leaderId: 0, leaderEpoch: 9 },
+      correlationId: 6,
+      error: "NOT_CONTROLLER",
+      errorMessage: "not me",
+      leaderId: 0,
+      leaderEpoch: 9,
     });
   });
 

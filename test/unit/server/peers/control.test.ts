@@ -95,7 +95,10 @@ describe("the control stream", () => {
     const port = await rpc.listen(addressOf(nodeId), new Map([[INDIRECT_PROBE_SERVICE, service]]));
     const client = new ControlClient(
       {
-        ...{ rpc, clock, logger: SILENT_LOGGER, random: nodes.random.fork(`${nodeId}`) },
+        rpc,
+        clock,
+        logger: SILENT_LOGGER,
+        random: nodes.random.fork(`${nodeId}`),
         timers: new TimerQueue(clock),
       },
       { hello, leader: () => leader, addressOf },
@@ -138,7 +141,8 @@ describe("the control stream", () => {
   test("rejects AlterPartition from a broker that has just become unreachable, and warns once", async () => {
     const { state, warnings } = await controller(1);
     state.activeIds = [8, 9];
-    const [other, { client }] = [await broker(8), await broker(9)];
+    const other = await broker(8);
+    const { client } = await broker(9);
     const alter = (from: ControlClient) =>
       outcomeOf(
         from.request({ ...request(""), apiKey: CONTROLLER_APIS.alterPartition.key }, 5_000),
@@ -219,7 +223,8 @@ describe("the control stream", () => {
   });
 
   test("moves to a new leader without waiting for a request", async () => {
-    const [one, two] = [await controller(1), await controller(2)];
+    const one = await controller(1);
+    const two = await controller(2);
     const { client } = await broker(9);
     await outcomeOf(client.request(request("x"), 5_000));
     leader = { leaderId: 2, leaderEpoch: 6 };

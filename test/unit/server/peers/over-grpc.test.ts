@@ -64,8 +64,12 @@ describe("nodes connected over real gRPC", () => {
     const [one, two] = transports;
     const bytes = Buffer.alloc(2 * 1024 * 1024, 7);
     const large: RaftMessage = {
-      ...{ kind: "snapshotChunk", epoch: 3, id: { endOffset: 9, epoch: 2 } },
-      ...{ position: 0, sizeBytes: bytes.length, bytes },
+      kind: "snapshotChunk",
+      epoch: 3,
+      id: { endOffset: 9, epoch: 2 },
+      position: 0,
+      sizeBytes: bytes.length,
+      bytes,
     };
     two!.send(1, large);
     await spinUntil(() => got[0]!.length === 1);

@@ -148,7 +148,10 @@ class Leader {
     );
     const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1_048_576 }];
     const response = await call(handler, new FakeContext(11), {
-      ...{ replicaId: -1, maxWaitMs: 500, minBytes, isolationLevel: 1 },
+      replicaId: -1,
+      maxWaitMs: 500,
+      minBytes,
+      isolationLevel: 1,
       topics: [{ topic: "t", partitions }],
       forgottenTopicsData: [],
     });

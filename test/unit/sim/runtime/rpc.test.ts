@@ -8,7 +8,9 @@ describeRpcContract("SimRpcNet", () => {
   const nodes = new SimNodes(1, { maxMessageBytes: CONTRACT_MAX_MESSAGE_BYTES });
   const { net } = nodes;
   return Promise.resolve({
-    ...{ listening: net.host("b"), opening: net.host("a"), host: "b" },
+    listening: net.host("b"),
+    opening: net.host("a"),
+    host: "b",
     until: (condition) => nodes.until(condition),
     breakable: (port) => Promise.resolve({ port, break: () => net.breakConnections("a", "b") }),
     close: () => Promise.resolve(),

@@ -16,7 +16,8 @@ describeRpcContract("SimRpcNet with tracing", async () => {
   return {
     listening: await traced(net.host("b"), trace),
     opening: await traced(net.host("a"), trace),
-    ...{ host: "b", until: (condition) => nodes.until(condition) },
+    host: "b",
+    until: (condition) => nodes.until(condition),
     breakable: (port) => Promise.resolve({ port, break: () => net.breakConnections("a", "b") }),
     close: () => Promise.resolve(),
   };

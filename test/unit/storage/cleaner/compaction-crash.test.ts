@@ -161,9 +161,14 @@ class ComparedLog {
       header: `${baseOffset + index}`,
     }));
     const batch: ModelBatch = {
-      ...{ baseOffset, lastOffset: baseOffset + records.length - 1, producerId, codec, records },
+      baseOffset,
+      lastOffset: baseOffset + records.length - 1,
+      producerId,
+      codec,
+      records,
       baseSequence: this.#model.nextSequence(producerId),
-      ...{ commits: null, appendedMs: this.#world.wallMs },
+      commits: null,
+      appendedMs: this.#world.wallMs,
     };
     const appended = this.#log.append(encodeData(batch), {
       leaderEpoch: LEADER_EPOCH,
@@ -178,8 +183,14 @@ class ComparedLog {
     const options = { leaderEpoch: LEADER_EPOCH, origin: "coordinator" } as const;
     const { lastOffset } = this.#log.append(encodeMarker(producerId, commits), options);
     this.#model.add({
-      ...{ baseOffset: lastOffset, lastOffset, producerId, commits },
-      ...{ baseSequence: -1, codec: "none", records: [], appendedMs: this.#world.wallMs },
+      baseOffset: lastOffset,
+      lastOffset,
+      producerId,
+      commits,
+      baseSequence: -1,
+      codec: "none",
+      records: [],
+      appendedMs: this.#world.wallMs,
     });
   }
 

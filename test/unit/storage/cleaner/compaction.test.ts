@@ -276,7 +276,8 @@ test("rejects a batch with malformed records instead of rewriting it", async () 
 });
 
 test("keeps timestamps and a producer id beyond 2^53 exactly when it sets a delete horizon", async () => {
-  const [min, max] = [-(2n ** 63n), 2n ** 63n - 1n];
+  const min = -(2n ** 63n);
+  const max = 2n ** 63n - 1n;
   const timestamps = [max, min, max - 1n];
   const batch = batchOf([], {
     records: records("a=1", "b", "c=3").map((each, i) => ({ ...each, timestamp: timestamps[i]! })),

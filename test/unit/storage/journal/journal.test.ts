@@ -89,7 +89,8 @@ describe("a commit", () => {
 
   test("does not queue behind the fsyncs of all partitions with a new leader epoch", async () => {
     const { disk, manager, logs } = await started(100);
-    const [unchanged, elected] = [logs.slice(0, 2), logs.slice(2)];
+    const unchanged = logs.slice(0, 2);
+    const elected = logs.slice(2);
     const release = disk.hold("datasync", "leader-epoch-checkpoint.tmp");
     for (const log of elected) log.append(batchOf(1), { ...CLIENT, leaderEpoch: 1 });
     await appendToEach(unchanged);
@@ -104,7 +105,8 @@ describe("a commit", () => {
 
   test("does not queue behind the fsyncs of all partitions with a new segment", async () => {
     const { disk, manager, logs } = await started(100);
-    const [unchanged, rolled] = [logs.slice(0, 2), logs.slice(2)];
+    const unchanged = logs.slice(0, 2);
+    const rolled = logs.slice(2);
     const release = disk.hold("datasync", "00000000000000000000.log");
     for (const log of rolled) log.rollSegment();
     await appendToEach(unchanged);
@@ -319,7 +321,8 @@ describe("the replay", () => {
   test("repairs any corrupt byte of a journaled batch, also outside its CRC", async () => {
     const { crashed, synced, complete } = await afterPowerLoss();
     for (let at = synced.length; at < complete.length; at += 1) {
-      const [disk, corrupt] = [crashed.clone(), Buffer.from(complete)];
+      const disk = crashed.clone();
+      const corrupt = Buffer.from(complete);
       corrupt.writeUInt8(corrupt.readUInt8(at) ^ 0x40, at);
       disk.put(SEGMENT, corrupt);
       await open(disk);

@@ -56,10 +56,8 @@ describe("a full log directory", () => {
   test("rejects writes, keeps its data, and resumes within two seconds once space is freed", async () => {
     const { clock, disk, open } = world();
     const manager = await open();
-    const [a, b] = [
-      await manager.openLog(partition(0), FLUSHED),
-      await manager.openLog(partition(1), FLUSHED),
-    ];
+    const a = await manager.openLog(partition(0), FLUSHED);
+    const b = await manager.openLog(partition(1), FLUSHED);
     expect([a.directory, b.directory]).toEqual(["/a/topic-0", "/b/topic-1"]);
     a.append(batchOf(2), CLIENT);
     await a.flush();
@@ -512,7 +510,8 @@ test("DirectorySync still fsyncs for callers that waited during a failed open", 
   const syncDir = vi.fn<() => Promise<void>>();
   syncDir.mockRejectedValueOnce(new DiskError("EMFILE", "/a", "open")).mockResolvedValue();
   const sync = new DirectorySync({ syncDir }, "/a");
-  const [first, second] = [sync.sync(), sync.sync()];
+  const first = sync.sync();
+  const second = sync.sync();
   await expect(first).rejects.toMatchObject({ code: "EMFILE" });
   await second;
   await Promise.all([sync.sync(), sync.sync()]);

@@ -118,7 +118,8 @@ describe("retention limits", () => {
 
   test("without cleanup.policy=delete, selects only segments below the log start offset", () => {
     const compacted = {
-      ...{ retentionBytes: 0, retentionMs: 0 },
+      retentionBytes: 0,
+      retentionMs: 0,
       cleanupPolicy: { compacts: true, deletes: false },
     };
     expect(deletableEnd(segments(9, 9, 9), compacted, CONTEXT)).toBeNull();

@@ -36,7 +36,11 @@ function setUp(capacitySlabs: number) {
     };
     const read = (offset: number, options: object = {}) =>
       tail.read({
-        ...{ offset, limitOffset: Infinity, maxBytes: 1e9, minOneBatch: true, mayLend: true },
+        offset,
+        limitOffset: Infinity,
+        maxBytes: 1e9,
+        minOneBatch: true,
+        mayLend: true,
         ...options,
       });
     return { tail, add, read };

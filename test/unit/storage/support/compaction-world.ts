@@ -114,12 +114,13 @@ export class CompactionWorld {
       offload,
     };
     const options = {
-      ...{ logDirs: [LOG_DIRECTORY], nodeId: 1, clusterId: "cluster", cleaner: CLEANER },
-      ...{
-        checkpointIntervalMs: 7,
-        highWatermarkCheckpointIntervalMs: 3,
-        tailCacheBytes: TAIL_BYTES,
-      },
+      logDirs: [LOG_DIRECTORY],
+      nodeId: 1,
+      clusterId: "cluster",
+      cleaner: CLEANER,
+      checkpointIntervalMs: 7,
+      highWatermarkCheckpointIntervalMs: 3,
+      tailCacheBytes: TAIL_BYTES,
       ...this.#options,
     };
     this.#manager = await this.run(LogManager.open(dependencies, options));

@@ -41,7 +41,8 @@ export function readSchema(
   referrers: readonly string[] = [],
 ): Schema {
   if (referrers.includes(path)) throw new Error(`${path} refers to itself through its references`);
-  const [text, pattern] = [readFileSync(path, "utf8"), REFERENCE[format]];
+  const text = readFileSync(path, "utf8");
+  const pattern = REFERENCE[format];
   const names = [...(pattern ? text.matchAll(pattern) : [])].flatMap(([, name]) => name ?? []);
   const references = [...new Set(names)]
     .filter((name) => !BUILT_IN.test(name))

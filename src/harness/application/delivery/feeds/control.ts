@@ -49,9 +49,11 @@ export function feedControlOf(dependencies: FeedControlDependencies): FeedContro
     haveArrived: (inputs) =>
       inputs.every((input) => input !== null && deliveries.hasArrived(input)),
     async waitForOutput(inputs, idleMs) {
-      let [pending, progressMs] = [inputs, clock.nowMs()];
+      let pending = inputs;
+      let progressMs = clock.nowMs();
       await until(() => {
-        const [rest, nowMs] = [pending.filter((each) => deliveries.isPending(each)), clock.nowMs()];
+        const rest = pending.filter((each) => deliveries.isPending(each));
+        const nowMs = clock.nowMs();
         if (rest.length < pending.length) [pending, progressMs] = [rest, nowMs];
         feeder.isPaused = nowMs < progressMs + REST_MS;
         return pending.length === 0 || nowMs > progressMs + idleMs;

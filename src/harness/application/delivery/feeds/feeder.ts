@@ -28,7 +28,8 @@ const TRICKLE_MS = 500;
 const THROUGHPUT_WINDOW_MS = 10_000;
 /** The application may be behind by the work of this time, or of two of its batches. Each recovery waits for that work. */
 const MAX_LAG_MS = 3_000;
-const [MIN_OUTSTANDING, MAX_OUTSTANDING] = [10, 100];
+const MIN_OUTSTANDING = 10;
+const MAX_OUTSTANDING = 100;
 /** After a delay, the feeder makes up for at most this much time. */
 const MAX_CATCH_UP_MS = 50;
 /** During a step, input comes this much faster than it has ever arrived, so that a slow application is never idle. */
@@ -98,7 +99,8 @@ export class Feeder {
 
   /** The recent rate of arrivals. The application may be able to handle far more. */
   get #arrivalsPerMs(): number {
-    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
+    const oldest = this.#samples[0];
+    const newest = this.#samples.at(-1);
     if (oldest === undefined || newest === undefined) return 0;
     return (newest.arrived - oldest.arrived) / Math.max(1, newest.timeMs - oldest.timeMs);
   }
@@ -191,7 +193,8 @@ export class Feeder {
 
   async #run(): Promise<void> {
     const { clock } = this.#options;
-    let [dueMs, lastSentMs] = [clock.nowMs(), -Infinity];
+    let dueMs = clock.nowMs();
+    let lastSentMs = -Infinity;
     while (this.#state === "running") {
       const nowMs = clock.nowMs();
       if (nowMs < dueMs) {
@@ -225,7 +228,8 @@ export class Feeder {
   /** Counts only the ids after the newest arrival, so that lost ids never slow the feed down. */
   #isBehind(): boolean {
     if (this.isSlowed) return true;
-    const [oldest, newest] = [this.#samples[0], this.#samples.at(-1)];
+    const oldest = this.#samples[0];
+    const newest = this.#samples.at(-1);
     if (oldest === undefined || newest === undefined) return false;
     const work = this.#arrivalsPerMs * Math.max(MAX_LAG_MS, 2 * this.#batchIntervalMs());
     const limit = Math.max(

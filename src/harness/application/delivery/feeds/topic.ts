@@ -131,7 +131,8 @@ export class TopicFeed implements Feed {
 
   /** Removes all records from the topic. No input may be in flight. */
   async remove(removal: Removal): Promise<void> {
-    const [topic, deadline] = [this.topic, new Deadline(this.#closed.signal)];
+    const topic = this.topic;
+    const deadline = new Deadline(this.#closed.signal);
     if (removal === "records") {
       for (const partition of this.#producers.keys())
         await deleteRecords(this.#client, deadline, { topic, partition });

@@ -43,7 +43,8 @@ export class OldRows {
 
   /** Returns the inputs whose ids may be from an earlier run. The ids of a late read are new if later inputs came, and it has none of theirs. */
   inputsOf(inputsIn: InputsIn): number[] {
-    const [inputs, earlyCount] = [inputsIn(this.#rows), this.#earlyCount];
+    const inputs = inputsIn(this.#rows);
+    const earlyCount = this.#earlyCount;
     if (earlyCount === null || !this.#isRead) return inputs;
     const areNew =
       earlyCount < this.#deliveries.ids.length && inputs.every((input) => input < earlyCount);

@@ -17,7 +17,8 @@ export const STDOUT_SINK: EndpointKind<SinkSpec> = {
 function openStdoutSink(pattern: RegExp): Sink {
   const matcher = new OutputMatcher(pattern);
   // The captures of each line that matched, and the number of its process.
-  const [texts, partitions]: [string[], number[]] = [[], []];
+  const texts: string[] = [];
+  const partitions: number[] = [];
   return Object.assign(new MemorySink(texts, partitions), {
     onOutput(line: OutputLine): void {
       const captures = matcher.capturesOf(line);

@@ -11,7 +11,8 @@ import type { SchemaFetcher } from "./schema-fetcher.ts";
 import type { InputsIn, Sink, SinkSpec, Visit } from "./sink.ts";
 
 /** How long reads are retried. During the run, the next poll tries again. */
-const [POLL_TIMEOUT_MS, FINAL_TIMEOUT_MS] = [50, 20_000];
+const POLL_TIMEOUT_MS = 50;
+const FINAL_TIMEOUT_MS = 20_000;
 
 export const TOPIC_SINK: EndpointKind<SinkSpec> = {
   ...TOPIC,

@@ -27,7 +27,9 @@ export interface WatcherOptions {
 }
 
 /** The pause between two reads of a whole sink. It grows with the sink, to limit their share of the CPU. */
-const [MIN_RESCAN_MS, MAX_RESCAN_MS, RESCAN_MS_PER_TEXT] = [1_000, 10_000, 0.02];
+const MIN_RESCAN_MS = 1_000;
+const MAX_RESCAN_MS = 10_000;
+const RESCAN_MS_PER_TEXT = 0.02;
 /** How long an accepted input usually takes to arrive. */
 const IN_FLIGHT_MS = 500;
 /** Each wait for the application ends with a query, so a quick one is repeated sooner: it may run for this share of the time. */

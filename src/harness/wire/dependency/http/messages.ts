@@ -102,7 +102,8 @@ export class MessageReader {
 
 /** Returns the length that a head declares, or NaN if it is invalid. */
 export function declaredLength({ headers }: Head): BodyLength | undefined {
-  const [encoding, length] = [headers.get("transfer-encoding"), headers.get("content-length")];
+  const encoding = headers.get("transfer-encoding");
+  const length = headers.get("content-length");
   if (encoding !== undefined) return /chunked$/i.test(encoding) ? "chunked" : Number.NaN;
   if (length === undefined) return undefined;
   return /^\d{1,15}$/.test(length) ? Number(length) : Number.NaN;

@@ -118,7 +118,8 @@ class PostgresqlFramer implements Framer {
 }
 
 function kindOfPacket(header: Buffer): "startup" | "cancel" | "encryption" | undefined {
-  const [length, code] = [header.readInt32BE(0), header.readInt32BE(4)];
+  const length = header.readInt32BE(0);
+  const code = header.readInt32BE(4);
   if (length < PACKET_HEADER_BYTES || length > MAX_PACKET_BYTES) return undefined;
   // The code of a StartupMessage is the major and the minor version.
   return code >> 16 === 3 ? "startup" : PACKETS.get(code);

@@ -120,7 +120,8 @@ function readingsOf(value: Buffer): string {
 
 /** A numeric has the number of its digits in base 10,000, the weight of the first, a sign, a scale and the digits. */
 function numericOf(value: Buffer): string {
-  const [digitCount, weight] = [value.readUInt16BE(0), value.readUInt16BE(2)];
+  const digitCount = value.readUInt16BE(0);
+  const weight = value.readUInt16BE(2);
   if (value.length !== 8 + 2 * digitCount || weight > 12) return "";
   let integer = 0n;
   for (let index = 0; index <= weight; index += 1)

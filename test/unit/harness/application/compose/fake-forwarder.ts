@@ -3,7 +3,8 @@ import { ignore } from "../../../../../src/base/ignore.ts";
 
 /** Returns a forwarder that only notes its ports, and exposes a server at its own address. */
 export function fakeForwarder() {
-  const [host, ports] = ["192.0.2.1", new Set<number>()];
+  const host = "192.0.2.1";
+  const ports = new Set<number>();
   return {
     host,
     exited: new Promise(ignore),

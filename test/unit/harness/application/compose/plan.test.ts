@@ -343,7 +343,8 @@ describe("beside processes", () => {
   });
 
   test("the options may name dependencies, and only drivers", () => {
-    const [compose, command] = [["compose.yaml"], ["app"]];
+    const compose = ["compose.yaml"];
+    const command = ["app"];
     expect(
       configOf({ compose, command, dependencies: ["db=localhost:5432"] }).dependencies,
     ).toHaveLength(1);

@@ -43,7 +43,8 @@ test("takes the brokers in rotation, and skips one that is down", async () => {
 
 test("knows the client behind the port that a broker sees, also after the connection has closed", async () => {
   const { relay, port } = await startRelay([await startBroker("b")]);
-  const [name, socket] = ["worker", connect(port, host)];
+  const name = "worker";
+  const socket = connect(port, host);
   await until(() => relay.openPortsOf(name).length > 0, "the connection is open");
   const [clientPort = 0] = relay.openPortsOf(name);
   expect(await text(socket.end("final bytes"))).toBe(`b ${clientPort} final bytes`);

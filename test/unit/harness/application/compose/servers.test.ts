@@ -94,7 +94,8 @@ test("only the application takes the detour", () => {
 });
 
 test("a server that cannot have all of its ports gets no relay", async () => {
-  const [port, other] = [80, 81];
+  const port = 80;
+  const other = 81;
   const first = { service: "a", hosts: ["a"], ports: [port], opaquePorts: [port] };
   const detours = await detoursOf([
     first,

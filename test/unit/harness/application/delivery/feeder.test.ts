@@ -8,7 +8,8 @@ import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 
 function start(rate: number | null, send: Feed["send"] = () => Promise.resolve({ partition: 0 })) {
   const clock = new ManualClock();
-  const [ids, results]: [string[], (string | null)[]] = [[], []];
+  const ids: string[] = [];
+  const results: (string | null)[] = [];
   const feeder = new Feeder({
     feed: { maxInFlight: 2, send },
     clock,
@@ -69,7 +70,8 @@ test("fills the batches of an application that writes every five seconds", async
 
 test("sends further inputs in order while it is paused, within the feed's limit", async () => {
   const sent: string[] = [];
-  let [count, maxCount] = [0, 0];
+  let count = 0;
+  let maxCount = 0;
   const { clock, feeder } = start(1, async (id, variant) => {
     sent.push(`${id} ${variant ?? "as described"}`);
     maxCount = Math.max(maxCount, (count += 1));
@@ -139,9 +141,13 @@ async function withSlowApplication(send?: Feed["send"]) {
     run.feeder.onProgress(arrived, arrived - 1);
   }
   const control = feedControlOf({
-    ...{ feed: { maxInFlight: 2, send: () => expect.unreachable() }, isStored: true },
-    ...{ timeline: { append: () => undefined }, deliveries: new Deliveries(), inputOf: Number },
-    ...{ feeder: run.feeder, clock: run.clock },
+    feed: { maxInFlight: 2, send: () => expect.unreachable() },
+    isStored: true,
+    timeline: { append: () => undefined },
+    deliveries: new Deliveries(),
+    inputOf: Number,
+    feeder: run.feeder,
+    clock: run.clock,
   });
   const countIn = async (durationMs: number): Promise<number> => {
     const { length } = run.ids;
@@ -163,14 +169,20 @@ test.for([
   ["waits for input that has just been overtaken", 1, false],
   ["does not wait for input that is long overtaken", 5, true],
 ] as const)("a drain %s", async ([, seconds, isDrained]) => {
-  const [{ clock, feeder }, run] = [start(1), new ScriptedRun()];
+  const { clock, feeder } = start(1);
+  const run = new ScriptedRun();
   run.accept(0);
   run.tick(seconds);
   run.accept(0);
   run.deliver((_, input) => input === 1);
   const control = feedControlOf({
-    ...{ feed: { maxInFlight: 2, send: () => expect.unreachable() }, isStored: true },
-    ...{ timeline: run, deliveries: run.views.deliveries, inputOf: Number, feeder, clock },
+    feed: { maxInFlight: 2, send: () => expect.unreachable() },
+    isStored: true,
+    timeline: run,
+    deliveries: run.views.deliveries,
+    inputOf: Number,
+    feeder,
+    clock,
   });
   let hasActed = false;
   const drain = control.whileDrained(() => Promise.resolve(void (hasActed = true)));

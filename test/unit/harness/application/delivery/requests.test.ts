@@ -42,7 +42,8 @@ async function shop(
     { url: `${url}/{cart}`, method: "PUT", body: "cart {cart}", save: { id: "/orderId" } },
   ];
   const events: RunEvent[] = [];
-  const [clock, secrets] = [new ManualClock(), new Saved()];
+  const clock = new ManualClock();
+  const secrets = new Saved();
   const tracker = trackerOf(
     { feed, expect: ["stdout:(.+)"], ...options },
     { clock, secrets },

@@ -71,7 +71,8 @@ test.for([
 
 test("{now} is the time at which an input was first made", async () => {
   const clock = new ManualClock();
-  const [inputs, startMs] = [inputsOf({ value: "{id} {now}" }, clock), clock.wallMs()];
+  const inputs = inputsOf({ value: "{id} {now}" }, clock);
+  const startMs = clock.wallMs();
   inputs.textOf(ID);
   await clock.advance(5);
   expect(inputs.textOf(ID).value).toBe(`${ID} ${startMs}`);
@@ -85,7 +86,8 @@ test("outputs that differ only in bytes that are not UTF-8 are not identical", (
 test("a feed registers the schemas of key and value with their references, once", async () => {
   const { registry } = await startRegistry();
   const options = { schema, keySchema: fileWith("key.avsc", '"long"') };
-  const [first, second] = [inputsOf(options), inputsOf(options)];
+  const first = inputsOf(options);
+  const second = inputsOf(options);
   await first.prepare(registry);
   await second.prepare(registry);
   const { key, value } = second.bytesOf(ID);
@@ -112,7 +114,8 @@ test("the audit finds a reported id with the schemas that the run has fetched", 
   const inputs = inputsOf({ schema });
   await inputs.prepare(registry);
   const record = [headerOf(99), inputs.bytesOf("4711").value];
-  const [live, events] = [new Decoder(), [] as RunEvent[]];
+  const live = new Decoder();
+  const events = [] as RunEvent[];
   const fetcher = new SchemaFetcher(registry, live, {
     append: (fact) => void events.push({ timeMs: 0, ...fact }),
   });

@@ -476,7 +476,8 @@ test("without a sink, the feed keeps pace with the commits", async () => {
 });
 
 test("the feed keeps its rate from the beginning of a step to its end, although the sink lags", async () => {
-  const [clock, readers] = [new ManualClock(), [] as EventReader[]];
+  const clock = new ManualClock();
+  const readers = [] as EventReader[];
   const append = (fact: RunFact): void => {
     for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
   };

@@ -18,7 +18,8 @@ const sh = (script: string): string[] => ["/bin/sh", "-c", script];
 
 function setUp(options: RunOptions) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-processes-"));
-  const [lines, warnings]: [string[], string[]] = [[], []];
+  const lines: string[] = [];
+  const warnings: string[] = [];
   const expired: number[] = [];
   const application = new Application({
     timeline: { append: () => undefined },

@@ -24,7 +24,8 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 async function setUp(steps: SetupStep[], run: Partial<SetupRun> = {}, timeoutMs = 60_000) {
-  const [saved, events] = [new Saved(steps), [] as RunFact[]];
+  const saved = new Saved(steps);
+  const events = [] as RunFact[];
   const to = (address: string) => (program: Program) => ({
     ...program,
     command: program.command.map((each) => each.replace("{db}", address)),
@@ -198,8 +199,10 @@ describe("save", () => {
   });
 
   test("an action waits for the values that were awaited before it, and for no later ones", () => {
-    const [saved, done] = [new Saved(), [] as number[]];
-    const [first, second] = [saved.expect(), saved.expect()];
+    const saved = new Saved();
+    const done = [] as number[];
+    const first = saved.expect();
+    const second = saved.expect();
     saved.whenKnown(() => done.push(1));
     const third = saved.expect();
     saved.whenKnown(() => done.push(2));

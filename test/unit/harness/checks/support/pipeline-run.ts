@@ -37,7 +37,8 @@ export class PipelineRun extends ScriptedRun {
   }
 
   feedVariant(variant: InputVariant | undefined, partition: number): number {
-    const [input, offset] = [this.deliveries.ids.length, this.#nextOffsets[partition] ?? 0];
+    const input = this.deliveries.ids.length;
+    const offset = this.#nextOffsets[partition] ?? 0;
     this.#nextOffsets[partition] = offset + 1;
     this.append({ kind: "input", id: String(101 + input), partition, offset, variant });
     return input;

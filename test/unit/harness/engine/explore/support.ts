@@ -28,9 +28,13 @@ const PROVOKED: Readonly<Record<string, readonly string[]>> = {
 
 const RUN_BEGIN: RunFact = {
   kind: "run-begin",
-  ...{ isService: true, survivesKill: true },
-  ...{ securityProtocol: "PLAINTEXT", containerAddress: null, dependencies: [] },
-  ...{ startTimeoutMs: 60_000, recoveryTimeoutMs: null, commandTimeoutMs: 60_000 },
+  isService: true,
+  securityProtocol: "PLAINTEXT",
+  containerAddress: null,
+  dependencies: [],
+  startTimeoutMs: 60_000,
+  recoveryTimeoutMs: null,
+  commandTimeoutMs: 60_000,
 };
 
 export interface Model {
@@ -76,14 +80,12 @@ export async function exploreModel(
 ): Promise<Explored> {
   const description = options.accepted === undefined ? { feed: "topic:orders" } : { service: true };
   const config = exploreConfigOf({
-    ...{
-      command: ["app"],
-      expect: ["topic:invoices"],
-      report: "out",
-      jobs: 1,
-      depth: 1,
-      budgetMs: Infinity,
-    },
+    command: ["app"],
+    expect: ["topic:invoices"],
+    report: "out",
+    jobs: 1,
+    depth: 1,
+    budgetMs: Infinity,
     ...description,
     ...options,
   });
@@ -123,7 +125,9 @@ class World {
     { target }: RunConfig,
     { views, strategy, readers = [] }: TrialContext,
   ): Promise<TrialResult> {
-    const [history, results, findings] = [[] as string[], [] as object[], [] as Finding[]];
+    const history = [] as string[];
+    const results = [] as object[];
+    const findings = [] as Finding[];
     const append = (fact: RunFact): void => {
       for (const reader of [views, strategy, ...readers])
         reader.read({ ...fact, timeMs: this.timeMs });
@@ -143,7 +147,8 @@ class World {
       parsePlan("point", { version: 1, steps });
       append({ kind: "step-begin", names: [] });
       for (const step of steps) {
-        const [name, { playedAs }] = [nameOf(step), this.#model];
+        const name = nameOf(step);
+        const { playedAs } = this.#model;
         const outcome = this.#outcomeOf(name);
         const isSubstituted = outcome === "nothing-to-test" && playedAs !== undefined;
         if (isSubstituted) strategy.noteSubstitute?.(step, { scenario: playedAs });
@@ -203,7 +208,12 @@ class World {
   #send(apis: readonly string[], append: (fact: RunFact) => void): void {
     for (const api of apis) {
       const request = {
-        ...{ api, apiVersion: 9, clientId: "app", correlationId: 1, fault: null, errors: null },
+        api,
+        apiVersion: 9,
+        clientId: "app",
+        correlationId: 1,
+        fault: null,
+        errors: null,
         timestampMs: this.timeMs,
         topics: [{ topic: api === "Produce" ? "invoices" : "orders", partitions: [0] }],
         groups: ["billing"],

@@ -11,7 +11,8 @@ async function baseline(
   run = new PipelineRun(),
   onCreate?: (second: number, isFeeding: boolean) => void,
 ) {
-  const [traffic, startMs] = [new Traffic(), run.nowMs];
+  const traffic = new Traffic();
+  const startMs = run.nowMs;
   const secondOf = () => (run.nowMs - startMs) / 1_000;
   let isFeeding = false;
   let flushMs: number | undefined;

@@ -26,11 +26,14 @@ async function play({
   principle = "idempotent-output",
 }) {
   const known = [{ principle, after: ["kafka"], reason: "known" }];
-  const [state, run] = [new ScriptedState(), new ScriptedRun({ known })];
-  const [{ liveness, nowMs: startMs }, { signal }] = [run, new AbortController()];
+  const state = new ScriptedState();
+  const run = new ScriptedRun({ known });
+  const { liveness, nowMs: startMs } = run;
+  const { signal } = new AbortController();
   const likely = new LikelyFindings(liveness, {}, ignore);
   const dueMs = new Map<number, number>();
-  let [stepCount, isStalled] = [0, false];
+  let stepCount = 0;
+  let isStalled = false;
   const append = run.append.bind(run);
   state.append = run.append = (fact) => {
     append(fact);
@@ -48,7 +51,12 @@ async function play({
     clusterProblems: () => Promise.resolve([]),
   });
   const dependencies = {
-    ...{ state, timeline: state, recovery, likely, application: null, onResult: ignore },
+    state,
+    timeline: state,
+    recovery,
+    likely,
+    application: null,
+    onResult: ignore,
     strategy: new FixedPlan(
       PLAN.map((scenario) => ({ scenario, pauseMs: 0 })),
       1_000,

@@ -320,7 +320,8 @@ export class ModelApplication {
 
   /** The inputs go to the partitions in rotation. Returns the number of the input. */
   #accept(partition = this.#nextPartition, isInvalid = false): number {
-    const [id, isTopic] = [String(FIRST_ID + this.#inputs.length), this.#design.feed === "topic"];
+    const id = String(FIRST_ID + this.#inputs.length);
+    const isTopic = this.#design.feed === "topic";
     const offset = isTopic ? this.topic.append(id, partition) : undefined;
     const variant = isInvalid ? "truncated" : undefined;
     this.#nextPartition = (partition + 1) % this.#design.partitionCount;
@@ -355,7 +356,8 @@ export class ModelApplication {
   }
 
   #isReady({ input, dueMs }: Output, sink: number): boolean {
-    const [{ nowMs }, { feed, partitionCount, sinkCount }] = [this.run, this.#design];
+    const { nowMs } = this.run;
+    const { feed, partitionCount, sinkCount } = this.#design;
     const { queue } = this.#inputs[input]!;
     const isPaused =
       nowMs < this.#pause.endMs &&

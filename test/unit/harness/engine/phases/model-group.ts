@@ -2,7 +2,8 @@
 import type { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { GROUP } from "./model-topic.ts";
 
-const [HEARTBEAT_MS, SESSION_MS] = [3_000, 10_000];
+const HEARTBEAT_MS = 3_000;
+const SESSION_MS = 10_000;
 
 /** With two instances, the first has the even partitions, and may drop out of the group while its process lives. */
 export class ModelGroup {
@@ -31,7 +32,8 @@ export class ModelGroup {
 
   /** Call it each second while the processes are up. */
   tick(): void {
-    const [{ nowMs }, absence] = [this.#run, this.#absence];
+    const { nowMs } = this.#run;
+    const absence = this.#absence;
     const members = this.processes.slice(absence === null ? 0 : 1);
     if (absence !== null && nowMs >= absence.endMs) this.join();
     else if (nowMs === absence?.takeoverMs) this.#send("JoinGroup", members);

@@ -30,7 +30,8 @@ const MAX_RUN_MS = 2 * 3_600_000;
 export async function playModel(design: Design, steps: readonly Step[], bails = false) {
   const model = new ModelApplication(design);
   const { run } = model;
-  const [state, startMs] = [new ScriptedState(run.views.traffic), run.nowMs];
+  const state = new ScriptedState(run.views.traffic);
+  const startMs = run.nowMs;
   state.onTick = () => {
     if (state.nowMs > startMs + MAX_RUN_MS) throw new Error("The run does not end.");
     run.nowMs = state.nowMs;
@@ -99,7 +100,8 @@ function scenarioOf(
 }
 
 function dependenciesOf(model: ModelApplication, state: ScriptedState, config: typeof CONFIG) {
-  const [{ run }, { liveness }] = [model, model.run];
+  const { run } = model;
+  const { liveness } = model.run;
   const likely = new LikelyFindings(liveness, {}, ignore);
   const append = run.append.bind(run);
   state.append = run.append = (fact) => {

@@ -5,7 +5,8 @@ import type { RunConfig } from "../../../../../src/harness/engine/config.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/harness/engine/phases/phases.ts";
 
 test("an interruption stops the feed, on which a scenario may be waiting", async () => {
-  const [interrupted, feed] = [new AbortController(), new AbortController()];
+  const interrupted = new AbortController();
+  const feed = new AbortController();
   const fedOut = once(feed.signal, "abort");
   const dependencies = {
     application: { exited: new Promise(ignore), start: () => "it was interrupted" },

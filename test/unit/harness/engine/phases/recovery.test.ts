@@ -5,7 +5,8 @@ import { ScriptedRun } from "../../checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
 function recoveryOf(skip = () => Promise.resolve(false)) {
-  const [state, run] = [new ScriptedState(), new ScriptedRun()];
+  const state = new ScriptedState();
+  const run = new ScriptedRun();
   state.append = (fact) => run.views.read({ ...fact, timeMs: state.nowMs });
   return {
     state,

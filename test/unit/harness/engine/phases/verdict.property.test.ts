@@ -225,7 +225,8 @@ test.for([false, true])(
             bails,
           );
         };
-        const [prompt, delayed] = [await play(NONE), await play({ kind: "delay", seconds: 60 })];
+        const prompt = await play(NONE);
+        const delayed = await play({ kind: "delay", seconds: 60 });
         expect(delayed.verdict).toBe("passed");
         // The stage waits once at its end. The option `bail` also waits once, to learn that such input is only late.
         expect(delayed.seconds - prompt.seconds).toBeLessThanOrEqual(bails ? 120 : 60);

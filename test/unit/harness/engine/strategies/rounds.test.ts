@@ -24,8 +24,15 @@ function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1)
     for (let index = 0; index < count; index += 1) {
       timeMs += 1_000;
       const request = {
-        ...{ api, apiVersion: 1, clientId: "app", correlationId: 1, fault: null, errors: null },
-        ...{ timestampMs: timeMs, groups: [], transactionalIds: [] },
+        api,
+        apiVersion: 1,
+        clientId: "app",
+        correlationId: 1,
+        fault: null,
+        errors: null,
+        timestampMs: timeMs,
+        groups: [],
+        transactionalIds: [],
         topics: [{ topic, partitions: [0] }],
         sender: { port: 1, acks, timeoutMs: 0 },
       };
@@ -280,8 +287,16 @@ test("a set has only the scenarios that the target can do", () => {
 describe("a dependency", () => {
   const options = { feed: "topic:in", expect: ["topic:out"], dependencies: ["db=localhost:1"] };
   const callTo = (endpoint: string, inputs: number[]): RunFact => ({
-    ...{ kind: "dependency-call", endpoint, protocol: "tcp", operation: "call", inputs },
-    ...{ clientPort: 1, startMs: 1, status: null, fault: null, effect: "applied" },
+    kind: "dependency-call",
+    endpoint,
+    protocol: "tcp",
+    operation: "call",
+    inputs,
+    clientPort: 1,
+    startMs: 1,
+    status: null,
+    fault: null,
+    effect: "applied",
   });
 
   test("gets the default scenarios without any Kafka request, and must meet them", () => {
@@ -452,7 +467,8 @@ describe("a dependency", () => {
         for (const topic of ["out", "retries"]) send("Produce", { topic });
         if (index > 0) [...statements("SELECT", 1), ...statements("DELETE", 1)].forEach(append);
       });
-      const [retries, deletes] = [{ topic: "retries" }, { endpoint: "db", operation: "DELETE" }];
+      const retries = { topic: "retries" };
+      const deletes = { endpoint: "db", operation: "DELETE" };
       expect(paths).toEqual([undefined, [retries], [retries, deletes]]);
     });
 

@@ -43,7 +43,8 @@ export async function play(
   changes: Changes = {},
 ) {
   const target = requests instanceof FakeTarget ? requests : new FakeTarget(requests);
-  const [calls, sentences]: [string[], string[]] = [[], []];
+  const calls: string[] = [];
+  const sentences: string[] = [];
   const session = { ...(await target.open({ scenario: null, apis: [] })), ...changes.session };
   let lastMs = Date.now();
   const push = target.calls.push.bind(target.calls);

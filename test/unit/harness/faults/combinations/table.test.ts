@@ -42,7 +42,8 @@ test.for([
 });
 
 test("waiting/kill is application-crash wherever it is named", () => {
-  const [alias, name] = ["waiting/kill", "application-crash"];
+  const alias = "waiting/kill";
+  const name = "application-crash";
   expect(configOf({ ...PIPELINE, faults: [alias] }).schedule).toMatchObject({ names: [name] });
   expect(configOf({ ...PIPELINE, skip: [alias] }).skip).toEqual([name]);
   expect(planOf({ scenario: alias }).steps).toEqual([{ scenario: name }]);

@@ -43,7 +43,8 @@ test.for([
     const play = async (soleBootstrapNode: number) => {
       const target = new FakeTarget([api]);
       const session = await target.open({ scenario: name, apis: [api] });
-      const [waitUntilServed, warn] = [vi.fn(() => Promise.resolve(true)), vi.fn()];
+      const waitUntilServed = vi.fn(() => Promise.resolve(true));
+      const warn = vi.fn();
       const application = { ...target.application, soleBootstrapNode, waitUntilServed, warn };
       const hasHit = await playScenario(
         SCENARIOS[name],

@@ -31,7 +31,8 @@ describe("downloadJars", () => {
   });
 
   test("follows a redirect to another host, without the credentials", async () => {
-    const [mirror, storage] = [await startRepository(), await startRepository()];
+    const mirror = await startRepository();
+    const storage = await startRepository();
     mirror.responses.set("a.jar", [new URL(`${storage.url}/a.jar`)]);
     storage.responses.set("a.jar", ["classes"]);
     expect(await download(mirror.url.replace("//", "//ann:secret@"))).toBe("classes");

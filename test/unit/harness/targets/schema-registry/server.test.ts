@@ -83,7 +83,8 @@ test("converts a Protobuf schema between its text and its descriptor", async () 
     "  DEBIT = 0;",
     "}\n",
   ].join("\n");
-  const [first, second] = [await start(), await start()];
+  const first = await start();
+  const second = await start();
   await first.idOf({ schemaType, schema });
   const serialized = await first.call("GET /schemas/ids/1?format=serialized");
   expect(serialized["schema"]).toMatch(/^[\w+/]+=*$/);

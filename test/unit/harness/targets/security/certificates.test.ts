@@ -6,7 +6,8 @@ import {
 } from "../../../../../src/harness/targets/security/certificates.ts";
 
 test("OpenSSL accepts a certificate only for its authority, key and hosts", async () => {
-  const [authority, other] = [await createAuthority(), await createAuthority()];
+  const authority = await createAuthority();
+  const other = await createAuthority();
   const hosts = ["kafka.test", "127.0.0.1", "::1"];
   const { cert, key } = await issueCertificate(authority, { subject: "CN=node-1", hosts });
   const certificate = new X509Certificate(cert);

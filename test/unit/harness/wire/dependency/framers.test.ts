@@ -54,7 +54,8 @@ describe.each([
         const sent = { requests: greeting, responses: "" };
         feed("requests", greeting);
         for (const [isRequest, texts, split] of reads) {
-          const [side, text] = [isRequest ? "requests" : "responses", texts.join("")] as const;
+          const side = isRequest ? "requests" : "responses";
+          const text = texts.join("");
           sent[side] += text;
           feed(side, text.slice(0, split));
           feed(side, text.slice(split));
@@ -76,7 +77,8 @@ test.each([
   ["PostgreSQL", POSTGRESQL, STARTUP, message("S", "")],
 ])("%s becomes TCP if its server never responds", (_name, protocol, greeting, call) => {
   const { feed, passed, isTcp } = open(protocol);
-  const [first, last] = [greeting + call.repeat(MAX_CALLS_IN_FLIGHT), call + call.slice(0, 2)];
+  const first = greeting + call.repeat(MAX_CALLS_IN_FLIGHT);
+  const last = call + call.slice(0, 2);
   feed("requests", first);
   expect(isTcp()).toBe(false);
   feed("requests", last);

@@ -295,7 +295,8 @@ describe("closing", () => {
     ["a ShareFetch request", frameOf(Buffer.from("004e000100000000ffff00", "hex"))],
   ])("%s from a client closes only its connection", async (_what, bytes) => {
     const { logger, connect } = await setUp();
-    const [client, other] = [await connect(), await connect()];
+    const client = await connect();
+    const other = await connect();
     client.send(bytes);
     await client.closed;
     expect(client.frames).toEqual([]);
@@ -313,7 +314,8 @@ describe("closing", () => {
   ])("a broker that %s costs only that client its connection", async (what, misbehave) => {
     const { broker, connect } = await setUp();
     broker.on(APIS.heartbeat, (call) => misbehave(call.socket, call.frameOf({ errorCode: 0 })));
-    const [client, other] = [await connect(), await connect()];
+    const client = await connect();
+    const other = await connect();
     client.send(requestFrame(APIS.heartbeat, 4, HEARTBEAT));
     await client.closed;
     expect(client.frames).toHaveLength(what === "responds twice" ? 1 : 0);

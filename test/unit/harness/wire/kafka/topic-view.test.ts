@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import { type Uuid, uuidFromBytes } from "../../../../../src/base/ids.ts";
 import { type ReportedTopic, TopicView } from "../../../../../src/harness/wire/kafka/topic-view.ts";
 
-const [OLD_ID, NEW_ID] = [uuidFromBytes(Buffer.alloc(16, 1)), uuidFromBytes(Buffer.alloc(16, 2))];
+const OLD_ID = uuidFromBytes(Buffer.alloc(16, 1));
+const NEW_ID = uuidFromBytes(Buffer.alloc(16, 2));
 
 function report(
   leaderId: number,

@@ -11,8 +11,15 @@ export interface Case {
   readonly request: object;
 }
 
-const [TOPIC, BROKER, LOGGER, METRICS, GROUP] = [2, 4, 8, 16, 32] as const;
-const [SET, DELETE, APPEND, SUBTRACT] = [0, 1, 2, 3] as const;
+const TOPIC = 2;
+const BROKER = 4;
+const LOGGER = 8;
+const METRICS = 16;
+const GROUP = 32;
+const SET = 0;
+const DELETE = 1;
+const APPEND = 2;
+const SUBTRACT = 3;
 
 type Op = readonly [name: string, operation: number, value?: string | null];
 type Resource = readonly [type: number, name: string];

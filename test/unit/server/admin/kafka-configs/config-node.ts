@@ -42,7 +42,10 @@ export class ConfigNode {
     this.levels = new RootLevel("WARN");
     const { manager: metadata } = node;
     const configAdmin = new ConfigAdmin({
-      ...{ metadata, logger: this.logger, logLevels: this.levels, clock: node.process.clock },
+      metadata,
+      logger: this.logger,
+      logLevels: this.levels,
+      clock: node.process.clock,
       layers: () => this.live.layers,
       topicConfigs: topicConfigsOf(live.layers.config),
     });
@@ -61,7 +64,9 @@ export class ConfigNode {
     over: Readonly<Record<string, string>> = {},
   ): Promise<ConfigNode> {
     const settings = Object.entries({ ...RECORDED_CONFIG, ...over }).map(([key, value]) => ({
-      ...{ key, value, where: "test" },
+      key,
+      value,
+      where: "test",
     }));
     const { config } = resolveConfig(settings);
     const live = new LiveConfig(config);
@@ -89,7 +94,9 @@ export class ConfigNode {
     validateOnly = false,
   ): Promise<readonly (string | null)[]> {
     const configs = Object.entries(values).map(([name, value]) => ({
-      ...{ name, value, configOperation: 0 },
+      name,
+      value,
+      configOperation: 0,
     }));
     const request = { resources: [{ resourceType, resourceName, configs }], validateOnly };
     const response = await this.send({ api: "incrementalAlterConfigs", version: 1, request });

@@ -523,7 +523,8 @@ describe("Produce in a multi-node cluster", () => {
         return { leaderEpoch: 6, endPoint };
       };
       const handler = produceHandler({
-        ...{ replicas: node.replicas, clientBatches: node.clientBatches },
+        replicas: node.replicas,
+        clientBatches: node.clientBatches,
         verifier: node.verifier,
         leaderOf,
       });

@@ -56,7 +56,8 @@ function fetch(
               leaderEpoch: 7,
               endPoint: {
                 nodeId: partitionIndex === 8 ? 1 : 2,
-                ...{ host: listenerName.toLowerCase(), port: 9092 },
+                host: listenerName.toLowerCase(),
+                port: 9092,
               },
             },
     },

@@ -74,7 +74,7 @@ test("reports a group-level error on every partition that exists", async () => {
   const { call } = await openHandler();
   const body = { ...request(9, 0, 7), generationIdOrMemberEpoch: 3, memberId: "unknown-member" };
   expect(await call(9, body)).toEqual([["GROUP_ID_NOT_FOUND", "UNKNOWN_TOPIC_OR_PARTITION"]]);
-  expect(await call(8, { ...body, ...{ generationIdOrMemberEpoch: 3 } })).toEqual([
+  expect(await call(8, { ...body, generationIdOrMemberEpoch: 3 })).toEqual([
     ["ILLEGAL_GENERATION", "UNKNOWN_TOPIC_OR_PARTITION"],
   ]);
 });

@@ -7,7 +7,9 @@ import { uuid } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 
 const stored = (topic: string, partitionIndex: number, sizeBytes: number): StoredLog => ({
-  ...{ topic, partitionIndex, sizeBytes },
+  topic,
+  partitionIndex,
+  sizeBytes,
   offsetLag: 0,
   isFuture: false,
 });

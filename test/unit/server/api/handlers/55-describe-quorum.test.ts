@@ -11,7 +11,10 @@ import { clusterOf, uuid } from "../../controller/cluster-image.ts";
 import { dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";
 
-const [ONE, TWO, THREE, OBSERVER] = [uuid(), uuid(), uuid(), uuid()];
+const ONE = uuid();
+const TWO = uuid();
+const THREE = uuid();
+const OBSERVER = uuid();
 const endpoints = (port: number) => [{ name: "CONTROLLER", host: "127.0.0.1", port }];
 /** The leader's monotonic clock counts from process start, so it differs from the wall clock. */
 const CONTROLLER = {
@@ -19,8 +22,13 @@ const CONTROLLER = {
   nowMs: () => 5000,
   wallMs: () => 1_700_000_000_000,
   quorum: () => ({
-    ...{ leaderId: 2, leaderEpoch: 9, leadsUntilMs: 6000, isCommittedVoter: true },
-    ...{ highWatermark: 118, endOffset: 120, flushedEndOffset: 119 },
+    leaderId: 2,
+    leaderEpoch: 9,
+    leadsUntilMs: 6000,
+    isCommittedVoter: true,
+    highWatermark: 118,
+    endOffset: 120,
+    flushedEndOffset: 119,
     voters: [
       { nodeId: 1, directoryId: ONE, endpoints: endpoints(9091) },
       { nodeId: 2, directoryId: TWO, endpoints: endpoints(9092) },
@@ -28,17 +36,26 @@ const CONTROLLER = {
     ],
     replicas: [
       {
-        ...{ nodeId: 1, directoryId: ONE, endOffset: 118 },
-        ...{ fetchedAtMs: 4990.4, caughtUpAtMs: 4900 },
+        nodeId: 1,
+        directoryId: ONE,
+        endOffset: 118,
+        fetchedAtMs: 4990.4,
+        caughtUpAtMs: 4900,
       },
       {
-        ...{ nodeId: 3, directoryId: THREE, endOffset: 0 },
-        ...{ fetchedAtMs: 3000, caughtUpAtMs: -Infinity },
+        nodeId: 3,
+        directoryId: THREE,
+        endOffset: 0,
+        fetchedAtMs: 3000,
+        caughtUpAtMs: -Infinity,
       },
       // Node 3 with a replaced disk: under its new directory id it is only an observer.
       {
-        ...{ nodeId: 3, directoryId: OBSERVER, endOffset: 7 },
-        ...{ fetchedAtMs: 5000, caughtUpAtMs: 5000 },
+        nodeId: 3,
+        directoryId: OBSERVER,
+        endOffset: 7,
+        fetchedAtMs: 5000,
+        caughtUpAtMs: 5000,
       },
     ],
   }),
@@ -66,7 +83,8 @@ test.each([0, 1, 2])(
     ) => {
       const [fetched, caughtUp] = ago.map((ms) => (ms < 0 ? -1 : 1_700_000_000_000 - ms));
       return {
-        ...{ replicaId, logEndOffset },
+        replicaId,
+        logEndOffset,
         replicaDirectoryId: version >= 2 ? directoryId : ZERO_UUID,
         lastFetchTimestamp: version >= 1 ? fetched : -1,
         lastCaughtUpTimestamp: version >= 1 ? caughtUp : -1,
@@ -78,8 +96,12 @@ test.each([0, 1, 2])(
         topicName: "__cluster_metadata",
         partitions: [
           {
-            ...{ partitionIndex: 0, errorCode: 0, errorMessage: version >= 2 ? null : "" },
-            ...{ leaderId: 2, leaderEpoch: 9, highWatermark: 118 },
+            partitionIndex: 0,
+            errorCode: 0,
+            errorMessage: version >= 2 ? null : "",
+            leaderId: 2,
+            leaderEpoch: 9,
+            highWatermark: 118,
             currentVoters: [
               replica(1, ONE, 118, 10, 100),
               replica(2, TWO, 120, 0, 0),

@@ -23,7 +23,10 @@ class FollowerNode {
 
   constructor({ servesStaleFetches = false } = {}) {
     this.replicas = new ReplicaManager({
-      ...{ clock: this.clock, logger: SILENT_LOGGER, logs: this.logs, nodeId: 1 },
+      clock: this.clock,
+      logger: SILENT_LOGGER,
+      logs: this.logs,
+      nodeId: 1,
       replication: {
         ...SINGLE_NODE,
         receivers: { follow: (_leader, log) => this.followed.push(log), unfollow: () => undefined },
@@ -53,24 +56,33 @@ class FollowerNode {
     const { version = 12, replicaId = -1, epoch = -1, isolationLevel = 0 } = options;
     const handler = fetchHandler(
       {
-        ...{ replicas: this.replicas, sessions: newFetchSessions() },
-        ...{ leaderOf: () => null, followerChoice: () => undefined },
+        replicas: this.replicas,
+        sessions: newFetchSessions(),
+        leaderOf: () => null,
+        followerChoice: () => undefined,
       },
       { fetchMaxBytes: 57_671_680 },
     );
     const response = await call(handler, new FakeContext(version), {
-      ...{ replicaId, maxWaitMs: 500, minBytes: 1, maxBytes: 1_000_000, isolationLevel },
-      ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [] },
+      replicaId,
+      maxWaitMs: 500,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      isolationLevel,
+      sessionId: 0,
+      sessionEpoch: -1,
+      forgottenTopicsData: [],
       topics: [
         {
-          ...{ topic: "t", topicId: TOPIC_ID },
+          topic: "t",
+          topicId: TOPIC_ID,
           partitions: [
             {
-              ...{ partition: 0, currentLeaderEpoch: epoch, fetchOffset: offset },
-              ...{
-                partitionMaxBytes: 1_000_000,
-                ...(version < 12 ? {} : { lastFetchedEpoch: options.lastFetchedEpoch ?? -1 }),
-              },
+              partition: 0,
+              currentLeaderEpoch: epoch,
+              fetchOffset: offset,
+              partitionMaxBytes: 1_000_000,
+              ...(version < 12 ? {} : { lastFetchedEpoch: options.lastFetchedEpoch ?? -1 }),
             },
             ...(options.otherPartitions ?? []).map((partition) => ({
               partition,
@@ -125,7 +137,8 @@ describe("fetching from a follower (KIP-392)", () => {
     log.unstableOffset = 2;
     log.aborted = [{ producerId: 7, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }];
     expect(await node.fetch(0, { isolationLevel: 1 })).toMatchObject({
-      ...{ recordCount: 2, lastStableOffset: 2 },
+      recordCount: 2,
+      lastStableOffset: 2,
       abortedTransactions: [{ producerId: 7, firstOffset: 0 }],
     });
   });
@@ -178,7 +191,9 @@ describe("fetching from a follower (KIP-392)", () => {
       const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1n };
       const topics = [{ name: "t", partitions: [partition] }];
       const response = await call(handler, new FakeContext(9), {
-        ...{ replicaId, isolationLevel: 0, topics },
+        replicaId,
+        isolationLevel: 0,
+        topics,
       });
       if (typeof response === "symbol") throw new Error("expected a response");
       const { errorCode, offset } = response.topics[0]!.partitions[0]!;

@@ -139,7 +139,8 @@ describe("fencing a broker", () => {
         {
           resources: [
             {
-              ...{ resourceType: 2, resourceName: "x" },
+              resourceType: 2,
+              resourceName: "x",
               change: { kind: "incremental", operations: [operation] },
             },
           ],
@@ -151,7 +152,9 @@ describe("fencing a broker", () => {
     );
     expect(partitionOf(lowered).eligibleLeaderReplicas).toEqual([2, 3]);
     expect(partitionOf(heartbeat(lowered, 3).image)).toMatchObject({
-      ...{ leader: 3, isr: [3], eligibleLeaderReplicas: [] },
+      leader: 3,
+      isr: [3],
+      eligibleLeaderReplicas: [],
     });
   });
 
@@ -222,7 +225,9 @@ function restartedUncleanly(image: MetadataImage, brokerId: number): MetadataIma
   const { logDirs } = image.brokers.get(brokerId)!;
   const again = runOperations(image, (current) =>
     registerIncarnation(current, registration(brokerId, { logDirs }), {
-      ...{ nextOffset: current.offset + 1, hasSession: false, topicConfigs },
+      nextOffset: current.offset + 1,
+      hasSession: false,
+      topicConfigs,
     }),
   );
   return heartbeat(again, brokerId).image;
@@ -358,7 +363,8 @@ describe("controlled shutdown", () => {
 });
 
 describe("a failed log directory", () => {
-  const [left, right] = [uuid(), uuid()];
+  const left = uuid();
+  const right = uuid();
   const image = withTopics(
     runOperations(
       clusterOf(2),
@@ -473,7 +479,9 @@ describe("BrokerRegistration", () => {
     const [dead] = heartbeatManager.expiredSessions(9000);
     expect(dead).toEqual({ brokerId: 1, brokerEpoch: registered.brokers.get(1)!.brokerEpoch });
     expect(partitionOf(fencedAsDead(registered, 1))).toMatchObject({
-      ...{ leader: 2, isr: [2], eligibleLeaderReplicas: [1] },
+      leader: 2,
+      isr: [2],
+      eligibleLeaderReplicas: [1],
     });
   });
 
@@ -491,7 +499,8 @@ describe("BrokerRegistration", () => {
 
   test("registers again on a retry if the first attempt spanned several batches", () => {
     const assignments = Array.from({ length: 9_999 }, (_, partitionIndex) => ({
-      ...{ partitionIndex, brokerIds: [1] },
+      partitionIndex,
+      brokerIds: [1],
     }));
     const image = withTopics(IMAGE, topic("many", { assignments }));
     const command = registration(1, { logDirs: known.logDirs });

@@ -48,8 +48,11 @@ describe("CVE-2018-17196: a crafted Produce does not escape the ACL on the trans
     );
   };
   const marker = buildBatch({
-    ...{ records: [{ key: Buffer.alloc(4), value: Buffer.alloc(6) }], timestampMs: 0 },
-    ...{ producerId: 7000, producerEpoch: 0, isControl: true },
+    records: [{ key: Buffer.alloc(4), value: Buffer.alloc(6) }],
+    timestampMs: 0,
+    producerId: 7000,
+    producerEpoch: 0,
+    isControl: true,
   });
 
   test.each([

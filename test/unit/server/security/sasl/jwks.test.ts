@@ -10,7 +10,8 @@ import { until } from "../../../../support/until.ts";
 import { RecordingLogger } from "../../support/recording-logger.ts";
 
 const REFRESH_MS = 60_000;
-const [oldKey, newKey] = [new TokenIssuer("old"), new TokenIssuer("new")];
+const oldKey = new TokenIssuer("old");
+const newKey = new TokenIssuer("new");
 
 async function setUp() {
   const endpoint = { status: 200, body: oldKey.jwks, stalls: false, requestCount: 0 };
@@ -25,7 +26,8 @@ async function setUp() {
   const url = new URL(
     `http://127.0.0.1:${(server.address() as AddressInfo).port}/keys?key=${SECRET}`,
   );
-  const [clock, logger] = [new ManualClock(), new RecordingLogger()];
+  const clock = new ManualClock();
+  const logger = new RecordingLogger();
   const opened: Jwks[] = [];
   const open = async (maxRetryBackoffMs = 0) => {
     const config = { url, refreshMs: REFRESH_MS, retryBackoffMs: 100, maxRetryBackoffMs };

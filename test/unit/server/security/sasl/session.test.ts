@@ -31,7 +31,9 @@ describe("before authentication", () => {
 
   test("a connection lives for 10 s, however active it is", async () => {
     const { connect, clock, stats } = await saslWorld();
-    const [silent, active, authenticated] = [connect(), connect(), connect()];
+    const silent = connect();
+    const active = connect();
+    const authenticated = connect();
     await clock.advance(9_999);
     expect([await active.apiVersions(), await active.handshake("PLAIN")]).toEqual(["NONE", "NONE"]);
     await authenticated.plain("alice");
@@ -51,7 +53,8 @@ describe("before authentication", () => {
 
   test("a connection is evicted at max.connections, although it has sent ApiVersions", async () => {
     const { connect } = await saslWorld({ maxConnections: 2 });
-    const [authenticated, anonymous] = [connect(), connect()];
+    const authenticated = connect();
+    const anonymous = connect();
     await authenticated.plain("alice");
     await anonymous.apiVersions();
     expect(await connect().plain("bob")).toBe("NONE");
@@ -87,7 +90,8 @@ describe("before authentication", () => {
 
   test("a SCRAM exchange cannot be replayed, or finished after the user's deletion", async () => {
     const { connect, scramUsers } = await saslWorld();
-    const [victim, attacker] = [connect(), connect()];
+    const victim = connect();
+    const attacker = connect();
     for (const peer of [victim, attacker]) await peer.begin(SCRAM, scramFirst("bob"));
     const final = scramFinal(SCRAM, "bob", victim.challenge);
     expect(await attacker.token(final)).toContain("invalid credentials");
@@ -121,7 +125,8 @@ describe("a session", () => {
 
   test("expires unless the client re-authenticates, which it may do late", async () => {
     const { connect, clock, stats } = await saslWorld();
-    const [renewing, lapsing] = [connect(), connect()];
+    const renewing = connect();
+    const lapsing = connect();
     for (const peer of [renewing, lapsing]) await peer.plain("alice");
     await clock.advance(MAX_SESSION_MS - 1);
     expect(await lapsing.probe()).toBe("served");
@@ -145,7 +150,9 @@ describe("a session", () => {
 
   test("can be expired by user", async () => {
     const { connect, listeners } = await saslWorld();
-    const [alice, bob, anonymous] = [connect(), connect(), connect()];
+    const alice = connect();
+    const bob = connect();
+    const anonymous = connect();
     await Promise.all([alice.plain("alice"), bob.plain("bob")]);
     expect(listeners.expireSessions(({ name }) => name !== "bob")).toBe(1);
     expect([await alice.probe(), await bob.probe()]).toEqual(["closed", "served"]);

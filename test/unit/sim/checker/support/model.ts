@@ -327,7 +327,8 @@ class Model {
   /** Applies retention to one key and compaction to another. */
   #clean(): void {
     const deleted = this.#log("deleted");
-    const [low, high] = [deleted.startOffset, deleted.lastStableOffset];
+    const low = deleted.startOffset;
+    const high = deleted.lastStableOffset;
     deleted.startOffset = low + this.#random(high - low + 1);
     const compacted = this.#log("compacted");
     const end = compacted.lastStableOffset;

@@ -121,7 +121,8 @@ export class AnomalyInjector {
       const witness = this.#replace(location, records.toSpliced(at, 1));
       // Another consumer polls the skipped record, or it would also count as lost.
       this.#reads("y", key, `${records[at]!.value}@${records[at]!.offset}`);
-      const [from, to] = [records[at - 1]!.offset, records[at + 1]!.offset];
+      const from = records[at - 1]!.offset;
+      const to = records[at + 1]!.offset;
       return { type: "int-poll-skip", fields: { key, from, to }, witness };
     },
     "poll-skip": () => {
@@ -136,7 +137,8 @@ export class AnomalyInjector {
       const location = this.#pick(this.#pollsOf("final", 2));
       const { key, records } = location.step;
       const at = this.#random(records.length - 1);
-      const [one, two] = [records[at]!, records[at + 1]!];
+      const one = records[at]!;
+      const two = records[at + 1]!;
       const witness = this.#replace(location, records.toSpliced(at, 2, two, one));
       const fields = { key, from: two.offset, to: one.offset };
       return { type: "int-nonmonotonic-poll", fields, witness };
