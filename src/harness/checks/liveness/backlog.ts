@@ -7,16 +7,18 @@ import type {
 import type { Work } from "./work.ts";
 
 interface GroupProgress {
-  /** The first measurement in the wait. */
+  /** The first measurement of the group's lag during the wait. */
   readonly first: GroupLagEvent;
-  /** The max sum of the group's offsets since, and the same without its commits of new input. */
+  /** The highest sum of the group's committed offsets during the wait. */
   readonly committed: number;
+  /** Like `committed`, but without the offsets of new input. */
   readonly oldCommitted: number;
 }
 
 /**
- * The work that the application had when a wait began. Input is old or new by that time. Work on new input is no progress
- * here, or the healthy partitions and sinks would prolong the wait for a stuck one.
+ * The work that the application had when a wait began. Input that was sent before then is "old", and later input is "new".
+ * Only work on old input counts as progress. Otherwise a healthy partition or sink would restart the timeout forever while
+ * another one is stuck.
  */
 export class Backlog {
   /** The input after the last one that was sent before the wait began. */
@@ -29,7 +31,10 @@ export class Backlog {
   /** The sinks that have an output of new input. */
   readonly #currentSinks = new Set<string>();
   #outputCount: number;
-  /** The outputs up to this count may be a replay of old input. Further ones are a loop. */
+  /**
+   * The total number of outputs up to which a duplicate counts as progress. A consumer may reprocess all old input once,
+   * which doubles the total. More duplicates than that indicate an endless loop.
+   */
   #maxOutputCount: number;
 
   constructor(work: Work, beginMs: number) {
@@ -41,8 +46,8 @@ export class Backlog {
   }
 
   /**
-   * The groups that have not committed all of it. Later records do not count, because a group that also reads the
-   * application's own traffic is always a little behind.
+   * The groups that have not committed all the records that they had pending when the wait began. Later records do not
+   * count, because a group that also reads the application's own output always has some lag.
    */
   get laggingGroups(): string[] {
     return [...this.#work.traffic.lags.values()].flatMap(({ group, pending, committed }) => {
@@ -55,17 +60,18 @@ export class Backlog {
     return [...this.#groups.values()].some(({ first, committed }) => committed > first.committed);
   }
 
-  /** Returns whether the event is about this work: some of it is accepted, delivered, replayed or committed. */
+  /** Returns whether the event is progress: old input was accepted, delivered, delivered again or committed. */
   read(event: RunEvent): boolean {
     if (event.kind === "group-lag") return this.#readLag(event);
     if (event.kind === "sink-read") return this.#readOutputs(event);
-    // A crash loop writes the same outputs after each start.
+    // After a crash, duplicates no longer count as progress, because a crash loop writes the same outputs after each start.
     if (event.kind === "process-exit" && event.ownCode !== undefined) this.#maxOutputCount = 0;
     return event.kind === "input" && this.#readInput(event, event.timeMs);
   }
 
   #readInput({ partition, offset, latencyMs = 0 }: InputEvent, timeMs: number): boolean {
-    // The application may have processed an input long before its acknowledgement.
+    // Use the time at which the input was sent. The application may have processed it long before the feed got the
+    // acknowledgement.
     const isOld = timeMs - latencyMs < this.#beginMs;
     if (isOld) {
       this.firstNewInput = this.#work.inputCount;

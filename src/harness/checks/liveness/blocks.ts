@@ -3,11 +3,11 @@ import type { Deliveries } from "../deliveries.ts";
 import { endsMembership, MEMBERSHIP_APIS } from "./memberships.ts";
 import type { Block, WaitStatus } from "./types.ts";
 
-/** Labels a wait that has run out as `blocked` if the application has stopped at an invalid or unusual input. */
+/** Labels a wait that has timed out as `blocked` if the application has stopped at an invalid or unusual input (a poison pill). */
 export class Blocks {
   readonly #deliveries: Deliveries;
   readonly #byInput = new Map<number, Block>();
-  /** The application's own exits since the last wait began. */
+  /** How often the application has exited by itself since the latest wait began. */
   #exitCount = 0;
   /** The groups that a running process has left during this step. */
   readonly #leftGroups = new Set<string>();
@@ -16,7 +16,10 @@ export class Blocks {
     this.#deliveries = deliveries;
   }
 
-  /** An application that writes in batches keeps the last one until it is stopped. That is no block. */
+  /**
+   * The blocks to report. A block is dropped if its only symptom was a lack of progress, and all later input arrived
+   * without a skip by the run. The application was then only holding a partial batch, which it flushed at shutdown.
+   */
   get lasting(): Block[] {
     const deliveries = this.#deliveries;
     const isWaiting = (input: number): boolean =>
@@ -41,14 +44,15 @@ export class Blocks {
     }
   }
 
-  /** Records and returns the block that explains another label, if there is one. */
+  /** Records and returns the block that explains why a wait has timed out with `status`. Returns null if there is none. */
   explain(status: WaitStatus, endMs: number): Block | null {
     const { unpassed, latest } = this.#deliveries.irregular;
     const suspect = unpassed ?? latest;
     const sign = this.#sign;
     if (suspect === undefined || (sign !== "exits" && !this.#mayBeBlocked(status))) return null;
     const block = { input: suspect.input, variant: suspect.variant, sign, endMs, isSkipped: false };
-    // An application that returns to a skipped input has not reached later ones.
+    // The application is back at an input that the run had skipped. It never reached the later ones, so forget their
+    // blocks.
     if (this.#byInput.get(block.input)?.isSkipped === true)
       for (const input of this.#byInput.keys())
         if (input > block.input) this.#byInput.delete(input);
@@ -61,10 +65,14 @@ export class Blocks {
     return this.#leftGroups.size > 0 ? "left-group" : "no-progress";
   }
 
-  /** A later stage may have stopped at an input that the first has passed on. */
+  /**
+   * Whether an invalid or unusual input can explain `status`: the application has not got past one, or it has a downstream
+   * consumer, which may be stuck at an input that the first consumer has forwarded.
+   */
   #mayBeBlocked(status: WaitStatus): boolean {
     const { unpassed, hasLaterStage } = this.#deliveries.irregular;
-    // Input that the application has gone past is missing, unless nothing has followed the irregular one.
+    // Overdue input is normally lost, not blocked. It is a block only if nothing after the irregular input has arrived from
+    // its partition.
     if (status.state === "overdue" && status.stalls.length > 0)
       return unpassed?.isOvertaken === false;
     if (

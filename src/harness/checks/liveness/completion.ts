@@ -16,7 +16,7 @@ export class Completion {
     this.#work = work;
   }
 
-  /** Whether a command has run to its own end, and so has had all the time that it wanted. */
+  /** Whether the application is a command (not a service) that has exited by itself, so that the run has interrupted no work. */
   get hasFinished(): boolean {
     return this.#hasEndedByItself && !this.#work.run.isService;
   }
@@ -41,7 +41,7 @@ export class Completion {
     }
   }
 
-  /** The reasons why the run broke come first. */
+  /** Returns the reasons why the run was not carried out in full. The `run-broke` doubts come first. */
   doubts(): LivenessDoubt[] {
     const exit = this.#exit;
     const { run, traffic } = this.#work;
@@ -65,8 +65,9 @@ export class Completion {
   }
 
   /**
-   * A blocked application may be in a crash loop when it is stopped. Many services answer a stop with an error, and the
-   * sinks show whether that has done harm.
+   * Whether a non-zero exit code of the application is acceptable. It is if the application was blocked at an input,
+   * because it may be in a crash loop. It also is if the run has stopped a service and has a sink: many services exit with
+   * an error on SIGTERM, and the sink shows whether they lost anything.
    */
   #isExitExcused(): boolean {
     const { run, deliveries } = this.#work;

@@ -5,18 +5,18 @@ import type { Work } from "./work.ts";
 
 export type GoalName = WaitGoal["goal"];
 
-/** A wait that has run out, with a stall, overdue input or a doubt. */
+/** A wait that has timed out as `stalled`, `overdue` or `unknown`. */
 interface ExpiredWait {
   readonly name: GoalName;
   readonly status: WaitStatus;
   /** The inputs that were seen to be pending for the whole timeout, described as a stall. */
   readonly timedOut: Stall;
-  /** `Stall` documents these. */
+  /** Set later, if the application recovers or is restarted. Both are copied to the fields of `Stall` with the same names. */
   resumedAt?: number;
   isRestarted?: true;
 }
 
-/** The waits that have run out. Each stays in the result even if the application works again (rule `harm-stays`). */
+/** The waits that have timed out. Each stays in the result even if the application recovers later (rule `harm-stays`). */
 export class ExpiredWaits {
   readonly #work: Work;
   readonly #all: ExpiredWait[] = [];
@@ -29,7 +29,7 @@ export class ExpiredWaits {
     return this.#all.length;
   }
 
-  /** Whether one of them has shown a loss or a stall. The others have ended in a doubt. */
+  /** Whether any wait has timed out with a loss or a stall, rather than with a doubt. */
   get hasHarm(): boolean {
     return this.#all.some(({ status }) => "stalls" in status && status.stalls.length > 0);
   }
@@ -38,7 +38,7 @@ export class ExpiredWaits {
     return this.#all.filter(({ status }) => "doubt" in status).length;
   }
 
-  /** Whether the run has restarted the application because of the last one, and it has not worked since. */
+  /** Whether the run has restarted the application after the latest timeout, and the application has not recovered yet. */
   get isRestarting(): boolean {
     const last = this.#all.at(-1);
     return last?.isRestarted === true && last.resumedAt === undefined;
@@ -48,7 +48,10 @@ export class ExpiredWaits {
     return this.#all.flatMap(({ timedOut }) => timedOut.inputs ?? []);
   }
 
-  /** The first wait that runs out tells what has happened. Until the application works again, others only repeat it. */
+  /**
+   * Records a wait if it has timed out. If the application has not recovered since the previous timeout and the state is
+   * the same, both show one failure, and only the first is kept.
+   */
   add(wait: ExpiredWait, { wasWorking }: { wasWorking: boolean }): void {
     const { status } = wait;
     const isRepeat = !wasWorking && this.#all.at(-1)?.status.state === status.state;
@@ -60,7 +63,7 @@ export class ExpiredWaits {
     if (this.#all.at(-1)?.status === status) this.#all.pop();
   }
 
-  /** Notes that the run has restarted the application because the last wait has run out. */
+  /** Notes that the run has restarted the application because of the latest timeout. */
   noteRestart(): void {
     const last = this.#all.at(-1);
     if (last !== undefined) last.isRestarted = true;
@@ -71,12 +74,13 @@ export class ExpiredWaits {
     for (const wait of this.#all) wait.resumedAt ??= input;
   }
 
-  /** Returns what these waits mean, now that it is known which of their inputs have arrived in the end. */
+  /** Returns the stalls and doubts to report, now that the final read of the sinks shows which inputs have arrived after all. */
   finalStatuses(sinks: { readonly isReadable: boolean } | null): WaitStatus[] {
     return this.#all.flatMap(
       ({ name, status, timedOut, ...afterwards }): WaitStatus | WaitStatus[] => {
         if (!("stalls" in status)) {
-          // To reject input is only a doubt, but to hold accepted input until a restart is a stall.
+          // The wait ended in a doubt, for example because the application rejected new input. If input that it had already
+          // accepted arrived only after the restart, report a stall as well.
           const held =
             afterwards.isRestarted &&
             this.#finalStallOf(name, { ...timedOut, ...afterwards }, false);
@@ -85,14 +89,20 @@ export class ExpiredWaits {
         const stalls = status.stalls.map((each) => ({ ...each, ...afterwards }));
         const [stall] = stalls;
         if (stall?.inputs === undefined || sinks === null) return { state: "stalled", stalls };
-        // A read that hangs reports its error only later.
+        // The sinks were unreadable in the end. A read that hangs fails only later, so the run may already have been unable
+        // to see output during this wait. Report no stall.
         if (!sinks.isReadable && afterwards.resumedAt === undefined) return [];
         return this.#finalStallOf(name, stall, status.state === "stalled") ?? [];
       },
     );
   }
 
-  /** Input that has arrived only after its wait had run out, as after a restart or at the last stop, is a stall too. */
+  /**
+   * Returns the final status of a wait that has timed out on some inputs. It is a stall if they were waiting to be
+   * processed and some still are, or if any arrived after the timeout, as at a restart. Without a feed, a late arrival is
+   * only a doubt, except in a failover. Returns null if overdue inputs never arrived, because the audit reports those as
+   * missing.
+   */
   #finalStallOf(name: GoalName, stall: Stall, wasWaiting: boolean): WaitStatus | null {
     const { deliveries, hasFeed } = this.#work;
     const { inputs = [] } = stall;

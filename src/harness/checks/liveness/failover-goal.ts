@@ -14,41 +14,44 @@ const MISDIRECTED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The goal while a node stays down: its successor serves a request like the one that the node held. Output is no
- * progress, because the partitions of the other nodes keep supplying it.
+ * The goal while a broker stays down: the client fails over. The broker was killed while it held a request, and the new
+ * leader or coordinator must serve one of the same API for the same partition, group or transactional id. Output does not
+ * restart the timeout, because the partitions on the other brokers keep producing it.
  */
 export class SuccessorGoal implements Goal {
   isMet: boolean;
-  /** The time that the client gets to reach the successor. */
+  /** The time that the client gets to reach the new leader or coordinator. */
   readonly #failoverMs: number;
   readonly #work: Work;
   readonly #goal: FailoverGoal;
   readonly #beginMs: number;
   /** The inputs with lower numbers were accepted before the wait. */
   readonly #firstNewInput: number;
-  /** The oldest input that is waiting, and when the application last came closer to it. */
+  /** The oldest input that the application has yet to deliver, as `#findOldestWaiting` defines it. */
   #oldestWaiting = 0;
+  /** The last time at which the oldest waiting input, or an earlier one, arrived. */
   #movedMs: number;
-  /** The offsets of each group with a lag, and since when it has had both. */
+  /** For each group with lag: the sum of its committed offsets, and since when it has lagged without a change of that sum. */
   readonly #lagging = new Map<string, { readonly committed: number; readonly sinceMs: number }>();
 
   constructor(work: Work, goal: FailoverGoal, beginMs: number) {
     this.#work = work;
     this.#goal = goal;
     this.#beginMs = beginMs;
-    // A client may leave a failed commit to its next regular one.
+    // A client may not retry a failed commit, and just commit again at its next interval. Allow for that interval.
     const gapMs = goal.groups.length > 0 ? (work.traffic.intervalOf([goal.api])?.maxGapMs ?? 0) : 0;
     this.#failoverMs = work.timeoutCovering(work.requestTimeout.announcedMs) + gapMs;
     this.#firstNewInput = work.inputCount;
     this.#movedMs = beginMs;
-    // The retry may have come before the wait. It is the last of its kind if each transaction has a new id, as in Flink.
+    // The client may have retried before this wait began. If it uses a new transactional id for each transaction, as Flink
+    // does, no further request with that id will come.
     this.isMet = goal.transactionalIds
       .flatMap((id) => work.traffic.lastInTransaction(goal.api, id) ?? [])
       .some((request) => this.#isAwaited(request));
     this.#findOldestWaiting();
   }
 
-  /** An input that has stopped moving during the wait gets a whole timeout from then on. */
+  /** If input gets stuck in the first half of the wait, the timeout is extended so that it counts from that moment. */
   get timeoutMs(): number {
     const sinceMs = this.#inputStuckSinceMs;
     return this.#failoverMs + (sinceMs <= this.#midpointMs ? sinceMs - this.#beginMs : 0);
@@ -75,22 +78,26 @@ export class SuccessorGoal implements Goal {
     if (!work.run.isService) return IDLE;
     const stalls = this.#stalls({ ...silence, downNode });
     if (stalls.length > 0) return { state: "stalled", stalls };
-    // An application whose work goes on need not send such a request again.
+    // No work is stuck, and a healthy client need not repeat the request. Only after an acks=all write in a run without a
+    // sink does a doubt remain, because nothing else would show that the producer has stopped.
     return work.hasSink || !isAcksAll ? IDLE : noProgress(work, { ...silence, downNode });
   }
 
-  /** Work that still moves after this time does not depend on the node. */
+  /** The middle of the wait. Work that still advances after this time is taken not to depend on the broker that is down. */
   get #midpointMs(): number {
     return this.#beginMs + this.#failoverMs / 2;
   }
 
-  /** Infinity if no input is waiting. */
+  /** The time since which the oldest waiting input has seen no progress, or Infinity if no input is waiting. */
   get #inputStuckSinceMs(): number {
     const acceptedMs = this.#work.deliveries.acceptedMs[this.#oldestWaiting] ?? Infinity;
     return Math.max(this.#movedMs, acceptedMs);
   }
 
-  /** An input from before the wait that the application has gone past may be lost, and says nothing about this node. */
+  /**
+   * Advances `#oldestWaiting` to the first pending input. It skips input from before the wait that later input has
+   * overtaken: an earlier fault may have lost that, so it is no sign of a failed failover.
+   */
   #findOldestWaiting(): void {
     const { deliveries, oldestPending, inputCount } = this.#work;
     const firstNotPassed = Math.min(deliveries.newestArrived + 1, this.#firstNewInput);
@@ -99,7 +106,7 @@ export class SuccessorGoal implements Goal {
     this.#oldestWaiting = input;
   }
 
-  /** Returns the work that has not moved since the first half of the wait. */
+  /** Returns a stall for the input, or else for each affected group, that has made no progress in the second half of the wait. */
   #stalls(silence: Silence): Stall[] {
     const work = this.#work;
     const { groups, topic } = this.#goal;

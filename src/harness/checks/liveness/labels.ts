@@ -1,21 +1,26 @@
-// Labels a wait that has run out: as a stall if work is known to be waiting, and otherwise as overdue input or a doubt.
+// Builds the status of a wait that has timed out: `stalled` if work is known to be waiting, and otherwise `overdue` or
+// `unknown`.
 import { TIMES } from "../times.ts";
 import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
 import type { LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
 import type { Work } from "./work.ts";
 
+/** The status of a wait that has timed out without any sign that the application had work to do. */
 export const IDLE = { state: "recovered", isIdle: true } as const;
 
-/** The input that a wait has not got. */
+/** The inputs that had not arrived when a wait timed out. */
 interface AwaitedInput {
   readonly inputs: readonly number[];
-  /** The groups that are behind. */
+  /** The consumer groups that have lag. */
   readonly groups: readonly string[];
   /** Whether later input of the same partitions does not come through either. */
   readonly isStuck: boolean;
 }
 
-/** Input is `stalled` while it waits in a topic or a stuck partition, and `overdue` if the application has gone past it. */
+/**
+ * Returns `stalled` if the inputs are still waiting to be processed, and `overdue` if the application has moved past them.
+ * With a `topic:` feed and a consumer group, the committed offsets tell which. Otherwise `isStuck` does.
+ */
 export function labelInputs(
   work: Work,
   silence: Silence,
@@ -31,7 +36,7 @@ export function labelInputs(
   return { state: isWaiting ? "stalled" : "overdue", stalls };
 }
 
-/** Without a sink, a group that is behind has stalled if its members no longer fetch. */
+/** In a run without a sink, returns a stall for each of `groups` that has lag and no longer fetches. Otherwise returns null. */
 export function labelStoppedGroups(
   work: Work,
   silence: Silence,
@@ -48,7 +53,7 @@ export function labelStoppedGroups(
   return work.hasSink || stalls.length === 0 ? null : { state: "stalled", stalls };
 }
 
-/** Nothing has happened, and it is not known whether the application had work. */
+/** Returns the doubt for a wait that saw no progress, when it is not known whether the application had work. */
 export function noProgress({ isFed }: Work, silence: Silence, process = "application"): WaitStatus {
   const { downNode } = silence;
   const waitedMs = silence.endMs - silence.lastProgressMs;
@@ -59,11 +64,12 @@ export function noProgress({ isFed }: Work, silence: Silence, process = "applica
 export function findBlindSpot({ deliveries, starts }: Work, nowMs: number): LivenessDoubt | null {
   const { sinkError, inputError, isLockedOut } = deliveries;
   if (sinkError !== null) return { code: "sink-unreadable", error: sinkError };
-  const start = starts.ours.find(({ hasConnected }) => !hasConnected);
+  const start = starts.causedByRun.find(({ hasConnected }) => !hasConnected);
   if (start === undefined) return null;
   const { process } = start;
   const waitedMs = nowMs - start.beginMs;
-  // A process may connect only when it has accepted an input.
+  // A process may connect to Kafka only on its first input. If it rejects the feed's credentials, that is the cause to
+  // report.
   if (isLockedOut) return { code: "input-rejected", waitedMs, error: inputError, isLockedOut };
   return { code: "not-started", process, waitedMs };
 }
@@ -123,7 +129,10 @@ export function stallOfWrite(
   return { ...silence, process, lastRequest, pending: "write", count: 1, topic, group: null };
 }
 
-/** Returns the process whose requests of one API have failed most often in a row, up into the silence, or else `fallback`. */
+/**
+ * Chooses the process that a stall names: the one with the most consecutive errors for one API, if there were at least two
+ * and they continued after the last progress. Otherwise it is `fallback`.
+ */
 function suspectOf(
   processes: readonly ProcessTraffic[],
   fallback: ProcessTraffic | undefined,

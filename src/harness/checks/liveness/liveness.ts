@@ -15,25 +15,32 @@ import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "./types.t
 import { type Goal, Wait } from "./wait.ts";
 import { Work } from "./work.ts";
 
-/** The result of the liveness check for a whole run. It has held if there is neither a stall nor a doubt. */
+/** The result of the liveness check for a whole run. Stalls and blocks become findings, and a doubt prevents a pass. */
 export interface LivenessResult {
   readonly stalls: readonly Stall[];
   /**
-   * The lag of each lagging group when the last wait ended, if the input is no topic. Each is a stall only if the audit finds
-   * absent ids in it, because the timeline does not show which topic has an input.
+   * A possible stall for each consumer group that still had lag when the `end` wait finished. Empty for a `topic:` feed.
+   * With other feeds, the run's events do not show which topic holds an input, so the audit reports such a stall only if it
+   * finds undelivered ids among the group's unread records.
    */
   readonly lagStalls: readonly Stall[];
   readonly blocks: readonly Block[];
   readonly doubts: readonly LivenessDoubt[];
-  /** Whether the application had its full time. If not, as after Ctrl-C, an absent id may still have been on its way. */
+  /** Whether the run waited for the application to the end. If not, as after Ctrl-C, an absent input may still be in flight. */
   readonly hasRecoveryEnded: boolean;
-  /** The inputs that have had their full time in some wait, whatever became of the later ones (rule `harm-stays`). */
+  /**
+   * The inputs that stayed pending for a whole recovery timeout. If they never arrive, they fail the run even if it was
+   * interrupted later (rule `harm-stays`).
+   */
   readonly timedOutInputs: readonly number[];
-  /** The inputs that were still pending in the end, and have not had their time. Null unless a wait was cut short. */
+  /**
+   * The inputs that were still pending when a failed run ended its `end` wait early. They may be only late. Null unless the
+   * run has ended some wait early (see `Liveness.cutOffMs`).
+   */
   readonly unawaitedInputs: readonly number[] | null;
   /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
   readonly hasFetched: boolean;
-  /** Whether the application is a command that has reported no failure by its exit code, and will retry nothing. */
+  /** Whether the application is a command (not a service) that has exited by itself with code 0, so no retry is to come. */
   readonly hasCommandSucceeded: boolean;
 }
 
@@ -45,18 +52,23 @@ export interface FinalSinks {
 }
 
 /**
- * Follows the waits of a run. The engine asks `wait` whether to wait on, and records when it stops. The labels and the
- * result follow from the events alone, so the audit of a saved run has the same.
+ * Decides whether the application recovers from each fault. README.md in this folder has the states and an example. The
+ * engine records `wait-begin`, polls `wait` until it is over, and records `wait-end`. All results follow from the recorded
+ * events, so the audit of a saved run reaches the same ones as the live run.
  */
 export class Liveness {
   /** The wait in progress. */
   wait: Wait | null = null;
-  /** The goal of the latest wait, and the status with which the last one has ended. */
+  /** The goal of the wait in progress, or else of the previous wait. */
   goalName: GoalName = "recovery";
+  /** The status of the most recent wait that has ended. */
   lastStatus: WaitStatus = { state: "recovered" };
   /** Whether the application works, as far as the waits have shown. If not, another fault would test nothing. */
   hasRecovered = true;
-  /** The application has worked on later input than those before this one. */
+  /**
+   * The first input that was sent during the latest successful recovery wait. An earlier input that is still pending has
+   * been overtaken by later input, and may be lost.
+   */
   firstUnpassed = 0;
   readonly #work: Work;
   readonly #completion: Completion;
@@ -64,21 +76,28 @@ export class Liveness {
   readonly #expiredWaits: ExpiredWaits;
   /** Whether an entry of the option `known` may match a loss or a stall. */
   readonly #mayHarmBeKnown: (run: RunBeginEvent) => boolean;
-  /** The inputs and the partitions that have had a whole timeout, and get no second one. */
+  /** The inputs that a wait has already timed out on. Later waits for all input leave them out, so a loss costs one timeout. */
   readonly #overdueInputs = new Set<number>();
+  /** The partitions that delivered nothing during the latest wait that tested them. Waits for all input leave them out too. */
   #stuckPartitions: readonly number[] = [];
-  /** The first input after the begin of the latest wait for all input so far. Infinity if a step has followed that. */
+  /** The first input that was accepted after the latest `catch-up` wait began. Infinity if a step has begun since then. */
   #firstAfterCatchUp = Infinity;
   #lagStalls: readonly Stall[] = [];
   #unawaitedInputs: readonly number[] | null = null;
-  /** Set if the latest wait was for the option `check`, and has run out. It applies if the check passes after the stop. */
+  /**
+   * Set if the latest wait was for the `--check` command and has timed out. It is reported if the command passes once the
+   * application has been stopped, because the output then needed a shutdown to become correct.
+   */
   #checkStall: Stall | null = null;
-  /** Whether the last wait of a service has ended in the regular way. */
+  /** Whether the `end` wait of a service has finished without an interruption such as Ctrl-C. */
   #hasDrained = false;
-  /** Whether a wait has run out for a reason that says nothing about the application's input. */
-  #isBlind = false;
+  /**
+   * Whether a wait has timed out while the run could not observe the application: a sink was unreadable, a restarted
+   * process had not connected, or the cluster was unhealthy. Such a timeout does not show that input is lost.
+   */
+  #wasUnobservable = false;
 
-  /** `traffic` and `deliveries` must get each event first. */
+  /** The caller must pass each event to `traffic` and `deliveries` before it passes the event to `read`. */
   constructor(
     traffic: Traffic,
     deliveries: Deliveries,
@@ -96,35 +115,36 @@ export class Liveness {
     return this.#work.timeoutMs;
   }
 
-  /** `ApplicationTimeouts.stepMs` documents it. */
+  /** The timeout for a step's own waits. It is never below the default, so that a short `--recovery-timeout` weakens no fault. */
   get stepTimeoutMs(): number {
     return Math.max(this.#work.timeoutMs, this.#work.defaultTimeoutMs);
   }
 
-  /** The number of waits that have run out, not counting blocks and the option `check`. */
+  /** The number of waits that have timed out, except those that ended as `blocked` or waited for the `--check` command. */
   get expiredWaitCount(): number {
     return this.#expiredWaits.count;
   }
 
-  /** Whether a wait for a service has run out with a loss or a stall that no entry of the option `known` can match. */
+  /** Whether a service has already failed the run: a wait has timed out with a loss or stall that no `known` entry can match. */
   get hasFailed(): boolean {
     const work = this.#work;
     return this.#expiredWaits.hasHarm && work.run.isService && !this.#mayHarmBeKnown(work.run);
   }
 
-  /** Whether the run has cut a wait short although the application was not working again. */
+  /** Whether the run has ended a wait early, and the application has not recovered. All further waits then end at once. */
   get #isAbandoned(): boolean {
     return !this.hasRecovered && this.#unawaitedInputs !== null;
   }
 
   /**
-   * The time at which the run cuts the current wait short, or Infinity. No second timeout can change the verdict of a run
-   * that has failed. It waits only as long as a working application needs, and never for input that is long overtaken.
+   * The time at which the engine ends the current wait early, or Infinity while the run has not failed. A second timeout
+   * cannot change the verdict of a failed run, so it waits only as long as a healthy application would need. It does not
+   * wait at all if later input has long overtaken all the awaited inputs.
    */
   get cutOffMs(): number {
     const { wait } = this;
     if (wait === null || !this.hasFailed) return Infinity;
-    if (this.#isAbandoned || this.#lacksOnlyOvertaken(wait.goal)) return -Infinity;
+    if (this.#isAbandoned || this.#awaitsOnlyOvertakenInput(wait.goal)) return -Infinity;
     // After a restart, the group may wait for the session of the old process to expire.
     const rejoinMs = this.#expiredWaits.isRestarting
       ? this.#work.traffic.memberTimeouts.sessionMs
@@ -136,7 +156,7 @@ export class Liveness {
   /** Whether the application has stopped doing or accepting work, so that a restart may help. */
   get isStalled(): boolean {
     const status = this.lastStatus;
-    if (this.hasRecovered || this.#isBlind) return false;
+    if (this.hasRecovered || this.#wasUnobservable) return false;
     if (status.state !== "unknown") return "stalls" in status;
     // A second restart would lead only to the same doubt again, after another timeout.
     if (this.#expiredWaits.doubtCount > 1) return false;
@@ -167,9 +187,10 @@ export class Liveness {
       if (event.isCalledOff === true) this.#callOff(wait.goal, silence);
       else this.#end(wait.goal, silence);
     } else if (event.kind === "cluster-health" && event.problems.length > 0) {
-      // The application is not to blame for the last wait if a node has failed by itself.
+      // A broker has failed without an injected fault, which may be why the previous wait timed out. Do not blame the
+      // application.
       this.#expiredWaits.withdraw(this.lastStatus);
-      [this.#isBlind, this.hasRecovered] = [true, false];
+      [this.#wasUnobservable, this.hasRecovered] = [true, false];
     }
   }
 
@@ -181,7 +202,7 @@ export class Liveness {
     const { isRight, last } = this.aggregate;
     if (this.#checkStall !== null && isRight && last !== null && hasAnswered(last))
       statuses.push({ state: "stalled", stalls: [this.#checkStall] });
-    // If nothing has ever arrived, the description of the application is wrong rather than the application.
+    // If no input has ever arrived, `--feed` or `--expect` is probably wrong, so report neither a stall nor a loss.
     const hasWorked = sinks?.hasComeThrough !== false;
     return {
       stalls: statuses.flatMap((each) => (hasWorked && "stalls" in each ? each.stalls : [])),
@@ -191,13 +212,13 @@ export class Liveness {
       timedOutInputs: hasWorked ? this.#expiredWaits.timedOutInputs : [],
       unawaitedInputs: this.#unawaitedInputs,
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
-      hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#isBlind,
+      hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#wasUnobservable,
       hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
     };
   }
 
   #begin(event: WaitGoal, beginMs: number): void {
-    // A stalled application gets another chance to recover only after a restart.
+    // The engine begins another recovery wait after a stall only when it has restarted the application.
     if (event.goal === "recovery" && this.isStalled) this.#expiredWaits.noteRestart();
     if (event.goal === "catch-up") this.#firstAfterCatchUp = this.#work.inputCount;
     this.goalName = event.goal;
@@ -228,11 +249,14 @@ export class Liveness {
     }
   }
 
-  #lacksOnlyOvertaken(goal: Goal): boolean {
+  #awaitsOnlyOvertakenInput(goal: Goal): boolean {
     return goal.awaited?.().every((input) => this.deliveries.isLongOvertaken(input)) === true;
   }
 
-  /** A wait that is cut short shows no harm. Unless the application is known to work, no further fault follows it. */
+  /**
+   * Handles a wait that the engine has ended before its goal or its timeout. That proves neither a loss nor a stall. In a
+   * failed run, it clears `hasRecovered`, which stops further faults, unless later input shows that the application works.
+   */
   #callOff(goal: Goal, silence: Silence): void {
     const name = this.goalName;
     this.lastStatus = { state: "called-off" };
@@ -243,12 +267,13 @@ export class Liveness {
       if (this.#hasTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
       this.#endRun(this.lastStatus, silence);
     } else if (name !== "failover" && name !== "idle")
-      this.hasRecovered &&= this.#lacksOnlyOvertaken(goal);
+      this.hasRecovered &&= this.#awaitsOnlyOvertakenInput(goal);
   }
 
   #end(goal: Goal, silence: Silence): void {
     const name = this.goalName;
-    // The input that is left may need later input, as an open window does. The audit decides whether it is missing.
+    // The last inputs may produce output only when more input follows, as in a window that is still open. The feed has
+    // stopped, so a timeout is no stall here. The audit decides whether those inputs are missing.
     const isTail = name === "end" && this.#hasTail;
     if (isTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
     const status: WaitStatus =
@@ -256,10 +281,11 @@ export class Liveness {
     this.lastStatus = status;
     this.#checkStall =
       name === "check" && !goal.isMet ? stallWithoutInput(this.#work, silence, "check") : null;
-    // `Aggregate` decides what a failing command means.
+    // `Aggregate` decides whether a `--check` command that keeps failing is a finding or a doubt.
     if (name === "check") return;
     this.#addExpiredWait(status, silence);
-    // A failover changes nothing else, because its node comes back. Nor does a silence, because the input does.
+    // `failover` and `idle` waits leave `hasRecovered` unchanged. They happen within a step, which then restarts the broker
+    // or resumes the feed. The recovery wait after that step shows whether the application works.
     if (goal instanceof RecoveryGoal) this.#endRecovery(goal, status);
     else if (name === "catch-up") this.#endStage(status);
     else if (name === "end") this.#endRun(status, silence);
@@ -272,43 +298,55 @@ export class Liveness {
       { name: this.goalName, status, timedOut },
       { wasWorking: this.hasRecovered },
     );
-    // After a doubt, only another wait can tell whether the input is stalled or missing.
+    // A wait that ends in a doubt has not classified its inputs as stalled or missing, so a later wait must await them
+    // again.
     if ("stalls" in status) for (const input of inputs) this.#overdueInputs.add(input);
   }
 
-  /** Whether the application has worked throughout the last wait, and the run has then cut off its input. */
+  /**
+   * Whether the run has a tail: input that kept flowing during the final `catch-up` wait, until the run stopped the feed or
+   * the driver. False if the application had stopped working by then.
+   */
   get #hasTail(): boolean {
     const { hasFeed, hasSink, deliveries } = this.#work;
     const isCutOff = hasFeed || deliveries.source?.hasDriver === true;
     return isCutOff && hasSink && this.hasRecovered && this.#firstAfterCatchUp < Infinity;
   }
 
-  /** Returns the inputs that a service on a healthy cluster was seen not to deliver during a whole silence. */
+  /**
+   * Returns the inputs that were accepted before the wait's last progress and are still pending, so that each has had the
+   * whole timeout. Returns none for a command, while a broker is down, or if the run could not observe the application.
+   */
   #pendingThroughout({ lastProgressMs }: Silence): number[] {
-    if (this.#isBlind || this.goalName === "failover" || !this.#work.run.isService) return [];
+    if (this.#wasUnobservable || this.goalName === "failover" || !this.#work.run.isService)
+      return [];
     const { acceptedMs } = this.deliveries;
     return this.deliveries
       .pendingInputs()
       .filter((input) => (acceptedMs[input] ?? Infinity) <= lastProgressMs);
   }
 
-  /** A blind spot or a block explains a wait that has run out better than the goal's own label. */
+  /**
+   * Returns the status of a wait that has timed out. The goal proposes one, and two explanations override it: the run could
+   * not observe the application (`unknown`), or the application has stopped at an invalid or unusual input (`blocked`).
+   */
   #label(goal: Goal, silence: Silence): WaitStatus {
     const status = goal.label(silence);
     const name = this.goalName;
     if (status.state === "recovered" || name === "check" || !this.#work.run.isService)
       return status;
-    // A sink that the application serves may be what waits for input. If it stays unreadable, the next wait says so.
+    // If the application itself serves the sink, its read may hang just because the feed is paused. That must not hide the
+    // stall. If the sink stays unreadable once the feed resumes, the next wait reports it.
     if (name === "idle") return status;
     const doubt = findBlindSpot(this.#work, silence.endMs);
-    this.#isBlind ||= doubt !== null;
+    this.#wasUnobservable ||= doubt !== null;
     if (doubt !== null) return { state: "unknown", doubt };
     if (name === "failover" || this.#isPassingInputOn(status, silence)) return status;
     const block = this.#blocks.explain(status, silence.endMs);
     return block === null ? status : { state: "blocked", block };
   }
 
-  /** Whether all input has kept arriving during a stall, as in an alternative sink. The application has then stopped at none. */
+  /** Whether all input has kept arriving during a stall, for example in a dead letter topic. If so, no input blocks the application. */
   #isPassingInputOn(status: WaitStatus, silence: Silence): boolean {
     const isWithoutInput = status.state === "stalled" && status.stalls[0]?.inputs === undefined;
     return isWithoutInput && this.#work.isFed && this.#pendingThroughout(silence).length === 0;
@@ -322,7 +360,7 @@ export class Liveness {
     this.#expiredWaits.resumeAt(this.firstUnpassed);
   }
 
-  /** An application that has gone past some input still works. */
+  /** Handles the end of a wait for all input. `overdue` does not clear `hasRecovered`: some input is absent, but work goes on. */
   #endStage(status: WaitStatus): void {
     this.hasRecovered &&= status.state === "recovered" || status.state === "overdue";
     if (!("stalls" in status)) return;

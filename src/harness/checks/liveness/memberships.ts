@@ -8,7 +8,7 @@ interface Membership {
   readonly group: string;
   /** When the request arrived. */
   readonly seenMs: number;
-  /** When it ends without a further heartbeat: after the session timeout, or at once if it leaves, is fenced or exits. */
+  /** When the membership expires unless a heartbeat follows. Equals `seenMs` if the instance has left, was fenced or has exited. */
   readonly endMs: number;
 }
 
@@ -17,13 +17,16 @@ export const MEMBERSHIP_APIS: ReadonlySet<string> = new Set([...MEMBER_APIS, "Sy
 /** The default `group.consumer.session.timeout.ms`. With the consumer protocol (KIP-848), a member announces none. */
 const DEFAULT_SESSION_MS = 45_000;
 
-/** Follows which running instances are in a group. Another instance takes over the work of one that is not, so no input shows it. */
+/**
+ * Tracks which running instances are members of a consumer group. When an instance drops out, the others take over its
+ * partitions and all input still arrives, so only the group requests reveal it.
+ */
 export class Memberships {
   /** The running instances, with the time of their start. */
   readonly #startsMs = new Map<string, number>();
-  /** The session timeout that each has announced. */
+  /** The session timeout in each instance's JoinGroup request. */
   readonly #sessionsMs = new Map<string, number>();
-  /** By instance, and then by group. They outlast a restart, after which the instance is to join again. */
+  /** The memberships by instance, and then by group. They are kept across a restart, because the instance must then rejoin. */
   readonly #all = new Map<string, Map<string, Membership>>();
   /** When the latest successful JoinGroup request of each group arrived. */
   readonly #joinsMs = new Map<string, number>();
@@ -31,9 +34,9 @@ export class Memberships {
   readonly #sizes = new Map<string, { readonly current: number; readonly max: number }>();
 
   /**
-   * The instances that have dropped out of a group in which another instance has gone on, and which is short of members.
-   * If it is not, a standby has taken their place. One that is still in any other group may have handed its work over on
-   * purpose, as a Connect worker does with a task.
+   * The running instances that have dropped out of a group that is still active and is smaller than it once was. If the
+   * group has its full size, a standby has replaced the instance. An instance that is still in any other group is no
+   * dropout: it may have handed its work over on purpose, as a Connect worker does with a task.
    */
   get dropouts(): Membership[] {
     return [...this.#startsMs.keys()].flatMap((process) => {
@@ -61,7 +64,8 @@ export class Memberships {
     const { api, errors, timestampMs: seenMs } = request;
     const isOut = endsMembership(request);
     if (!isOut && !(MEMBERSHIP_APIS.has(api) && errors?.length === 0)) return;
-    // The request of a process may be read from a broker's log only after its exit.
+    // Ignore the requests of a process that has exited. The run may read them from a broker's request log only after the
+    // exit.
     if (seenMs < (this.#startsMs.get(process) ?? Infinity)) return;
     if (api === "JoinGroup") this.#readJoin(process, request);
     const endMs = seenMs + (isOut ? 0 : (this.#sessionsMs.get(process) ?? DEFAULT_SESSION_MS));
@@ -74,7 +78,7 @@ export class Memberships {
       this.#joinsMs.set(group, Math.max(timestampMs, this.#joinsMs.get(group) ?? 0));
   }
 
-  /** The logs of the nodes are read one after another, so a request may be older than the last one. */
+  /** Records a membership unless a newer one is known. The brokers' request logs are read in turn, so requests come out of order. */
   #note(membership: Membership): void {
     const { process, group, seenMs } = membership;
     const groups = this.#all.get(process) ?? new Map<string, Membership>();
@@ -88,13 +92,19 @@ export class Memberships {
     return [...this.#all.values()].flatMap((groups) => groups.get(group) ?? []);
   }
 
-  /** After the joins of a rebalance, each member sends SyncGroup. One that a fault has thrown out does not, whatever its session timeout. */
+  /**
+   * Returns when a membership ends. In a rebalance, every member sends SyncGroup after the last JoinGroup. An instance that
+   * has sent nothing since that JoinGroup is therefore out of the group, even if its session has not expired.
+   */
   #endOf({ group, seenMs, endMs }: Membership): number {
     return seenMs < (this.#joinsMs.get(group) ?? 0) ? seenMs : endMs;
   }
 }
 
-/** The consumer protocol (KIP-848) has no rebalance that a member could miss, so only its own heartbeat shows that it is out. */
+/**
+ * Whether a request shows that its sender is out of the group. In the classic protocol, that is LeaveGroup. In the consumer
+ * protocol (KIP-848), it is a heartbeat with which the member leaves or is fenced.
+ */
 export function endsMembership(request: RequestEvent["request"]): boolean {
   const { api, sender } = request;
   if (api !== "ConsumerGroupHeartbeat") return api === "LeaveGroup";

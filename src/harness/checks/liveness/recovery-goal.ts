@@ -15,9 +15,10 @@ import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 
 /**
- * The goal between two steps: new input of each partition comes through the expected sinks, and each instance is in its
- * group. Earlier input is progress, but need not arrive yet, so a retry topic's delay is not paid after each step.
- * Without a feed and a sink, the requests must show it too.
+ * The goal between two steps: on each partition, an input that was sent after the wait began reaches the expected sinks,
+ * and each instance is in its consumer group. The arrival of older input restarts the timeout but is not required, or each
+ * step would wait out the delay of a retry topic. If the run lacks a feed or a sink, the clients' Fetch and Produce
+ * requests must show the recovery.
  */
 export class RecoveryGoal implements Goal {
   readonly backlog: Backlog;
@@ -38,11 +39,11 @@ export class RecoveryGoal implements Goal {
     this.#oldOutputCount = work.deliveries.arrivalCount;
   }
 
-  /** A partition may be stuck before it has anything pending, so the feed gets the time to test each. */
+  /** A stuck partition shows only once it has input, so the goal is not met until the feed has written to every partition again. */
   get isMet(): boolean {
-    const isTested = [...this.#oldPartitions].every((each) => this.#hasDelivered.has(each));
-    const isWhole = !this.#isDiverting && this.#work.memberships.dropouts.length === 0;
-    return this.#worksAgain && isWhole && (isTested || !this.#work.isFed);
+    const hasFedAll = [...this.#oldPartitions].every((each) => this.#hasDelivered.has(each));
+    const isFullyWorking = !this.#isDiverting && this.#work.memberships.dropouts.length === 0;
+    return this.#worksAgain && isFullyWorking && (hasFedAll || !this.#work.isFed);
   }
 
   /** The partitions that have got new input, of which none has arrived. */
@@ -56,7 +57,8 @@ export class RecoveryGoal implements Goal {
   read(event: RunEvent): boolean {
     const { deliveries, inputCount } = this.#work;
     let isProgress = this.backlog.read(event);
-    // An old input with a late acknowledgement makes those before it old too.
+    // The feed has just had a late acknowledgement for an input that it sent before the wait. `Backlog` now counts all
+    // input so far as old, so each partition must deliver again.
     if (event.kind === "input" && isProgress) this.#hasDelivered.clear();
     else if (event.kind === "input" && event.failure === undefined)
       isProgress = this.#advance(inputCount - 1, false);
@@ -83,7 +85,10 @@ export class RecoveryGoal implements Goal {
     return labelStoppedGroups(work, silence, groups) ?? this.#doubt(silence);
   }
 
-  /** Labels a wait in which input has kept arriving. */
+  /**
+   * Returns the status of a wait that has timed out although input kept arriving: an instance is out of its group, input
+   * goes only to an `--or-expect` sink, or some partition just got no input.
+   */
   #labelPartial(silence: Silence): WaitStatus {
     const work = this.#work;
     const stalls = work.memberships.dropouts.map(({ process, group }) => ({
@@ -96,7 +101,10 @@ export class RecoveryGoal implements Goal {
     return { state: "stalled", stalls: [stallWithoutInput(work, silence, "expected-output")] };
   }
 
-  /** Whether the new input of a partition has arrived only in alternative sinks. One whose input always goes there may. */
+  /**
+   * Whether a partition's new input has arrived only in `--or-expect` sinks, such as a dead letter topic. A partition whose
+   * input has never reached the expected sinks is exempt, because that may be its normal route.
+   */
   get #isDiverting(): boolean {
     return [...this.#work.newestThrough].some(
       ([partition, input]) =>
@@ -112,7 +120,10 @@ export class RecoveryGoal implements Goal {
     return { state: "unknown", doubt: { code: "input-rejected", waitedMs, error, isLockedOut } };
   }
 
-  /** Notes that a new input was accepted or has arrived. The first of each is progress on the old partitions. */
+  /**
+   * Records that a new input was accepted or has arrived, and returns whether that is progress. Only the first acceptance
+   * and the first arrival on each partition are, and only on partitions that had input before the wait.
+   */
   #advance(input: number, hasArrived: boolean): boolean {
     const partition = this.#work.deliveries.partitionOf(input);
     const known = this.#hasDelivered.get(partition);
@@ -132,13 +143,20 @@ export class RecoveryGoal implements Goal {
     return this.#haveConsumersResumed && this.#silentWriters.length === 0;
   }
 
-  /** The cluster accepts the input of a topic whatever state the application is in, so only a sink makes that a test. */
+  /**
+   * Whether the wait still needs a new input to be accepted. A `topic:` feed without a sink needs none: the brokers accept
+   * its input whatever state the application is in, so an acceptance would show nothing.
+   */
   get #lacksInput(): boolean {
     const { hasFeed, hasSink, inputTopic } = this.#work;
     return hasFeed && (hasSink || inputTopic === null) && this.#hasDelivered.size === 0;
   }
 
-  /** Output may come from a consumer's buffer. A Fetch shows that it has reconnected, and so does a slow one's commit. */
+  /**
+   * Whether a consumer has reconnected since the wait began, or there is no consumer. A Fetch request shows that, and so
+   * does a commit by a consumer that is too slow to need a fetch. Output does not, because it may come from buffered
+   * records.
+   */
   get #haveConsumersResumed(): boolean {
     const { processes } = this.#work.traffic;
     const consumers = [...processes.values()].filter(({ fetches }) => fetches.isSteady);
@@ -149,21 +167,22 @@ export class RecoveryGoal implements Goal {
     );
   }
 
-  /** The processes that wrote steadily or whose last write failed, and that have not written since. */
+  /** The processes that are expected to produce, but have had no successful write since the wait began. */
   get #silentWriters(): ProcessTraffic[] {
     if (this.#work.isFed) return [];
     return [...this.#work.traffic.processes.values()].filter(
       (process) =>
         process.name !== UNKNOWN_PROCESS &&
         process.writes.lastMs < this.#beginMs &&
-        // A pipeline without input has nothing to write.
-        ((hasFailedWrite(process) && !this.#isRelieved(process)) ||
+        // Expect a write after a failed one, or from a steady producer that consumes nothing. A process that also consumes
+        // may just have no input.
+        ((hasFailedWrite(process) && !this.#hasHandedOverPartitions(process)) ||
           (process.writes.isSteady && process.fetches.count === 0)),
     );
   }
 
   /** Whether a process has lost its partitions since its last write, and another member of its group writes instead. */
-  #isRelieved(process: ProcessTraffic): boolean {
+  #hasHandedOverPartitions(process: ProcessTraffic): boolean {
     if (process.assignedMs <= (process.lastWrite?.timestampMs ?? 0)) return false;
     return [...this.#work.traffic.groups.values()].some(
       ({ processes }) =>

@@ -17,7 +17,7 @@ export class RequestTimeout {
   announcedMs = 0;
   /** The requests whose responses a fault has withheld, by connection and correlation id. */
   readonly #unanswered = new Map<string, RequestEvent>();
-  /** The last exit of each process. For `UNKNOWN_PROCESS`, it is the last of any. */
+  /** The time of each process's last exit. The entry for `UNKNOWN_PROCESS` has the last exit of any process. */
   readonly #exitsMs = new Map<string, number>();
 
   /** The timeout if a client may be waiting for it to expire, and otherwise 0. */
@@ -30,12 +30,16 @@ export class RequestTimeout {
     else if (event.kind === "process-exit")
       this.#exitsMs.set(event.process, event.timeMs).set(UNKNOWN_PROCESS, event.timeMs);
     else if (event.kind === "wait-begin") this.#forgetExpired(event.timeMs);
-    // A request may be read from its log before or after the exit of its process.
+    // A process that has exited waits for no response. Check after every event, because the run may read a request from the
+    // broker's request log only after it has recorded the exit.
     for (const [key, { process, request }] of this.#unanswered)
       if ((this.#exitsMs.get(process) ?? 0) >= request.timestampMs) this.#unanswered.delete(key);
   }
 
-  /** A wait that is in progress keeps the longer timeout, which includes the time for the client's retry. */
+  /**
+   * Forgets the requests that the client has timed out by now. This happens only when a wait begins, so that a wait in
+   * progress keeps the longer timeout, which includes the time for the client's retry.
+   */
   #forgetExpired(nowMs: number): void {
     if (this.announcedMs === 0) return;
     for (const [key, { request }] of this.#unanswered)

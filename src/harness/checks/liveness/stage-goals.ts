@@ -1,17 +1,17 @@
-// The goals at the end of a stage.
+// The goals of the waits for all work so far, as at the end of a stage (a group of steps) or of the run.
 import { type CheckResult, hasAnswered } from "../aggregate.ts";
 import { Backlog } from "./backlog.ts";
 import { labelInputs, labelStoppedGroups, noProgress } from "./labels.ts";
 import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 
-/** The changes of a check's lines that are progress. Lines with a timestamp would change for ever. */
+/** The max number of changes in the `--check` command's output that count as progress. Output with a timestamp changes forever. */
 const MAX_CHANGE_COUNT = 200;
 
-/** The output is incomplete, and the option `check` decides what that means. */
+/** The status of a timeout that reports nothing itself, because the final result of the `--check` command decides. */
 const LEFT_TO_CHECK = { state: "overdue", stalls: [] } as const;
 
-/** All required input so far has arrived, except that which `hasHadTime` in an earlier wait. */
+/** The goal that all required input from before the wait has arrived. `hasHadTime` exempts input that has already timed out. */
 export function allInput(
   work: Work,
   beginMs: number,
@@ -37,7 +37,7 @@ export function allInput(
   };
 }
 
-/** The groups have committed all records so far. Without a sink, that stands in for their arrival. */
+/** The goal that the groups have committed all records from before the wait. A run without a sink cannot wait for arrivals. */
 export function allCommits(work: Work, beginMs: number): Goal {
   const backlog = new Backlog(work, beginMs);
   return {
@@ -51,18 +51,21 @@ export function allCommits(work: Work, beginMs: number): Goal {
   };
 }
 
-/** The command of the option `check` passes. Lines that it has not printed before are progress. */
+/** The goal that the `--check` command exits with 0. Output that the command has not printed before counts as progress. */
 export function passingCheck(work: Work, beginMs: number): Goal {
   const { aggregate, run } = work;
   const backlog = new Backlog(work, beginMs);
   let last: CheckResult | null = null;
   return {
-    // The first output belongs to the application's start.
+    // Until the check has passed once, the application may still be starting, so allow at least the start timeout.
     timeoutMs: aggregate.hasPassed ? undefined : Math.max(run.startTimeoutMs, work.timeoutMs),
     get isMet() {
       return last?.code === 0;
     },
-    /** The command has seen only what was there when it began. If it cannot even run in the baseline, it never will. */
+    /**
+     * The start of the command's last execution, which cannot have seen later output. If the command has never passed and
+     * could not even be executed, this is Infinity, which ends the wait at once.
+     */
     get observedMs() {
       if (last === null) return beginMs;
       return aggregate.hasPassed || hasAnswered(last) ? last.startMs : Infinity;
@@ -76,7 +79,7 @@ export function passingCheck(work: Work, beginMs: number): Goal {
   };
 }
 
-/** An application that is a command has exited. Nothing else is progress. */
+/** The goal that an application that is a command (not a service) exits. No event restarts this timeout. */
 export function commandExit({ run }: Work, hasExited: () => boolean): Goal {
   const timeoutMs = run.commandTimeoutMs;
   return {

@@ -4,9 +4,12 @@ import type { ProcessEvent, RequestEvent, RunEvent } from "../../timeline/run-ev
 export interface Start {
   readonly process: string;
   readonly beginMs: number;
-  /** Whether the run has stopped the previous process, which had been working. An idle instance may never end its start. */
-  readonly isOurs: boolean;
-  /** Whether the process has sent any request since. */
+  /**
+   * Whether the run has caused this start by stopping a process that had fetched or produced. Only such a start pauses the
+   * recovery timeout. An idle standby is excluded, because it may never send the request that ends a start.
+   */
+  readonly isCausedByRun: boolean;
+  /** Whether the process has sent any request since it started. */
   hasConnected: boolean;
 }
 
@@ -21,13 +24,19 @@ export class Starts {
   #lastEndMs = -Infinity;
 
   /** The starts in progress that the run has caused. */
-  get ours(): Start[] {
-    return [...this.open.values()].filter(({ isOurs }) => isOurs);
+  get causedByRun(): Start[] {
+    return [...this.open.values()].filter(({ isCausedByRun }) => isCausedByRun);
   }
 
-  /** When the last start that the run has caused has ended, or will have had the start timeout. */
+  /**
+   * The time until which the recovery timeout is paused: the end of the latest start that the run has caused. For a start
+   * that is still in progress, that is when its start timeout expires.
+   */
   get excusedUntilMs(): number {
-    return Math.max(this.#lastEndMs, ...this.ours.map(({ beginMs }) => beginMs + this.#timeoutMs));
+    return Math.max(
+      this.#lastEndMs,
+      ...this.causedByRun.map(({ beginMs }) => beginMs + this.#timeoutMs),
+    );
   }
 
   read(event: RunEvent): void {
@@ -38,8 +47,8 @@ export class Starts {
   }
 
   #begin(process: string, beginMs: number): void {
-    const isOurs = this.#stopped.delete(process) && this.#haveWorked.has(process);
-    this.open.set(process, { process, beginMs, isOurs, hasConnected: false });
+    const isCausedByRun = this.#stopped.delete(process) && this.#haveWorked.has(process);
+    this.open.set(process, { process, beginMs, isCausedByRun, hasConnected: false });
   }
 
   #readExit({ process, ownCode }: ProcessEvent, timeMs: number): void {
@@ -59,7 +68,7 @@ export class Starts {
   #end(process: string, timeMs: number): void {
     const start = this.open.get(process);
     this.open.delete(process);
-    if (start?.isOurs !== true) return;
+    if (start?.isCausedByRun !== true) return;
     this.#lastEndMs = Math.max(this.#lastEndMs, Math.min(timeMs, start.beginMs + this.#timeoutMs));
   }
 }

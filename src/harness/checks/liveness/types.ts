@@ -1,11 +1,12 @@
-// The answers of the liveness check. All times are in ms since the epoch.
+// The results of the liveness check. Points in time are in ms since the epoch. An input is identified by its sequence
+// number.
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { IrregularVariant } from "../../timeline/variants.ts";
 
 /**
- * How a wait has ended. `isIdle` means that its goal is not met, but that no work is known to be stuck either.
- * `overdue` input has not arrived although the application has gone past it. It is missing if it never arrives, and
- * its `stalls` apply if it does.
+ * How a wait has ended. README.md in this folder has a table of the states. `isIdle` means that the wait has timed out, but
+ * no work is known to be stuck. The `stalls` of an `overdue` wait are reported only if its inputs arrive later. If they
+ * never arrive, they are reported as missing.
  */
 export type WaitStatus =
   | { readonly state: "recovered"; readonly isIdle?: true }
@@ -18,24 +19,24 @@ export type WaitStatus =
 export interface Block {
   readonly input: number;
   readonly variant: IrregularVariant;
-  /** How that has shown: as a crash loop, as a consumer that has left its group, or only by the lack of progress. */
+  /** The symptom: a crash loop, a consumer that has left its group, or only the lack of progress. */
   readonly sign: "exits" | "left-group" | "no-progress";
   /** When the run stopped waiting. */
   readonly endMs: number;
-  /** Whether the run has got the application going again, by moving its groups past the input. */
+  /** Whether the run has unblocked the application by committing an offset past the input for its consumer groups. */
   readonly isSkipped: boolean;
 }
 
-/** A time in which the application made no progress, although it had work and the cluster could serve it. */
+/** The period from a wait's last progress (or its start) to its end. */
 export interface Silence {
   readonly lastProgressMs: number;
   /** When the run stopped waiting. */
   readonly endMs: number;
-  /** The node that was down meanwhile, although others had taken over from it. */
+  /** For a `failover` wait, the broker that was down. Other brokers had taken over its partitions and groups. */
   readonly downNode?: number | undefined;
 }
 
-/** A silence that has lasted for the recovery timeout. */
+/** A period of at least the recovery timeout in which the application had work and made no progress. */
 export interface Stall extends Silence {
   /** The name of the process, such as "application" or "worker#2". */
   readonly process: string;
@@ -46,13 +47,13 @@ export interface Stall extends Silence {
   readonly pending: "inputs" | "records" | "write" | "expected-output" | "membership" | "check";
   /** The numbers of the pending inputs. */
   readonly inputs?: readonly number[];
-  /** The input after the newest one that had arrived. */
+  /** The input after the newest one that had arrived when the wait ended. The application had reached no input from here on. */
   readonly firstWaiting?: number;
-  /** Set if the application has worked again afterwards, as after a restart: the first input since then. */
+  /** The first input that was sent during the next successful recovery wait. Absent if the application never recovered. */
   readonly resumedAt?: number | undefined;
-  /** The number of `inputs` that have arrived afterwards. */
+  /** The number of `inputs` that arrived after the wait had timed out. */
   readonly lateCount?: number | undefined;
-  /** Whether the run has restarted the application because of it. */
+  /** Whether the run has restarted the application because of this stall. */
   readonly isRestarted?: boolean | undefined;
   /** The number of pending records, or 1 for a write. */
   readonly count: number;
@@ -85,7 +86,10 @@ export type LivenessDoubt =
   | { readonly code: "command-cut-off"; readonly timeoutMs: number }
   | { readonly code: "unused-group"; readonly group: string };
 
-/** A start that has run out of time: at its readiness check, before the first record, or after a restart. */
+/**
+ * A start that has timed out: at the readiness check (`problem`), before the first Fetch or successful Produce request
+ * (`idleness`), or after a restart (`process`).
+ */
 export type FailedStart =
   | { readonly problem: string }
   | { readonly idleness: Idleness }
@@ -106,7 +110,7 @@ export type Breakdown =
   | { readonly cause: "application-failed"; readonly status: string }
   | { readonly cause: "application-idle"; readonly idleness: Idleness };
 
-/** How far an application has come that has neither fetched nor written successfully, and how it was to connect. */
+/** Describes an application that has neither fetched nor written successfully: how far it got, and the listener that it was given. */
 export interface Idleness {
   readonly reached: "nothing" | "connection" | "write";
   readonly securityProtocol: string;

@@ -1,4 +1,4 @@
-// Rule `one-wait`: a wait ends when its goal is met, or when none of it has come for the recovery timeout.
+// Rule `one-wait`: every wait ends when its goal is met, or after one timeout without progress toward that goal.
 import type { RunEvent } from "../../timeline/run-events.ts";
 import type { Silence, WaitStatus } from "./types.ts";
 import type { Work } from "./work.ts";
@@ -6,19 +6,19 @@ import type { Work } from "./work.ts";
 /** The condition that a wait is for. */
 export interface Goal {
   readonly isMet: boolean;
-  /** Replaces the recovery timeout. */
+  /** The time without progress after which the wait times out. Default: the recovery timeout. */
   readonly timeoutMs?: number | undefined;
-  /** The time up to which `isMet` is known, if that is not the present. */
+  /** The time of the observation behind `isMet`, if it lags the present. The wait times out only once this is past the deadline. */
   readonly observedMs?: number;
-  /** Returns the inputs that are left, if the goal is that they arrive. */
+  /** Returns the inputs that have yet to arrive. Only a goal that waits for a fixed set of inputs has this method. */
   awaited?(): readonly number[];
-  /** Returns whether the event is progress. Only finitely many are, so every wait ends. */
+  /** Returns whether the event is progress, which restarts the timeout. A goal must count only finitely many, so that it ends. */
   read(event: RunEvent): boolean;
-  /** Says afterwards what it means that the wait has run out. */
+  /** Returns the status of a wait that has timed out without meeting this goal. */
   label(silence: Silence): WaitStatus;
 }
 
-/** A goal and its clock. A wait begins when the cluster can serve the application, so a fault's time never counts. */
+/** A goal and its timeout. A wait begins only when the cluster can serve the application, so an outage uses none of the timeout. */
 export class Wait {
   readonly goal: Goal;
   readonly #work: Work;
@@ -33,12 +33,12 @@ export class Wait {
     this.#timeoutMs = work.timeoutMs;
   }
 
-  /** The time at which the wait runs out, unless there is progress. */
+  /** The time at which the wait times out, unless there is progress before then. */
   get deadlineMs(): number {
     return this.clockStartMs + (this.goal.timeoutMs ?? this.#timeoutMs);
   }
 
-  /** The time of the last progress. The clock is paused during a start that the run has caused. */
+  /** The time from which the timeout counts: the last progress or, if later, the end of a restart that the run has caused. */
   get clockStartMs(): number {
     return Math.max(this.#progressMs, this.#work.starts.excusedUntilMs);
   }

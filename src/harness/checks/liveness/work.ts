@@ -8,7 +8,7 @@ import { Memberships } from "./memberships.ts";
 import { RequestTimeout } from "./request-timeout.ts";
 import { Starts } from "./starts.ts";
 
-/** The work that the application has been given and has done, up to the last event. Each wait compares it with its own begin. */
+/** The state that all waits share: the input that the application has been given, its output and requests, and the timeouts. */
 export class Work {
   readonly traffic: Traffic;
   readonly deliveries: Deliveries;
@@ -33,7 +33,7 @@ export class Work {
     return must(this.#run, "a run's timeline begins with its description");
   }
 
-  /** With a feed and a sink, the inputs show all progress. Otherwise the requests must show some of it. */
+  /** Whether the run has both a feed and a sink. Arrivals then show all progress. Otherwise the waits rely on client requests too. */
   get isFed(): boolean {
     return this.hasFeed && this.hasSink;
   }

@@ -38,7 +38,7 @@ export interface PhaseDependencies {
 
 /** Takes an application through the baseline, the faults and the recovery. It leaves the application running. */
 export class Phases {
-  /** The condition that the baseline awaits. */
+  /** The words after "waiting for" in the progress line while the application starts. Null once the baseline is over. */
   #subject: string | null = "the application to start";
   readonly #dependencies: PhaseDependencies;
   readonly #config: RunConfig;
@@ -50,7 +50,7 @@ export class Phases {
     this.#lifetime = lifetimeOf(dependencies, config);
   }
 
-  /** The words that complete "waiting for", with the time that is left. Null if the run does not wait. */
+  /** The words after "waiting for" in the progress line, such as "all input so far (12 s left)". Null if the run is not waiting. */
   get waitingFor(): string | null {
     const { recovery, state } = this.#dependencies;
     const { wait, goalName, cutOffMs } = recovery.liveness;
@@ -60,13 +60,14 @@ export class Phases {
     return `${subject} (${formatSeconds(Math.max(0, leftMs))} left)`;
   }
 
-  /** Resolves with a healthy cluster, at the end of the phases or soon after `interrupted` aborts. */
+  /** Runs all phases. Resolves when they are over, or soon after `interrupted` aborts. All faults have been undone by then. */
   async run(interrupted: AbortSignal): Promise<void> {
     const { application, tracker, state, faults, recovery, enter } = this.#dependencies;
     const ended = new AbortController();
     const signal = AbortSignal.any([ended.signal, interrupted]);
     void application.exited.then(() => ended.abort());
-    // A scenario that waits for its input or for the output ends with the feed.
+    // Stop the feed together with the faults: a scenario that is waiting for an input or its output returns only when the
+    // feed stops.
     const stop = () => Promise.all([faults.stop(), tracker.stopFeed()]);
     signal.addEventListener("abort", () => void stop().catch(ignore));
     enter("baseline");
@@ -82,7 +83,7 @@ export class Phases {
     } catch (error) {
       state.append({ kind: "engine-error", error: errorBodyOf(error).message });
     } finally {
-      // This ends the waits that are left, and with them their timers.
+      // Abort any wait that is still in progress, so that its timer does not keep the process alive.
       ended.abort();
     }
   }
@@ -94,12 +95,13 @@ export class Phases {
     await this.#lifetime.prepare();
     const onWait = (subject: string): void => void (this.#subject = subject);
     let deadlineMs = clock.wallMs() + config.startTimeoutMs;
-    // The callback assigns it, so the compiler must not narrow it to `true`.
+    // The callback below assigns this variable. The cast keeps the compiler from narrowing its type to `true`.
     let isSetUp = true as boolean;
     const problem = await application.start(config.startTimeoutMs, signal, async () => {
       const readyMs = clock.wallMs();
       isSetUp = await setUp({ signal, onWait, isUnderFaults: faults.isArmed });
-      // An application may have no work before it is set up, as a Connect worker without a connector.
+      // The setup does not count against the start timeout. An application may have no work until then, like a Connect
+      // worker without a connector.
       deadlineMs += clock.wallMs() - readyMs;
       return isSetUp;
     });
@@ -123,12 +125,16 @@ export class Phases {
     try {
       await faults.play(signal);
     } finally {
-      // The exits at an invalid input may go on until the application is stopped, and the last wait labels them.
+      // After an invalid or unusual input, the application may keep crashing until the run stops it. Go on treating its
+      // exits as the effect of a fault, so that the last wait can report it as blocked.
       application.isUnderFaults = recovery.liveness.deliveries.irregular.all.length > 0;
     }
   }
 
-  /** Stops the input, and lets the application finish. Resolves with whether its new traffic calls for more faults. */
+  /**
+   * Stops the input, and waits for the application to finish its work. Resolves with true if the run must return to the
+   * faults, because the application has meanwhile sent requests for which further steps were planned.
+   */
   async #waitForEnd(signal: AbortSignal): Promise<boolean> {
     const { application, tracker, faults, recovery, enter } = this.#dependencies;
     const isCalledOff = (): boolean => this.#lifetime.canResumeFaults && faults.hasMore;

@@ -15,9 +15,9 @@ import { findSubjects, type Subject } from "./subjects.ts";
 
 /** The max number of faults, and of leader changes, that a trace shows besides the finding's own fault. */
 const MAX_CLUSTER_STEPS = 4;
-/** A new leader this soon after a write may be the reason why the write is gone. */
+/** The max time from a lost write to a leader election that the trace shows as its possible cause. */
 const FAILOVER_MS = 30_000;
-/** A shorter fault is a single event, whose duration says nothing. */
+/** A fault that is shorter than this, such as a kill, is shown without its duration. */
 const BRIEF_MS = 250;
 
 const SLOT_REMARKS = {
@@ -28,7 +28,7 @@ const SLOT_REMARKS = {
   open: ", in a transaction that is still open",
 } as const;
 
-/** Returns the trace of one record of each finding. */
+/** Picks one affected record for each finding, and returns its trace: the events that concern it, in order, and where it ended up. */
 export function traceFindings(
   evidence: Evidence,
   findings: readonly TalliedFinding[],
@@ -42,7 +42,7 @@ export function traceFindings(
     id === undefined ? undefined : arrivals?.matcher.indexOf(id);
   return subjects.map((subject) => {
     const index = inputOf(subject);
-    const own = withCallsAndClues(
+    const recordSteps = withCallsAndClues(
       evidence,
       deliveries,
       { ...subject.tally.incident.explanation, input: index },
@@ -54,8 +54,8 @@ export function traceFindings(
       ],
     ).sort(byTime);
     const steps = [
-      ...own,
-      ...faultSteps(evidence, subject, own),
+      ...recordSteps,
+      ...faultSteps(evidence, subject, recordSteps),
       ...leaderSteps(evidence, subject),
     ];
     const outcome = outcomeOf(evidence, subject, deliveries, index);
@@ -100,9 +100,9 @@ function labelOf({ id, key, offset, tally }: Subject): string {
   if (id !== undefined) return `id ${id}`;
   if (tally.incident.kind === "wrong-output") return "the output";
   if (log === null) return "the pending work";
-  const place =
+  const location =
     offset === undefined ? `for ${nameOf(log)}` : `at offset ${offset} of ${nameOf(log)}`;
-  return `the record ${key === null ? "" : `with key ${quote(key)} `}${place}`;
+  return `the record ${key === null ? "" : `with key ${quote(key)} `}${location}`;
 }
 
 function acceptanceOf(
@@ -123,7 +123,10 @@ function acceptanceOf(
   return [{ kind: "accepted", timeMs: acceptedMs[index] ?? 0, text }];
 }
 
-/** A response may say that the input has failed, in spite of its status. Few are quoted, so none is kept in memory. */
+/**
+ * Returns the application's response to a fed input, whose body may report an error despite a successful status. Only a few
+ * responses are ever quoted, so this reads the timeline again instead of keeping them all in memory.
+ */
 function responseOf({ source }: Evidence, input: number): string | undefined {
   let count = 0;
   for (const event of source.runEvents())
@@ -131,17 +134,18 @@ function responseOf({ source }: Evidence, input: number): string | undefined {
   return undefined;
 }
 
-/** Returns the finding's fault, and the last others that were in force during the record's own steps. */
+/** Returns the trace steps for the finding's fault, and for the latest other faults that were active during `recordSteps`. */
 function faultSteps(
   evidence: Evidence,
   { tally }: Subject,
-  own: readonly TraceStep[],
+  recordSteps: readonly TraceStep[],
 ): TraceStep[] {
   const { fault } = tally.incident.explanation;
-  const fromMs = own[0]?.timeMs ?? tally.startMs;
-  const toMs = own.at(-1)?.timeMs ?? tally.startMs;
-  // The record's own calls show which faults on a dependency have hit it.
-  const hasCalls = own.some(({ kind }) => kind === "call");
+  const fromMs = recordSteps[0]?.timeMs ?? tally.startMs;
+  const toMs = recordSteps.at(-1)?.timeMs ?? tally.startMs;
+  // If the trace has the record's calls to a dependency, they already show which dependency faults hit it. Do not list
+  // those again.
+  const hasCalls = recordSteps.some(({ kind }) => kind === "call");
   const others = faultsTouching(evidence, tally.incident.log ?? undefined, fromMs, toMs).filter(
     (each) => each !== fault && !(hasCalls && isDependencyFault(each)),
   );
@@ -156,7 +160,7 @@ function faultSteps(
   );
 }
 
-/** Returns the election that followed each acknowledged write that is gone. */
+/** Returns a trace step for the leader election that followed each acknowledged write that is missing from the final log. */
 function leaderSteps({ cluster }: Evidence, { history }: Subject): TraceStep[] {
   const elections = history.attempts.flatMap(({ send, isMissing }) => {
     const epoch = cluster.stateAt(send, send.resultMs)?.leaderEpoch ?? -1;
@@ -179,7 +183,7 @@ function leaderSteps({ cluster }: Evidence, { history }: Subject): TraceStep[] {
   }));
 }
 
-/** Says where the record is in the end: in the logs, and in the sinks. */
+/** Returns the closing sentences of a trace, which say where the record is in the final logs and in the sinks. */
 function outcomeOf(
   evidence: Evidence,
   subject: Subject,
