@@ -5,9 +5,9 @@ import { Coverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { DependencyUse } from "./dependency-use.ts";
 import type { CodedDoubt } from "./doubt.ts";
-import { Arrivals } from "./evidence/arrivals.ts";
+import { Arrivals, finalSinksOf } from "./evidence/arrivals.ts";
 import type { Evidence } from "./evidence/evidence.ts";
-import type { FinalSinks, Liveness, LivenessResult } from "./liveness/liveness.ts";
+import type { Liveness, LivenessResult } from "./liveness/liveness.ts";
 import { ProcessingRate } from "./processing-rate.ts";
 import { Steps } from "./steps.ts";
 import { RunViews } from "./views.ts";
@@ -64,11 +64,7 @@ export function readRun(
   }
   const check = views.liveness;
   const { deliveries, aggregate } = check;
-  const arrivals =
-    deliveries.sinks.length === 0 ? null : new Arrivals(evidence, deliveries, decoder);
-  const result = check.result(arrivals && finalSinksOf(arrivals));
-  const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
-  if (arrivals !== null) markFinal(arrivals, liveness, presumedMissing);
+  const { liveness, arrivals } = readEnd(evidence, check, decoder, presumedMissing);
   const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
   doubts.push(...doubtUnawaited(liveness, arrivals));
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
@@ -92,17 +88,22 @@ export function readRun(
   };
 }
 
-/** Decides which absent inputs are absent for good, given the time that the application has had. */
-function markFinal(
-  arrivals: Arrivals,
-  liveness: LivenessResult,
+/** Returns the results of the waits and, from those and the final reads of the sinks, the arrivals. */
+function readEnd(
+  evidence: Evidence,
+  check: Liveness,
+  decoder: Decoder,
   presumedMissing?: readonly number[],
-): void {
-  if (arrivals.isFinal) arrivals.timedOut = new Set(liveness.timedOutInputs);
-  if (presumedMissing !== undefined) arrivals.timedOut = new Set(presumedMissing);
-  arrivals.isFinal &&= liveness.hasRecoveryEnded;
-  const unawaited = new Set(liveness.unawaitedInputs);
-  arrivals.unawaited = new Set(arrivals.absent.filter((input) => unawaited.has(input)));
+): Pick<CheckedRun, "liveness" | "arrivals"> {
+  const { deliveries } = check;
+  const hasSinks = deliveries.sinks.length > 0;
+  const result = check.result(hasSinks ? finalSinksOf(deliveries) : null);
+  const liveness = evidence.source.isCutShort === true ? { ...result, ...UNFINISHED } : result;
+  const waits = { presumedMissing, ...liveness };
+  return {
+    liveness,
+    arrivals: hasSinks ? new Arrivals(evidence, deliveries, decoder, waits) : null,
+  };
 }
 
 /** A run that has cut a wait short may have missed harm, so it cannot pass even if the audit finds no error. */
@@ -134,13 +135,6 @@ function checkOutput(
 function hasRun({ source }: Evidence): boolean {
   for (const { kind } of source.runEvents()) if (kind === "run-begin") return true;
   return false;
-}
-
-function finalSinksOf({ deliveries, isFinal }: Arrivals): FinalSinks {
-  return {
-    hasComeThrough: deliveries.hasComeThrough,
-    isReadable: isFinal,
-  };
 }
 
 /** Rule `stated-scope`: the brokers cannot see what an application does with its input. */

@@ -2,9 +2,11 @@ import type { Decoder } from "../../codecs/decoder.ts";
 import type { SinkContentsEvent, SinkGap } from "../../timeline/run-events.ts";
 import { isInvalid } from "../../timeline/variants.ts";
 import type { Deliveries } from "../deliveries.ts";
+import type { FinalSinks, LivenessResult } from "../liveness/liveness.ts";
 import { OutputCounter, type SinkOutputs } from "../outputs.ts";
 import { type InputStatus, statusOf } from "../status.ts";
 import { TIMES } from "../times.ts";
+import type { AuditRequest } from "../types.ts";
 import { type Absence, explainAbsences } from "./absences.ts";
 import { getOrCreate } from "./collections.ts";
 import type { Evidence } from "./evidence.ts";
@@ -22,6 +24,10 @@ export type SinkArrivals = OrderedOutputs &
   Pick<SinkOutputs, "name" | "topic" | "requiredCount"> &
   Pick<SinkContentsEvent, "offsets">;
 
+/** How long the run has waited for its inputs. That decides which absent inputs are absent for good. */
+type Waits = Pick<LivenessResult, "hasRecoveryEnded" | "timedOutInputs" | "unawaitedInputs"> &
+  Pick<AuditRequest, "presumedMissing">;
+
 /** The deliveries of a run that has ended, compared with the ledger and the final logs. */
 export class Arrivals implements IdSearch {
   readonly deliveries: Deliveries;
@@ -37,12 +43,12 @@ export class Arrivals implements IdSearch {
   readonly uncertain = new Set<number>();
   /** The newest input whose outputs are in the sinks, or -1. */
   readonly newestArrived: number = -1;
-  /** Whether an absent input is known to be absent for good: all sinks were read. `readRun` clears it if the recovery was cut short. */
-  isFinal: boolean;
-  /** The inputs whose absence is final even then, because an earlier wait for them has run out. `readRun` sets them. */
-  timedOut: ReadonlySet<number> = new Set();
-  /** The absent inputs for which a run that had failed did not wait. They are undecided. `readRun` sets them. */
-  unawaited: ReadonlySet<number> = new Set();
+  /** Whether an absent input is known to be absent for good: all sinks were read, and the application had its full time. */
+  readonly isFinal: boolean;
+  /** The inputs whose absence is final even without `isFinal`, because an earlier wait for them has run out. */
+  readonly timedOut: ReadonlySet<number>;
+  /** The absent inputs for which a run that had failed did not wait. They are undecided. */
+  readonly unawaited: ReadonlySet<number>;
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
   /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */
@@ -55,8 +61,8 @@ export class Arrivals implements IdSearch {
   /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
-  constructor(evidence: Evidence, deliveries: Deliveries, decoder: Decoder) {
-    const { ids, sinks, source, inputError } = deliveries;
+  constructor(evidence: Evidence, deliveries: Deliveries, decoder: Decoder, waits: Waits) {
+    const { ids, sinks } = deliveries;
     this.deliveries = deliveries;
     this.#evidence = evidence;
     this.#decoder = decoder;
@@ -69,8 +75,8 @@ export class Arrivals implements IdSearch {
     }
     const compacted = this.#findCompacted(evidence, unfound);
     const lacking = unfound.filter((input) => !compacted.has(input));
-    const unawaited = lacking.filter((input) => !isRequired(input));
-    this.absences = explainAbsences(evidence, this, unawaited);
+    const optional = lacking.filter((input) => !isRequired(input));
+    this.absences = explainAbsences(evidence, this, optional);
     this.absent = lacking.filter((input) => !this.absences.has(input));
     for (const sink of sinks) this.#addGaps(sink);
     // No guarantee covers what an application makes of an invalid input, such as an error record for each attempt.
@@ -81,9 +87,12 @@ export class Arrivals implements IdSearch {
         ? sinkArrivalsOf(sink, onlyOf(sink.contents, isComparable))
         : [],
     );
-    const areIdsComplete = source?.isFed === true || inputError === null;
-    this.areAllRead = this.sinks.length === sinks.length && areIdsComplete;
-    this.isFinal = this.areAllRead && deliveries.hasComeThrough;
+    this.areAllRead = areAllRead(deliveries);
+    const { isReadable } = finalSinksOf(deliveries);
+    this.isFinal = isReadable && waits.hasRecoveryEnded;
+    this.timedOut = new Set(waits.presumedMissing ?? (isReadable ? waits.timedOutInputs : []));
+    const unawaited = new Set(waits.unawaitedInputs);
+    this.unawaited = new Set(this.absent.filter((input) => unawaited.has(input)));
   }
 
   /** Returns the expected sinks that lack an output of an input. */
@@ -227,6 +236,17 @@ export function finderOf(
   return matcher.at([inResponse, ...sinks.flatMap(({ idAt }) => locationsOf(idAt))], {
     isTopic: true,
   });
+}
+
+/** Returns whether the final reads of the sinks can show that an input is absent. */
+export function finalSinksOf(deliveries: Deliveries): FinalSinks {
+  const { hasComeThrough } = deliveries;
+  return { hasComeThrough, isReadable: hasComeThrough && areAllRead(deliveries) };
+}
+
+function areAllRead({ sinks, source, inputError }: Deliveries): boolean {
+  const areIdsComplete = source?.isFed === true || inputError === null;
+  return areIdsComplete && sinks.every(({ contents }) => contents?.error === null);
 }
 
 /** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
