@@ -1,6 +1,6 @@
 /**
- * A violated internal invariant, which means a bug. Only the active controller catches it; anywhere
- * else the process exits (see "Errors" in docs/internals/conventions.md).
+ * A violated internal invariant, which means a bug. Only the active controller and the test tool's
+ * audit catch it; anywhere else the process exits (see "Errors" in docs/internals/conventions.md).
  */
 export class InvariantError extends Error {
   override readonly name = "InvariantError";

@@ -17,9 +17,10 @@ import { passedOffsetsOf } from "./findings/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
 import type { AuditOptions, AuditRequest, AuditTotals, ClientUse, Timeline } from "./types.ts";
 import type { CodedDoubt } from "./doubt.ts";
+import { doubtInvariants } from "./invariants.ts";
 import { type CheckedRun, readRun } from "./run.ts";
 import type { StepAudit } from "./steps.ts";
-import { sumOf } from "./sum.ts";
+import { type InputResults, inputResultsOf, sumOf } from "./sum.ts";
 import { verdictOf } from "./verdict.ts";
 
 const CUT_SHORT =
@@ -62,6 +63,8 @@ export async function runChecks(
     source.isCutShort === true
       ? [{ code: "incomplete-evidence", problem: CUT_SHORT }]
       : withoutEffectsOfSetup([...runDoubts, ...findDoubts(evidence, options, run, results)]);
+  const inputs = arrivals && inputResultsOf(arrivals, findings, collected.byInput);
+  doubts.unshift(...doubtInvariants(inputs, verdictOf({ findings, doubts })));
   const verdict = verdictOf({ findings, doubts });
   return {
     verdict,
@@ -78,17 +81,7 @@ export async function runChecks(
     clients: clientUsesOf(evidence),
     target: source.target,
     profile: source.profile,
-    totals: {
-      clientIds: [...evidence.clientIds].sort(),
-      sent: evidence.producers.sentCount,
-      acknowledged: evidence.producers.acknowledgedCount,
-      stored: evidence.storedCount(),
-      delivered: evidence.consumers.deliveredCount,
-      ...(arrivals && {
-        ...sumOf(arrivals, findings, collected.byInput),
-        ...shapesOf(arrivals),
-      }),
-    },
+    totals: totalsOf(evidence, inputs),
     timeline: timelineOf(evidence),
     evidence,
     arrivals,
@@ -130,6 +123,17 @@ function resultsOfRun(run: CheckedRun, audit: Omit<StepAudit, "absent">) {
     coverage: run.coverage.result,
     steps: run.steps.results({ ...audit, absent: run.arrivals?.absent ?? [] }),
     ...(scope && { dependencies: scope }),
+  };
+}
+
+function totalsOf(evidence: Evidence, inputs: InputResults | null): AuditTotals {
+  return {
+    clientIds: [...evidence.clientIds].sort(),
+    sent: evidence.producers.sentCount,
+    acknowledged: evidence.producers.acknowledgedCount,
+    stored: evidence.storedCount(),
+    delivered: evidence.consumers.deliveredCount,
+    ...(inputs && { ...sumOf(inputs), ...shapesOf(inputs.arrivals) }),
   };
 }
 

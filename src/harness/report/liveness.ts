@@ -13,10 +13,7 @@ export const LIVENESS_WORDS: WordsByCode<
 > = {
   "run-broke": ({ breakdown }) => ({
     reason: describeBreakdown(breakdown),
-    remedy:
-      breakdown.cause === "setup-failed" && breakdown.timeoutMs !== undefined
-        ? `The step had ${formatSeconds(breakdown.timeoutMs)}. Correct it, or raise --start-timeout if the application needs longer to start.`
-        : "Remove that cause, and run it again.",
+    remedy: remedyOfBreakdown(breakdown),
   }),
   "not-started": describeFailedStart,
   "input-rejected": ({ waitedMs, error, isLockedOut }) => ({
@@ -60,6 +57,8 @@ function describeBreakdown(breakdown: Breakdown): string {
       return `The faults could not be completed. ${breakdown.error}`;
     case "setup-failed":
       return `Setup step ${breakdown.step} (${breakdown.action}) failed: ${breakdown.error}.`;
+    case "invariant-violated":
+      return `Holdfast's checks have violated their own invariant (${breakdown.error}).`;
     case "cluster-unhealthy":
       return `The application did not recover, but the cluster was not healthy either. ${breakdown.problems.join(" ")}`;
     case "interrupted":
@@ -69,6 +68,14 @@ function describeBreakdown(breakdown: Breakdown): string {
     case "application-idle":
       return describeIdleness(breakdown.idleness);
   }
+}
+
+function remedyOfBreakdown(breakdown: Breakdown): string {
+  if (breakdown.cause === "invariant-violated")
+    return "This is a bug in Holdfast. Report it, and keep the report's evidence directory, which reproduces it.";
+  return breakdown.cause === "setup-failed" && breakdown.timeoutMs !== undefined
+    ? `The step had ${formatSeconds(breakdown.timeoutMs)}. Correct it, or raise --start-timeout if the application needs longer to start.`
+    : "Remove that cause, and run it again.";
 }
 
 function describeIdleness({ reached, securityProtocol, containerAddress }: Idleness): string {

@@ -33,6 +33,8 @@ export class Arrivals implements IdSearch {
   readonly deliveries: Deliveries;
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
+  /** The inputs whose outputs are in the sinks, or were there until compaction replaced them. */
+  readonly arrived: ReadonlySet<number>;
   /** The required inputs whose outputs were not found, ascending, without those that compaction has removed. */
   readonly absent: readonly number[];
   /** The other accepted inputs that have not arrived, with the reason. Invalid, aborted and unusual ones are in neither. */
@@ -42,7 +44,7 @@ export class Arrivals implements IdSearch {
   /** The absent inputs that a gap concerns. */
   readonly uncertain = new Set<number>();
   /** The newest input whose outputs are in the sinks, or -1. */
-  readonly newestArrived: number = -1;
+  readonly newestArrived: number;
   /** Whether an absent input is known to be absent for good: all sinks were read, and the application had its full time. */
   readonly isFinal: boolean;
   /** The inputs whose absence is final even without `isFinal`, because an earlier wait for them has run out. */
@@ -67,13 +69,16 @@ export class Arrivals implements IdSearch {
     this.#evidence = evidence;
     this.#decoder = decoder;
     this.shared = new Set(deliveries.reused);
+    const found: number[] = [];
     const unfound: number[] = [];
     const isRequired = (input: number): boolean => this.statusOf(input).status === "required";
     for (let input = 0; input < ids.length; input += 1) {
-      if (isDelivered(deliveries, input)) this.newestArrived = input;
+      if (isDelivered(deliveries, input)) found.push(input);
       else if (deliveries.kindOf(input) === "ordinary" || isRequired(input)) unfound.push(input);
     }
     const compacted = this.#findCompacted(evidence, unfound);
+    this.arrived = new Set([...found, ...compacted]);
+    this.newestArrived = found.at(-1) ?? -1;
     const lacking = unfound.filter((input) => !compacted.has(input));
     const optional = lacking.filter((input) => !isRequired(input));
     this.absences = explainAbsences(evidence, this, optional);

@@ -105,6 +105,7 @@ export type Breakdown =
       readonly error: string;
       readonly timeoutMs?: number | undefined;
     }
+  | { readonly cause: "invariant-violated"; readonly error: string }
   | { readonly cause: "cluster-unhealthy"; readonly problems: readonly string[] }
   | { readonly cause: "interrupted"; readonly signal: string | null }
   | { readonly cause: "application-failed"; readonly status: string }

@@ -1,6 +1,9 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
+import * as absences from "../../../../src/harness/checks/evidence/absences.ts";
+import { CHECKS } from "../../../../src/harness/checks/findings/all.ts";
+import * as doubting from "../../../../src/harness/checks/findings/doubts.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
-import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import { formatSummary, summaryOf } from "../../../../src/harness/report/summary.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
@@ -265,6 +268,33 @@ test("an output does not show that an input has arrived if another input has its
   const run = started();
   run.append({ kind: "id-reused", input: 0 });
   expect(sumIn(await run.audit())).toBe("inconclusive: 2 accepted = 1 arrived + 1 undecided");
+});
+
+describe("a bug in the checks breaks the run", () => {
+  test("if no finding counts an absent input", async () => {
+    using findMissing = vi.spyOn(CHECKS.missing, "onRun");
+    findMissing.mockReturnValue();
+    const run = started();
+    run.feed(0);
+    const report = await run.audit();
+    expect(sumIn(report)).toBe("inconclusive: 3 accepted = 2 arrived + 1 undecided");
+    expect(formatSummary(report)).toMatch(/^BROKEN: /);
+    expect(headlineOf(report)).toContain('each required input that is absent: {"id":"102"}');
+  });
+
+  test("if no doubt covers an undecided input", async () => {
+    using findDoubts = vi.spyOn(doubting, "findDoubts");
+    findDoubts.mockReturnValue([]);
+    const run = started();
+    run.append({ kind: "id-reused", input: 0 });
+    expect(headlineOf(await run.audit())).toContain("no input is missing, stalled or undecided");
+  });
+
+  test("if an input has two terms", async () => {
+    using explainAbsences = vi.spyOn(absences, "explainAbsences");
+    explainAbsences.mockReturnValue(new Map([[0, "pending"]]));
+    expect(headlineOf(await started().audit())).toContain("an accepted input is exactly one of");
+  });
 });
 
 test("a dead letter has a term of its own, also in the sum of several trials", async () => {
