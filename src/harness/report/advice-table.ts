@@ -129,7 +129,9 @@ export const CLIENT_CHANGES = {
     ...java("producer", { acks: "all" }),
     librdkafka: set("acks", "all"),
     kafkajs: set("acks", "-1", "Pass acks to each call of send()."),
-    platformatic: set("acks", "-1"),
+    platformatic: {
+      text: "Pass acks: -1 to each call of send(). The same option of the Producer's constructor is not enough.",
+    },
     sarama: set("Producer.RequiredAcks", "sarama.WaitForAll"),
     "kafka-go": set("RequiredAcks", "kafka.RequireAll"),
     "franz-go": set("kgo.RequiredAcks", "kgo.AllISRAcks()"),

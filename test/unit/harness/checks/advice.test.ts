@@ -82,6 +82,17 @@ describe("the client library", () => {
     ]);
   });
 
+  test.each([
+    ["", 2],
+    ["platformatic-kafka", 3],
+  ])("with software %j in version %d takes acks in send()", async (name, version) => {
+    const script = new Script();
+    script.connect("app", name, version);
+    script.send(["a"], { acks: 0 });
+    const { warnings } = await script.audit();
+    expect(warnings[0]!.fix!.text).toContain("to each call of send()");
+  });
+
   const LIBRARIES = [
     "java",
     "librdkafka",
