@@ -32,7 +32,7 @@ import { traitsOf } from "../timeline/target-traits.ts";
 import { COVERAGE_STYLES, renderCoverage } from "./exploration/coverage-map.ts";
 import { describeEffort, describeShrinking, formatDuration } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
-import { knownEntriesOf, knownReasonsOf } from "./known.ts";
+import { INCOMPLETE_ENTRY_NOTE, knownEntriesOf, knownReasonsOf } from "./known.ts";
 
 /** A longer list of faults is collapsed. */
 const MAX_OPEN_FAULTS = 12;
@@ -183,7 +183,7 @@ function renderKnown({ severity, findings }: ShownGroup): Content {
   const lines = knownEntriesOf(findings).map((entry) => markup`\n  ${entry}`);
   return (
     lines.length > 0 &&
-    markup`<details><summary>Mark it as known in holdfast.yaml</summary><pre>known:${lines}</pre></details>`
+    markup`<details><summary>Mark it as known in holdfast.yaml</summary><pre>known:${lines}</pre><p>${INCOMPLETE_ENTRY_NOTE}</p></details>`
   );
 }
 

@@ -3,6 +3,10 @@ import { groupBy } from "../../base/group-by.ts";
 import { allowsStep, FAULT_CLASSES, type KnownEntry } from "../timeline/known-entry.ts";
 import type { Finding } from "./types.ts";
 
+/** The note beside an entry. A run that ends at an error, or a race, may spare a step that would show the same bug. */
+export const INCOMPLETE_ENTRY_NOTE =
+  "This entry may be incomplete: it has only what this run has shown, and the next run may print another.";
+
 /** A text that YAML reads without quotes, and as the same text. */
 const PLAIN = /^(?!(?:true|false|null)$)[a-z][\w./+-]*$/i;
 

@@ -35,7 +35,7 @@ import {
   withoutZeros,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
-import { knownEntriesOf, knownReasonsOf } from "./known.ts";
+import { INCOMPLETE_ENTRY_NOTE, knownEntriesOf, knownReasonsOf } from "./known.ts";
 
 export interface SummaryOptions {
   /** Whether to use ANSI colors. Default: false. */
@@ -148,7 +148,11 @@ function knownLines(findings: readonly Finding[]): Line[] {
   if (entries.length === 0) return field("Reason", knownReasonsOf(findings));
   const heading =
     'To mark it as known for the kinds of fault in "after", add this to "known:" in holdfast.yaml, with your reason:';
-  return [paragraph("  ", heading), ...entries.map((text) => ({ text: `  ${text}` }))];
+  return [
+    paragraph("  ", heading),
+    ...entries.map((text) => ({ text: `  ${text}` })),
+    paragraph("  ", INCOMPLETE_ENTRY_NOTE),
+  ];
 }
 
 /** Says how to repeat one of several trials. A command is never wrapped, because the user copies it. */

@@ -150,6 +150,7 @@ test("one mistake is one error, with its steps, its most costly cause and one en
   expect(screen.match(/- \{.*/g)).toEqual([
     '- { principle: output-first, process: app, sink: [b, a], after: [sigkill, sigterm+dependency, kafka], reason: "" }',
   ]);
+  expect(screen).toContain('reason: "" }\n  This entry may be incomplete');
 });
 
 test.for([
