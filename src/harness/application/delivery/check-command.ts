@@ -1,10 +1,10 @@
 import type { Deliveries } from "../../checks/deliveries.ts";
 import { statusOf } from "../../checks/status.ts";
+import type { InputVariant } from "../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../timeline/writer.ts";
 import { runShell } from "../execution/shell.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
 import { commandWithSaved, type SavedValues } from "./common/request-step.ts";
-import type { Input } from "./feeds/inputs.ts";
 
 /** The command may be a JVM that reads a topic from its beginning. */
 const TIMEOUT_MS = 60_000;
@@ -20,9 +20,14 @@ export interface CheckCommandOptions {
   readonly sent: () => readonly SentInput[];
 }
 
-export interface SentInput extends Pick<Input<string>, "key" | "value"> {
+/** An input as the feed has sent it. */
+export interface SentInput {
   /** Null if the application assigns it, and no response had it. */
   readonly id: string | null;
+  readonly key: string | null;
+  /** Null for a tombstone. */
+  readonly value: string | null;
+  readonly variant?: InputVariant | undefined;
   /** Its number on the timeline, if it has been accepted. */
   readonly input: number | undefined;
 }
@@ -63,10 +68,9 @@ export class CheckCommand {
     });
   }
 
-  #lineOf({ id, key, value, input }: SentInput): object {
+  #lineOf({ id, key, value, variant, input }: SentInput): object {
     const { deliveries } = this.#options;
-    if (input === undefined) return { id, status: "uncertain", key, value };
-    const variant = deliveries.variants.get(input);
+    if (input === undefined) return { id, status: "uncertain", key, value, variant };
     const offset = deliveries.offsets[input];
     const { status, reason } = statusOf(deliveries, input, "check");
     const word = status === "required" ? "accepted" : "uncertain";

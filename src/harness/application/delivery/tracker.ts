@@ -26,6 +26,7 @@ import type { Feed, Receipt } from "./feeds/feed.ts";
 import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
 import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
+import { valueTextOf } from "./feeds/variants.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
@@ -336,12 +337,15 @@ export class DeliveryTracker {
     const { timeline, schemaRegistryUrl, checkContext, saved } = this.#dependencies;
     const { brokers = "", env = {} } = checkContext ?? {};
     const hasKeys = this.#spec.feed?.carries === "record";
+    const keyOf = (id: string): string | null =>
+      this.#inputs.textOf(id).key ?? this.#feed?.chosenKeys?.get(id) ?? null;
     const sentOf = (id: string): SentInput => {
-      const { key, value } = this.#inputs.textOf(id);
+      const variant = this.#feeder?.variantOf(id);
       return {
         id: this.#idOf(id),
-        key: hasKeys ? (key ?? this.#feed?.chosenKeys?.get(id) ?? null) : null,
-        value: this.#feed?.bodyOf?.(id) ?? value,
+        key: hasKeys && variant !== "no-key" ? keyOf(id) : null,
+        value: this.#feed?.bodyOf?.(id) ?? valueTextOf(this.#inputs, id, variant),
+        variant,
         input: this.#fedInputs.get(id),
       };
     };

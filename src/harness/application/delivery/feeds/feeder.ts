@@ -51,6 +51,8 @@ export class Feeder {
   /** While true, the application counts as behind, whatever has arrived. */
   isSlowed = false;
   readonly #options: FeederOptions;
+  /** By id, the variant of each input that was sent with one. */
+  readonly #variants = new Map<string, InputVariant>();
   /** The sends in flight, by their position in the feed. */
   readonly #inFlight = new Map<number, Promise<void>>();
   /** Its index of an id is the position of that id in the feed. */
@@ -107,6 +109,11 @@ export class Feeder {
 
   idAt(position: number): string {
     return String(this.#options.firstId + position);
+  }
+
+  /** Returns the variant with which an id was sent, whether it has been accepted or not. */
+  variantOf(id: string): InputVariant | undefined {
+    return this.#variants.get(id);
   }
 
   /** Returns the positions in the feed of the ids in a text or bytes, whether they have been accepted or not. */
@@ -257,6 +264,7 @@ export class Feeder {
     const id = this.idAt(position);
     this.#sentCount += 1;
     this.#sent.add(id);
+    if (variant !== undefined) this.#variants.set(id, variant);
     const sending = this.#deliver(id, variant, beside).finally(() => {
       this.#inFlight.delete(position);
       this.#wakeWaiters();

@@ -41,6 +41,13 @@ export function lineOf(inputs: Inputs, id: string, variant?: InputVariant): stri
   return varied(Buffer.from(value), variant, TEXT, () => value).toString();
 }
 
+/** Returns the value of an input as text, or null for a tombstone. The text has neither a schema id nor padding. */
+export function valueTextOf(inputs: Inputs, id: string, variant?: InputVariant): string | null {
+  if (variant === "tombstone") return null;
+  const hasOrdinaryText = variant === "unknown-schema" || variant === "large";
+  return lineOf(inputs, id, hasOrdinaryText ? undefined : variant);
+}
+
 /** Returns a variant of `value`, which is the encoded value of the input with this id. */
 export function valueOf(inputs: Inputs, id: string, value: Buffer, variant?: InputVariant): Buffer {
   return varied(value, variant, inputs.encoding, () => inputs.textOf(id).value);

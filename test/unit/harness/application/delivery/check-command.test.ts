@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import {
   CheckCommand,
@@ -6,7 +7,10 @@ import {
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
 import { redactFact, redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { withTemporaryFolder } from "../../../../support/broker-process.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
 import { PipelineRun } from "../../checks/support/pipeline-run.ts";
+import { trackerOf } from "./support.ts";
 
 const inputOf = (id: string, input?: number): SentInput => ({ id, key: null, value: id, input });
 
@@ -36,6 +40,29 @@ test("the command reads each input with its status", async () => {
     { status: "aborted" },
     { id: "104", status: "uncertain" },
   ]);
+});
+
+test("the command reads an invalid value as it was sent, and null for a tombstone", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const options = { feed: `file:${folder}/fed`, check: `cat > ${folder}/inputs` };
+    const tracker = trackerOf(options, { clock: new ManualClock() });
+    await tracker.prepare();
+    tracker.pauseFeed(true);
+    tracker.startFeed();
+    await tracker.feedControl!.send([null, "empty", "truncated", "wrong-type", "tombstone"]);
+    await tracker.check!.run(new AbortController().signal);
+    await tracker.finish();
+
+    const linesOf = (name: string) => readFileSync(`${folder}/${name}`, "utf8").trim().split("\n");
+    const fed = linesOf("fed");
+    expect(linesOf("inputs").map((line): unknown => JSON.parse(line))).toMatchObject([
+      { value: fed[0] },
+      { value: "", variant: "empty" },
+      { value: fed[2], variant: "truncated" },
+      { value: fed[3], variant: "wrong-type" },
+      { value: null, variant: "tombstone" },
+    ]);
+  });
 });
 
 test("the command need not read more input than a pipe holds", async () => {
