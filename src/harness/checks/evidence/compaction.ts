@@ -25,10 +25,12 @@ interface LastOffsets {
   readonly unseen: Map<number, number>;
 }
 
-/** Distinguishes the acknowledged records that the log cleaner has removed from those that were lost before it ran. */
+/** Distinguishes the records that a compacted log no longer needs from those that were lost or abandoned. */
 export class Compaction {
   readonly #facts: Facts;
   readonly #lostOffsets = new Map<LogIndex, Map<number, Set<number>>>();
+  /** For each compacted log and key hash, the last send that has taken effect. */
+  #lastWrites: Map<LogIndex, Map<number, Send>> | undefined;
 
   constructor(facts: Facts) {
     this.#facts = facts;
@@ -57,6 +59,40 @@ export class Compaction {
   /** Whether `findLost` has found this record. */
   isLost(log: LogIndex, offset: number, identity: number): boolean {
     return this.#lostOffsets.get(log)?.get(identity)?.has(offset) === true;
+  }
+
+  /**
+   * Whether this send of a key, or a later one, has taken effect in a compacted log. The log then lacks nothing, even if the
+   * send has failed. The first call reads the ledger again.
+   */
+  isKeyUpToDate(log: LogIndex, keyHash: number, send: Send): boolean {
+    this.#lastWrites ??= this.#readLastWrites();
+    const last = this.#lastWrites.get(log)?.get(keyHash);
+    return last !== undefined && !arrivedBefore(last, send);
+  }
+
+  #readLastWrites(): Map<LogIndex, Map<number, Send>> {
+    const { source, logs } = this.#facts;
+    const lastWrites = new Map<LogIndex, Map<number, Send>>();
+    const lastOffsets = new Map<LogIndex, Map<number, number>>();
+    readSends(source, (send, records) => {
+      const log = logs.of(send);
+      if (log?.isCompacted !== true || !this.#mayHaveTakenEffect(send)) return;
+      const stored = getOrCreate(lastOffsets, log, () => log.readLastOffsetsByKey());
+      const writes = getOrCreate(lastWrites, log, () => new Map<number, Send>());
+      for (const [index, identity] of records.identities.entries()) {
+        const keyHash = records.keyHashAt(index);
+        const offset = stored.get(keyHash);
+        // Without an acknowledgement, the final log must show the effect: the record or, after a tombstone, none of its key.
+        const isShown =
+          offset === undefined
+            ? records.fieldsAt(index)[1] === null
+            : log.identityAt(offset) === identity;
+        if (!isShown && !this.#isCommitted(send)) continue;
+        if (!arrivedBefore(send, writes.get(keyHash) ?? send)) writes.set(keyHash, send);
+      }
+    });
+    return lastWrites;
   }
 
   #check(log: LogIndex, last: LastOffsets, send: Send, records: IdentifiedBatch): void {
@@ -91,6 +127,10 @@ export class Compaction {
     if (send.transactionalId === null) return true;
     return this.#facts.transactions.commitTimeOf(send, send.arrivalMs, send.resultMs) !== null;
   }
+}
+
+function arrivedBefore(a: Send, b: Send): boolean {
+  return a.arrivalMs === b.arrivalMs ? a.requestId < b.requestId : a.arrivalMs < b.arrivalMs;
 }
 
 function isSuperseded({ stored, unseen }: LastOffsets, keyHash: number, offset: number): boolean {

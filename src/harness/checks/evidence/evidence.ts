@@ -30,6 +30,7 @@ export class Evidence {
   readonly transactions = new Transactions();
   readonly traffic: TrafficMeter;
   readonly suspects = new SuspectCollector();
+  readonly compaction = new Compaction(this);
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /** The lowest offset of each log that was acknowledged. Lower ones may be older than the cluster. */
@@ -40,7 +41,6 @@ export class Evidence {
   readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
   /** For a sampled history, the arrival of the first stored send of each leader epoch. */
   readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
-  readonly #compaction = new Compaction(this);
   readonly #sends: SendReader;
   #activity: Activity | undefined;
   #fetches: Fetches | undefined;
@@ -54,7 +54,7 @@ export class Evidence {
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
-    for (const identity of this.#compaction.findLost()) this.suspects.add(identity);
+    for (const identity of this.compaction.findLost()) this.suspects.add(identity);
   }
 
   /** It takes a pass over the run's events, which an audit without findings never makes. */
@@ -91,7 +91,7 @@ export class Evidence {
     const log = this.logs.of(send);
     const offset = send.baseOffset + index;
     if (log === undefined || send.baseOffset < 0 || offset < log.retainedFrom()) return false;
-    if (log.isCompacted && log.isGap(offset)) return this.#compaction.isLost(log, offset, identity);
+    if (log.isCompacted && log.isGap(offset)) return this.compaction.isLost(log, offset, identity);
     const slot = log.slotAt(offset);
     return slot === "aborted" || this.isDisplaced(log, send, offset, identity);
   }

@@ -24,6 +24,8 @@ export interface Copy {
 export interface RecordHistory {
   readonly topic: string;
   readonly key: string | null;
+  /** A hash of the whole key, of which `key` may be only the start. */
+  readonly keyHash: number;
   /** In the order of their arrival. If `isTruncated`, the later ones are listed only if missing. */
   readonly attempts: Attempt[];
   /** At most one more than `attempts`, in the order of their offsets within each partition. */
@@ -161,6 +163,7 @@ class HistoryReader {
     const history = getOrCreate(this.#histories, identity, () => ({
       topic: send.topic,
       key: records.keyAt(index),
+      keyHash: records.keyHashAt(index),
       attempts: [],
       copies: [],
       acknowledgedCount: 0,

@@ -1,5 +1,6 @@
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
 import { TIMES } from "../times.ts";
 import {
   explainTooLarge,
@@ -64,17 +65,29 @@ export function countUnresolved(evidence: Evidence, histories: readonly RecordHi
 function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]) {
   // The missing events may include the retry.
   if (evidence.source.hasMissingEvents) return [];
-  return histories.flatMap(({ attempts, copies, key }) => {
+  return histories.flatMap(({ attempts, copies, key, keyHash }) => {
     const sends = attempts.map(({ send }) => send);
     const last = sends.at(-1);
     if (last?.outcome !== "failed" || copies.length > 0) return [];
     // Under acks=0 the record is `lost`. In a transaction, the failure aborts the whole transaction.
     if (last.acks === 0 || last.transactionalId !== null) return [];
     const log = evidence.logs.of(last);
-    // A later record with the same key supersedes this one in a compacted topic.
-    if (log === undefined || log.isCompacted || !wasNeverStored(evidence, sends)) return [];
-    return sends.every((send) => send.hasRequestFailed) ? { key, log, sends, last } : [];
+    if (log === undefined || !sends.every((send) => send.hasRequestFailed)) return [];
+    return isUnwritten(evidence, log, keyHash, sends) ? { key, log, sends, last } : [];
   });
+}
+
+/** Whether only the failure of its sends, and neither compaction nor retention, explains why a log lacks a record. */
+function isUnwritten(
+  evidence: Evidence,
+  log: LogIndex,
+  keyHash: number,
+  sends: readonly Send[],
+): boolean {
+  if (!log.isCompacted) return wasNeverStored(evidence, sends);
+  if (sends.every((send) => evidence.compaction.isKeyUpToDate(log, keyHash, send))) return false;
+  // The log cleaner keeps the last record of a key, so only retention could have removed this one.
+  return log.retainedFrom() === 0 || wasNeverStored(evidence, sends);
 }
 
 /** Whether the producer of a failed send has gone on with other records. */

@@ -132,3 +132,53 @@ describe("offsets below the log start offset", () => {
     expect((await script.audit()).verdict).toBe("passed");
   });
 });
+
+describe.each(["NOT_ENOUGH_REPLICAS", "no-response"] as const)(
+  "a write to a compacted log that ends with %s",
+  (result) => {
+    function findingsAfter(steps: Steps): Promise<string[]> {
+      const script = new Script({ isCompacted: true });
+      script.send([record("a", "0")]);
+      script.send([FIRST], { result });
+      steps(script);
+      script.send(["other key"]);
+      return script.findings();
+    }
+
+    test.each<[string, Steps, number]>([
+      ["only an earlier record", () => {}, 1],
+      [
+        "a later record only in another partition",
+        (script) => script.send([SECOND], { partition: 1 }),
+        1,
+      ],
+      ["a later record that failed too", (script) => script.send([SECOND], { result }), 2],
+      ["a tombstone that failed too", (script) => script.send([TOMBSTONE], { result }), 2],
+      [
+        "a later record that was aborted",
+        (script) => {
+          script.send([SECOND], { isTransactional: true });
+          script.endTransaction("aborted");
+        },
+        1,
+      ],
+    ])("is abandoned if its key has %s", async (_name, steps, count) => {
+      expect(await findingsAfter(steps)).toEqual([`warning abandoned orders-0 ${count}`]);
+    });
+
+    const unanswered = { result: "no-response", isStored: true } as const;
+    test.each<[string, Steps]>([
+      ["a later record", (script) => script.send([SECOND])],
+      ["a later record without a response", (script) => script.send([SECOND], unanswered)],
+      [
+        "a removed tombstone without a response",
+        (script) => {
+          script.send([TOMBSTONE], unanswered);
+          script.compactAway(0, 1);
+        },
+      ],
+    ])("is not abandoned if its key has %s", async (_name, steps) => {
+      expect(await findingsAfter(steps)).toEqual([]);
+    });
+  },
+);
