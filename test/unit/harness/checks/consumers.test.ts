@@ -60,6 +60,21 @@ describe("skipped", () => {
     expect(await script.findings()).toEqual(findings);
   });
 
+  // A documented limit: kafka-go may have consumed these records, but a client that discards the batch has skipped them.
+  test("fails a commit inside a partial batch until the rest of that batch is fetched", async () => {
+    const script = withTenRecords();
+    const lastFetch = () =>
+      script.events.findLast((event) => event.kind === "fetch")!.partitions[0]!;
+    script.fetch(0, 2);
+    Object.assign(lastFetch(), { hasPartialBatch: true });
+    script.commit(7);
+    expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
+
+    script.fetch(7, 7);
+    Object.assign(lastFetch().batches[0]!, { baseOffset: 3, lastOffset: 9, recordCount: 7 });
+    expect(await script.findings()).toEqual([]);
+  });
+
   test("reports the new records at offsets that the group had read before a truncation", async () => {
     const script = withTenRecords({ isUncleanElectionEnabled: true });
     script.fetch(0, 9);
