@@ -11,6 +11,7 @@ export interface HoldfastMatchers<Received> {
    * A pass prints what it has assumed, and warns of acks=0 or 1. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
+   * A test in which writes fail must state their number in `failedWrites`.
    */
   toHaveNoDataLoss(
     options?: Received extends AuditReport ? never : AuditOptions,

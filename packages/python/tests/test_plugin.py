@@ -130,13 +130,17 @@ def test_the_audit_takes_options_and_shows_its_summary(holdfast: Cluster, tmp_pa
 
 
 @pytest.mark.parametrize("count", [1, 2], ids=["only write", "first write"])
-def test_a_failed_write_is_not_a_pass(holdfast: Cluster, count: int) -> None:
+def test_a_failed_write_passes_only_if_expected(holdfast: Cluster, count: int) -> None:
     # The audit cannot know whether the producer has reported the failed write to its caller.
     holdfast.inject_request_fault("error", api="Produce", error="INVALID_RECORD", times=1)
     produce(count)
     assert holdfast.audit()["verdict"] == "inconclusive"
     with pytest.raises(AssertionError, match="INCONCLUSIVE"):
         holdfast.assert_no_data_loss()
+    holdfast.assert_no_data_loss(failed_writes=1)
+    assert holdfast.audit(failed_writes=0)["verdict"] == "failed"
+    with pytest.raises(AssertionError, match="FAILED"):
+        holdfast.assert_no_data_loss(failed_writes=0)
 
 
 def test_errors_have_the_code_of_the_api(holdfast: Cluster) -> None:

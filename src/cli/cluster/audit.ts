@@ -6,9 +6,9 @@ import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { formatScreen } from "../../harness/report/layout.ts";
 import { summaryOf } from "../../harness/report/summary.ts";
 import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
-import { names } from "../../harness/engine/option-table/values.ts";
+import { integer, names } from "../../harness/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
-import { addFlags } from "../common/flags.ts";
+import { addFlags, argumentParser } from "../common/flags.ts";
 import { hasColor, liveColumns, print, printResult, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
@@ -17,6 +17,7 @@ interface Options extends ClusterLocation {
   readonly topic?: readonly string[];
   readonly failOn?: readonly FindingKind[];
   readonly guarantee?: readonly Guarantee[];
+  readonly failedWrites?: number;
   readonly report?: string;
   readonly json?: true;
 }
@@ -35,7 +36,7 @@ export function auditCommand(): Command {
     new Option(
       "--from <directory>",
       "Audit the evidence that a run has saved in this directory, without a cluster",
-    ).conflicts(["url", "dataDir", "topic"]),
+    ).conflicts(["url", "dataDir", "topic", "failedWrites"]),
   );
   const { guarantee, failOn } = RUN_OPTIONS;
   return addFlags(command, { guarantee, failOn })
@@ -43,6 +44,11 @@ export function auditCommand(): Command {
       "--topic <names>",
       "Audit only these topics, each of which must have a record; comma-separated or repeated",
       names.parse,
+    )
+    .option(
+      "--failed-writes <count>",
+      "The number of records whose write you have seen fail; more fail the audit",
+      argumentParser(integer.parse),
     )
     .option(
       "--report <directory>",
@@ -53,7 +59,12 @@ export function auditCommand(): Command {
 }
 
 async function audit(options: Options): Promise<void> {
-  const given = { topics: options.topic, failOn: options.failOn, guarantee: options.guarantee };
+  const given = {
+    topics: options.topic,
+    failOn: options.failOn,
+    guarantee: options.guarantee,
+    failedWrites: options.failedWrites,
+  };
   const report =
     options.from === undefined
       ? await withProgress("Auditing the cluster", (await connect(options)).call("audit", given))

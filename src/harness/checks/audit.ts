@@ -2,7 +2,7 @@ import { loadCodec } from "../../protocol/records/compression.ts";
 import { Decoder } from "../codecs/decoder.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { findAssumptions } from "./assumptions.ts";
-import { countUnresolved } from "./findings/abandoned.ts";
+import { countFailedWrites, countUnresolved } from "./findings/abandoned.ts";
 import { CHECKS } from "./findings/all.ts";
 import { findWarnings } from "./findings/warnings.ts";
 import { type CheckResults, failingKindsOf, findDoubts } from "./findings/doubts.ts";
@@ -51,7 +51,7 @@ export async function runChecks(
   const scope = scopeOf(run);
   const producerResults = auditProducers(evidence, collected, {
     mustBeUnique: scope === "brokers" && failingKindsOf(options).includes("duplicated"),
-    haveProducersFinished: run?.liveness.hasCommandSucceeded === true,
+    haveProducersFinished: haveProducersFinishedIn(run, options),
     suspectsPerPass,
   });
   const uncheckedGroups = auditConsumers(evidence, collected);
@@ -88,6 +88,11 @@ export async function runChecks(
   };
 }
 
+/** Whether no retry can follow. A test that states the number of its failed writes has waited for their results. */
+function haveProducersFinishedIn(run: CheckedRun | undefined, options: AuditOptions): boolean {
+  return options.failedWrites !== undefined || run?.liveness.hasCommandSucceeded === true;
+}
+
 function findingsOf(
   evidence: Evidence,
   collected: Findings,
@@ -95,7 +100,13 @@ function findingsOf(
   run: CheckedRun | undefined,
 ) {
   const likely = run?.arrivals ? findLikelyLosses(evidence, run.arrivals, collected) : [];
-  const findings = collected.finish((tally) => severityOf(tally, options, run));
+  const hasUnexpectedFailures =
+    countFailedWrites(evidence, collected) > (options.failedWrites ?? Infinity);
+  const findings = collected.finish((tally) =>
+    hasUnexpectedFailures && tally.incident.kind === "abandoned"
+      ? "error"
+      : severityOf(tally, options, run),
+  );
   return run?.known.apply(findings, likely) ?? findings;
 }
 
@@ -171,7 +182,7 @@ function auditProducers(
     const resent = mustBeUnique ? histories.resent : new Map<never, never>();
     const suspects = { histories, resent, neighbors: pass.neighbors, haveProducersFinished };
     for (const { onSuspects } of Object.values(CHECKS)) onSuspects?.(evidence, suspects, findings);
-    unresolvedCount += countUnresolved(evidence, histories.single);
+    if (!haveProducersFinished) unresolvedCount += countUnresolved(evidence, histories.single);
     for (const history of histories.repeated)
       if (!resent.has(history)) topicsWithEqualPayloads.add(history.topic);
   }

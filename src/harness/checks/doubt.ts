@@ -25,6 +25,8 @@ export type CodedDoubt =
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */
       "failed-writes": { count: number; mayRetry: boolean };
+      /** The audit has found another number of failed writes than the option `failedWrites` states. */
+      "failed-writes-differ": { count: number; expectedCount: number };
       /** The brokers alone cannot tell retries from new records, which the checks for these kinds of finding need. */
       "ambiguous-retries": {
         kinds: readonly string[];

@@ -49,6 +49,12 @@ export interface AuditOptions {
   readonly failOn?: readonly FindingKind[] | undefined;
   /** Default: `["at-least-once"]`. */
   readonly guarantee?: readonly Guarantee[] | undefined;
+  /**
+   * The number of records whose write the test has seen fail for good, as with NOT_ENOUGH_REPLICAS. Retries of a record count
+   * once. The audit fails if it finds more, and is inconclusive if it finds fewer. The producers must have finished.
+   * Default: any such record makes the audit inconclusive.
+   */
+  readonly failedWrites?: number | undefined;
 }
 
 /** The options of an audit that a run may ask for while it goes on. */

@@ -9,6 +9,8 @@ import { agree, formatList, list, records, wordsOf, type WordsByCode } from "./t
 const SUPPLY_INPUT =
   "Supply steady input with --feed, run a short command again and again with --repeat, or choose other faults with --faults.";
 const DESCRIBE = "describe the application with --feed or --accepted, and --expect.";
+const STATE_FAILED_WRITES =
+  "A test that expects writes to fail passes their number to the audit, as failedWrites (holdfast audit --failed-writes).";
 
 /** The beginning of the remedy for unsupported faults, by their origin. */
 const WITHOUT_UNSUPPORTED = {
@@ -96,8 +98,15 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
   "failed-writes": ({ count, mayRetry }) => ({
     reason: `${records(count)} failed and ${mayRetry ? "had not been sent again when the audit began" : `${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller`}.`,
     remedy: mayRetry
-      ? "Flush the producer before the audit. If it has given up, check that the application reports the failure to its caller."
-      : `If no write may fail, use --fail-on abandoned. Otherwise ${DESCRIBE}`,
+      ? `Flush the producer before the audit. ${STATE_FAILED_WRITES}`
+      : `If no write may fail, use --fail-on abandoned. Otherwise ${DESCRIBE} ${STATE_FAILED_WRITES}`,
+  }),
+  "failed-writes-differ": ({ count, expectedCount }) => ({
+    reason: `${records(count)} failed and ${agree(count, "was", "were")} never stored, but the test expects ${expectedCount}.`,
+    remedy:
+      count > expectedCount
+        ? "Check that the application reports every failed write to its caller, and flush the producer before the audit."
+        : "Give each record a unique id. Do not count one that was stored in the end, never reached a broker, or was part of a transaction.",
   }),
   "ambiguous-retries": ({ kinds, topics, areRecordsEqual }) => ({
     reason:

@@ -139,6 +139,7 @@ class Cluster:
         topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
+        failed_writes: int | None = None,
         report: str | os.PathLike[str] | None = None,
     ) -> None:
         """Asserts that an audit passes. An inconclusive audit does not.
@@ -149,6 +150,8 @@ class Cluster:
             topics: Audit only these topics, each of which must have a record. The default is all.
             guarantee: What the application promises. The default is at-least-once.
             fail_on: The kinds of finding to treat as errors.
+            failed_writes: The number of records whose write the test has seen fail. The audit
+                fails if it finds more, and is inconclusive if it finds fewer.
             report: A directory for report.html, report.json and junit.xml.
 
         Raises:
@@ -160,6 +163,8 @@ class Cluster:
         command += [f"--topic={each}" for each in _list_of(topics)]
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
+        if failed_writes is not None:
+            command.append(f"--failed-writes={failed_writes}")
         if report is not None:
             command.append(f"--report={os.fspath(report)}")
         audit = subprocess.run(
@@ -187,6 +192,7 @@ class Cluster:
         topics: Sequence[str] = (),
         guarantee: Sequence[Guarantee] = (),
         fail_on: Sequence[FindingKind] = (),
+        failed_writes: int | None = None,
         timeout_ms: int | None = None,
     ) -> AuditReport:
         """Reports which records were lost, duplicated, abandoned or skipped."""
@@ -195,6 +201,7 @@ class Cluster:
             topics=_list_of(topics) or None,
             guarantee=_list_of(guarantee) or None,
             failOn=_list_of(fail_on) or None,
+            failedWrites=failed_writes,
             timeoutMs=timeout_ms,
         )
         return cast(AuditReport, report)

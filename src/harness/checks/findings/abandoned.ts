@@ -61,6 +61,14 @@ export function countUnresolved(evidence: Evidence, histories: readonly RecordHi
     .length;
 }
 
+/** Counts the `abandoned` records that are only warnings, because the application may have reported their failure. */
+export function countFailedWrites({ logs }: Evidence, findings: Findings): number {
+  return logs.all
+    .flatMap((log) => findings.talliesOf(log, "abandoned"))
+    .filter(({ incident }) => incident.severity === "warning")
+    .reduce((sum, { count }) => sum + count, 0);
+}
+
 /** Returns the records that were never stored, and whose attempts have all failed. */
 function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]) {
   // The missing events may include the retry.

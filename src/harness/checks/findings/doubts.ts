@@ -58,7 +58,7 @@ export function findDoubts(
           ...(run?.hasCheck === true
             ? []
             : [
-                ...doubtAbandoned(results.findings),
+                ...doubtAbandoned(options, results.findings),
                 ...doubtEqualPayloads(options, results.topicsWithEqualPayloads),
               ]),
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
@@ -68,7 +68,8 @@ export function findDoubts(
     ...doubtCommits(options, results.uncheckedGroups),
   ];
   // Any other doubt says more precisely why nothing was checked.
-  if (run === undefined) return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options);
+  if (run === undefined)
+    return doubts.length > 0 ? doubts : doubtUnchecked(evidence, options, results.findings);
   return [...doubts, ...doubtUndecided(run, arrivals), ...doubtKnown(results.findings, run)];
 }
 
@@ -119,15 +120,25 @@ function doubtTraffic(
 }
 
 /** A pass needs a record that was checked, in each topic that the options name. */
-function doubtUnchecked(evidence: Evidence, { topics: named = [] }: AuditOptions): CodedDoubt[] {
+function doubtUnchecked(
+  evidence: Evidence,
+  { topics: named = [] }: AuditOptions,
+  findings: readonly CodedFinding[],
+): CodedDoubt[] {
   const { logs, firstAcknowledgedOffsets, producers, consumers } = evidence;
   // A proxy sees no acknowledgement under acks=0.
   const unacknowledged = producers.all().filter(({ acks }) => acks.has(0));
   const isUsed = (log: LogIndex): boolean =>
     consumers.readersOf(log).length > 0 ||
     unacknowledged.some(({ topicId }) => topicId === log.topicId);
+  // A test may expect every write to fail. The audit has then checked that none of them was stored.
+  const hasFailedWrite = (log: LogIndex): boolean =>
+    findings.some(({ kind, topic }) => kind === "abandoned" && topic === log.topic);
   const checked = logs.all.filter(
-    (log) => firstAcknowledgedOffsets.has(log) || (log.recordCount() > 0 && isUsed(log)),
+    (log) =>
+      firstAcknowledgedOffsets.has(log) ||
+      hasFailedWrite(log) ||
+      (log.recordCount() > 0 && isUsed(log)),
   );
   const topics = named.filter((name) => checked.every(({ topic }) => topic !== name));
   return checked.length > 0 && topics.length === 0 ? [] : [{ code: "nothing-checked", topics }];
@@ -188,11 +199,24 @@ function doubtReusedIds({ reused, ids }: Deliveries): CodedDoubt[] {
     : [{ code: "reused-id", id: ids[first] ?? "", count: reused.size }];
 }
 
-function doubtAbandoned(findings: readonly CodedFinding[]): CodedDoubt[] {
-  const count = findings
-    .filter(({ kind, severity }) => kind === "abandoned" && severity === "warning")
-    .reduce((sum, finding) => sum + finding.count, 0);
+/** The brokers cannot see whether the application has reported a failed write. Only the option `failedWrites` says so. */
+function doubtAbandoned(
+  { failedWrites }: AuditOptions,
+  findings: readonly CodedFinding[],
+): CodedDoubt[] {
+  const abandoned = findings.filter(({ kind }) => kind === "abandoned");
+  if (failedWrites !== undefined) {
+    const count = recordCountOf(abandoned);
+    return count === failedWrites
+      ? []
+      : [{ code: "failed-writes-differ", count, expectedCount: failedWrites }];
+  }
+  const count = recordCountOf(abandoned.filter(({ severity }) => severity === "warning"));
   return count === 0 ? [] : [{ code: "failed-writes", count, mayRetry: false }];
+}
+
+function recordCountOf(findings: readonly CodedFinding[]): number {
+  return findings.reduce((sum, { count }) => sum + count, 0);
 }
 
 function doubtUnresolved(count: number): CodedDoubt[] {
@@ -203,6 +227,7 @@ function doubtEqualPayloads(options: AuditOptions, topics: ReadonlySet<string>):
   const kinds = failingKindsOf(options).filter((kind) =>
     ["duplicated", "reordered", "abandoned"].includes(kind),
   );
+  if (options.failedWrites !== undefined && !kinds.includes("abandoned")) kinds.push("abandoned");
   if (kinds.length === 0 || topics.size === 0) return [];
   return [{ code: "ambiguous-retries", areRecordsEqual: true, kinds, topics: [...topics].sort() }];
 }

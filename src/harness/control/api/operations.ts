@@ -154,6 +154,9 @@ const TABLE = {
         .describe(
           "The application's promises: exactly-once makes duplicates errors, and ordered reordering",
         ),
+      failedWrites: count
+        .optional()
+        .describe("The number of records whose write the test has seen fail; more fail the audit"),
       ...wait,
     }),
     output: auditReport,

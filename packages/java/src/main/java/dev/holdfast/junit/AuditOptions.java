@@ -51,6 +51,17 @@ public final class AuditOptions {
   }
 
   /**
+   * Expects writes to fail, as with {@code NOT_ENOUGH_REPLICAS}. The producers must have finished.
+   *
+   * @param count the number of records whose write the test has seen fail; the audit fails if it
+   *     finds more, and is inconclusive if it finds fewer
+   * @return a changed copy
+   */
+  public AuditOptions withFailedWrites(int count) {
+    return with("--failed-writes", count);
+  }
+
+  /**
    * Writes {@code report.html}, {@code report.json} and {@code junit.xml}.
    *
    * @param directory the directory for these files

@@ -86,6 +86,8 @@ class HoldfastClusterTest {
     assertTrue(Files.exists(report.resolve("report.html")));
     AuditOptions named = AuditOptions.defaults().withTopics("orders", "unused");
     assertFails("No record of unused", () -> CLUSTER.assertNoDataLoss(named));
+    AuditOptions oneFailure = AuditOptions.defaults().withFailedWrites(1);
+    assertFails("the test expects 1", () -> CLUSTER.assertNoDataLoss(oneFailure));
     AuditOptions exactlyOnce = AuditOptions.defaults().withGuarantees(Guarantee.EXACTLY_ONCE);
     assertFails("duplicated", () -> CLUSTER.assertNoDataLoss(exactlyOnce));
     assertEquals(

@@ -1,0 +1,54 @@
+import { describe, expect, test } from "vitest";
+import { Script } from "./support/script.ts";
+
+const REJECTED = { result: "NOT_ENOUGH_REPLICAS" } as const;
+
+describe.each([
+  ["the only writes", [], []],
+  ["the last writes", ["before"], []],
+  ["followed by another write", ["before"], ["after"]],
+])("two rejected records that are %s", (_name, before, after) => {
+  test.each([
+    [undefined, "inconclusive"],
+    [0, "failed"],
+    [1, "failed"],
+    [2, "passed"],
+    [3, "inconclusive"],
+  ])("with failedWrites %s are %s", async (failedWrites, verdict) => {
+    const script = new Script();
+    for (const key of before) script.send([key]);
+    for (const key of ["retried", "retried", "other"]) script.send([key], REJECTED);
+    for (const key of after) script.send([key]);
+    expect(await script.audit({ failedWrites, topics: ["orders"] })).toMatchObject({ verdict });
+  });
+});
+
+test("an expected failure does not excuse the loss of an acknowledged record", async () => {
+  const script = new Script();
+  script.send(["a"], { acks: 1 });
+  script.elect(2, { keep: 0 });
+  script.send(["b"], REJECTED);
+  expect(await script.findings({ failedWrites: 1 })).toEqual([
+    "error lost orders-0 1 at 0",
+    "warning abandoned orders-0 1",
+  ]);
+});
+
+test("a record that a retry has stored is no failed write", async () => {
+  const script = new Script();
+  script.send(["a"], REJECTED);
+  script.send(["a"]);
+  expect(await script.audit({ failedWrites: 0 })).toMatchObject({ verdict: "passed" });
+  expect((await script.audit({ failedWrites: 1 })).doubts).toMatchObject([
+    { reason: "0 records failed and were never stored, but the test expects 1." },
+  ]);
+});
+
+test("equal records that hide the number of failed writes are inconclusive", async () => {
+  const script = new Script();
+  script.send(["a"]);
+  script.send(["a"], REJECTED);
+  expect((await script.audit({ failedWrites: 0 })).doubts).toMatchObject([
+    { code: "ambiguous-retries" },
+  ]);
+});
