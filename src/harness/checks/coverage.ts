@@ -10,7 +10,7 @@ export interface FaultCoverage {
   readonly hit: readonly string[];
   /** Those that had to hit and have not. One may be in `hit` too, if it was planned for several writers. */
   readonly missed: readonly string[];
-  /** The scenarios of a set, such as `default`, that had nothing to test in this application. */
+  /** The scenarios of a set such as `default`, or of the option `lastFailed`, that had nothing to test in this application. */
   readonly untested: readonly string[];
   /** The scenarios that the option `skip` has left out. */
   readonly skipped: readonly string[];
@@ -25,6 +25,9 @@ export class Coverage implements EventReader {
   #named: readonly string[] = [];
   #fromSets: readonly string[] = [];
   #skipped: readonly string[] = [];
+  #isLastFailed = false;
+  /** Whether an input has arrived in a sink since the latest step ended. */
+  #hasOutputSinceStep = false;
   /** The names of the planned steps, by id. */
   readonly #planned = new Map<string, string>();
   /** The steps that have ended with each outcome: their names, by id. A later round plays an id again. */
@@ -40,12 +43,16 @@ export class Coverage implements EventReader {
       this.#named = event.named;
       this.#fromSets = event.fromSets;
       this.#skipped = event.skipped;
+      this.#isLastFailed = event.isLastFailed === true;
     } else if (event.kind === "step-planned") {
       this.#planned.set(event.id, event.name);
     } else if (event.kind === "step-withdrawn") {
       this.#planned.delete(event.id);
     } else if (event.kind === "step-end") {
       for (const { id, name } of event.steps) this.#ended[event.outcome].set(id, name);
+      this.#hasOutputSinceStep = false;
+    } else if (event.kind === "sink-read") {
+      this.#hasOutputSinceStep ||= event.arrived.length > 0;
     } else this.#programs.read(event);
   }
 
@@ -56,7 +63,9 @@ export class Coverage implements EventReader {
   /** A planned step must hit unless it had nothing to test. A name that the user has given must hit in any case. */
   get result(): FaultCoverage {
     const hit = new Set(this.#ended.hit.values());
-    const missed = new Set(this.#named.filter((name) => !hit.has(name)));
+    // A fix may remove the state that a failed step needs, such as a commit that is ahead of its output.
+    const obsolete = new Set(this.#isLastFailed ? this.#ended["nothing-to-test"].values() : []);
+    const missed = new Set(this.#named.filter((name) => !hit.has(name) && !obsolete.has(name)));
     for (const [id, name] of this.#planned)
       if (!this.hasHit(id) && !this.#ended["nothing-to-test"].has(id)) missed.add(name);
     const { running, stopped } = this.#programs;
@@ -64,7 +73,9 @@ export class Coverage implements EventReader {
     return {
       hit: [...hit],
       missed: [...missed],
-      untested: this.#fromSets.filter((name) => !hit.has(name) && !missed.has(name)),
+      untested: [...this.#fromSets, ...obsolete].filter(
+        (name) => !hit.has(name) && !missed.has(name),
+      ),
       skipped: this.#skipped,
       ...(running.size > 1 && { stoppedProcesses: [...stopped] }),
       ...(spared.length > 0 && { sparedProcesses: spared }),
@@ -81,8 +92,8 @@ export class Coverage implements EventReader {
     const names = missed.filter((name) => !hasEndedEarly || played.has(name));
     const idle = [...this.#ended["nothing-to-test"].values()].filter((name) => !played.has(name));
     if (names.length > 0) return [{ code: "fault-missed", names, idle }];
-    return !hasEndedEarly && hit.length === 0 && untested.length > 0
-      ? [{ code: "no-fault-hit" }]
-      : [];
+    if (hasEndedEarly || hit.length > 0 || untested.length === 0) return [];
+    // A fix may leave all the failed steps with nothing to test. So does a change that breaks the application, so demand output.
+    return this.#isLastFailed && this.#hasOutputSinceStep ? [] : [{ code: "no-fault-hit" }];
   }
 }

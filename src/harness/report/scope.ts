@@ -99,7 +99,9 @@ function describeBroken({
   run,
 }: Report): string {
   if (coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined)
-    return "No fault was asked for.";
+    return coverage.untested.length === 0
+      ? "No fault was asked for."
+      : "No step has hit the application.";
   const hasHitInput = [...BUILT_IN_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );

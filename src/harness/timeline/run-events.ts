@@ -254,6 +254,8 @@ export interface FaultsChosenEvent {
   readonly fromSets: readonly string[];
   /** Those that the option `skip` leaves out. */
   readonly skipped: readonly string[];
+  /** Whether `named` has the steps that failed in an earlier run, which the option `lastFailed` plays again. */
+  readonly isLastFailed?: boolean;
 }
 
 /** Identifies a step. Each round plays the same ids. */

@@ -52,7 +52,7 @@ export class FaultPhase {
   #hasCurableStep = false;
 
   constructor(dependencies: FaultPhaseDependencies, config: RunConfig) {
-    const { scenarios, skip } = config;
+    const { scenarios, skip, schedule } = config;
     const { strategy, timeline } = dependencies;
     this.#dependencies = dependencies;
     this.#config = config;
@@ -83,7 +83,8 @@ export class FaultPhase {
     const { fromSets } = strategy;
     this.names = [...named, ...fromSets];
     this.#log = new StepLog(timeline);
-    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: skip });
+    const isLastFailed = schedule.kind === "plan" && schedule.failedPlan !== undefined;
+    timeline.append({ kind: "faults-chosen", named, fromSets, skipped: skip, isLastFailed });
     this.recordPlan();
   }
 

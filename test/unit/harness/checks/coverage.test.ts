@@ -116,3 +116,39 @@ test("a step that is withdrawn from the plan need not hit, and is listed as not 
   for (const fact of facts) coverage.read({ ...fact, timeMs: 1 });
   expect([coverage.doubts(), coverage.result.untested]).toEqual([[], ["lost-ack"]]);
 });
+
+describe("with --last-failed", () => {
+  const early = "application-crash-after-early-commit";
+  const choice = { named: [early, early], isLastFailed: true };
+  const idle = played(`${early} 1`, "nothing-to-test");
+  const sinkRead = (...arrived: number[]): RunFact => ({
+    kind: "sink-read",
+    sink: "out",
+    arrived,
+    arrivalCount: 1,
+    error: null,
+  });
+
+  test("a step whose state the fix has removed is listed as untested, and is no doubt", () => {
+    const both = { ...choice, named: ["lost-ack", early] };
+    expect(check(both, played("lost-ack", "hit"), idle)).toMatchObject({
+      hit: ["lost-ack"],
+      untested: [early],
+      doubts: [],
+    });
+  });
+
+  test("a run in which no step hits passes only if the application has output afterwards", () => {
+    expect(check(choice, idle, sinkRead(0)).doubts).toEqual([]);
+    expect(check(choice, sinkRead(0), idle, sinkRead()).doubts).toEqual([{ code: "no-fault-hit" }]);
+  });
+
+  test.for<[string, RunFact[]]>([
+    ["saw no request to aim at", played(`${early} 2`, "missed")],
+    ["was never played", [planned(`${early} 2`)]],
+  ])("a step that %s is still a doubt", ([, facts]) => {
+    expect(check(choice, idle, facts, sinkRead(0)).doubts).toMatchObject([
+      { code: "fault-missed" },
+    ]);
+  });
+});
