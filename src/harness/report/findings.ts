@@ -56,7 +56,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   stalled: {
     noun: "record",
     condition: "pending in a stalled application",
-    message: describeStall,
+    message: (facts) => describeStall(facts) + describeShortenedTimeout(facts),
   },
   blocked: {
     noun: "record",
@@ -188,6 +188,17 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
     `${subject} made no progress for ${duration}, with ` +
     `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.` +
     describeLateArrival(count, stalls[0])
+  );
+}
+
+/** Warns that a stall may be the effect of the user's own `--recovery-timeout`. */
+function describeShortenedTimeout({ explanation: { cause } }: Facts): string {
+  const shortened = stallsOf(cause)[0]?.shortenedTimeout;
+  if (shortened === undefined) return "";
+  const { timeoutMs, defaultTimeoutMs } = shortened;
+  return (
+    ` --recovery-timeout has shortened the wait from ${Math.round(defaultTimeoutMs / 1000)} s to ${timeoutMs / 1000} s.` +
+    " A healthy client may need longer, so confirm this stall without that option."
   );
 }
 

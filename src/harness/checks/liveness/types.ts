@@ -34,6 +34,8 @@ export interface Silence {
   readonly endMs: number;
   /** For a `failover` wait, the broker that was down. Other brokers had taken over its partitions and groups. */
   readonly downNode?: number | undefined;
+  /** Set if the user has chosen a recovery timeout below the default. A healthy client may be silent for longer than that. */
+  readonly shortenedTimeout?: { readonly timeoutMs: number; readonly defaultTimeoutMs: number };
 }
 
 /** A period of at least the recovery timeout in which the application had work and made no progress. */

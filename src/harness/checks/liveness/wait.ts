@@ -53,6 +53,10 @@ export class Wait {
   }
 
   silenceUntil(endMs: number): Silence {
-    return { lastProgressMs: this.#progressMs, endMs };
+    const { timeoutMs, defaultTimeoutMs } = this.#work;
+    const silence = { lastProgressMs: this.#progressMs, endMs };
+    return timeoutMs < defaultTimeoutMs
+      ? { ...silence, shortenedTimeout: { timeoutMs, defaultTimeoutMs } }
+      : silence;
   }
 }

@@ -262,6 +262,22 @@ describe("missing", () => {
 });
 
 describe("stalled", () => {
+  test.for([
+    [10_000, "shortened the wait from 90 s to 10 s"],
+    [120_000, undefined],
+    [null, undefined],
+  ] as const)(
+    "mentions a recovery timeout of %s ms only if it is below the default",
+    async ([recoveryTimeoutMs, remark]) => {
+      const runEvents = eventsOfRun({ isStalled: true, recoveryTimeoutMs });
+      const report = await pipeline().audit(
+        delivered([1], { input: { isTopic: true }, runEvents }),
+      );
+      const { message } = report.findings.find(({ kind }) => kind === "stalled")!;
+      expect(/shortened[^.]+/.exec(message)?.[0]).toBe(remark);
+    },
+  );
+
   test("takes the ids that are still pending, and names the process, its request and the fault", async () => {
     const script = pipeline();
     script.fault("move-coordinator");

@@ -202,8 +202,12 @@ export class ScriptedRun {
  * Returns the events of a service that has finished its work or, with `isStalled`, of one that has stopped at the time
  * 1100, with 99 records pending.
  */
-export function eventsOfRun({ isStalled = false, hasSink = true } = {}): RunEvent[] {
-  const run = new ScriptedRun(hasSink ? {} : { source: null }, 1_100);
+export function eventsOfRun({
+  isStalled = false,
+  hasSink = true,
+  recoveryTimeoutMs = null as number | null,
+} = {}): RunEvent[] {
+  const run = new ScriptedRun({ recoveryTimeoutMs, source: hasSink ? {} : null }, 1_100);
   if (isStalled) {
     const member = { process: "worker#2", group: "billing" };
     run.send("Fetch", member);
