@@ -17,7 +17,7 @@ const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
-/** A run that stops at its first failure, and a default one. */
+/** A run that stops at its first failure, and one that plays all steps. */
 const TWO_RUNS = { timeout: 25 * 60_000 };
 
 let checkout: string;
@@ -74,6 +74,10 @@ test.runIf(inject("dockerProblem") === "")("kill -9 loses only acks=1 records", 
 
 test("a power loss leaves exactly the counts shown", async () => {
   expect(await follow([powerLoss!], checkout)).toContain(powerLossOutput!.text);
+});
+
+test("the command that finds the bug is the one that checks the fix", () => {
+  expect(fix!.text).toContain(fail!.text.replace(/ +# exits with 3/, ""));
 });
 
 test("the kafkajs service loses records as shown, and passes with the fix", TWO_RUNS, async () => {
