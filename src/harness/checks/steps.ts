@@ -36,6 +36,8 @@ export interface CodedStep extends StepFacts {
   readonly findings: readonly CodedFinding[];
   /** The number of records that it has left behind, and that have not arrived. */
   readonly absentCount: number;
+  /** The sentence that says why it had nothing to test, if so. */
+  readonly skipReason?: string | undefined;
 }
 
 /** The results of an audit on which those of the steps depend. */
@@ -47,7 +49,7 @@ export interface StepAudit {
   readonly byInput: ReadonlyMap<number, Tally>;
 }
 
-interface Step extends Pick<StepFacts, "number" | "name" | "aim" | "startMs"> {
+interface Step extends Pick<CodedStep, "number" | "name" | "aim" | "startMs" | "skipReason"> {
   readonly outcome: StepEndEvent["outcome"];
   readonly hasRecovered: boolean;
   /** Whether a run that had failed has stopped waiting for the application to fail over or to work again. */
@@ -157,7 +159,7 @@ export class Steps implements EventReader {
   /** Ends the step that awaits its recovery, if there is one. Without a wait, it has ended with its faults. */
   #end(waitEndMs?: number): void {
     if (this.#recovering === null) return;
-    const { name, steps, outcome, timeMs } = this.#recovering;
+    const { name, steps, outcome, skipReason, timeMs } = this.#recovering;
     const { deliveries, firstUnpassed } = this.#liveness;
     const endMs = waitEndMs ?? timeMs;
     const leftBehind: number[] = [];
@@ -169,6 +171,7 @@ export class Steps implements EventReader {
       name,
       aim: aimOf(name, steps[0]?.id ?? ""),
       outcome,
+      skipReason,
       hasRecovered: this.#hasRecovered,
       isCutShort: this.#isCutShort,
       startMs: this.#startMs,

@@ -186,16 +186,18 @@ export class PlanPlayer {
   ): Promise<void> {
     // If it fails, some of its faults may have been injected, so it does not count as unused.
     let metTraffic = true;
-    const skip: { isSkipped?: true } = {};
+    // A step may go on logging while it restores the application, but the reason for a skip must come last.
+    const skipReasons: string[] = [];
     try {
       metTraffic = await play((sentence, isSkipped) => {
-        steps.push(sentence);
-        if (isSkipped === true) skip.isSkipped = true;
+        (isSkipped === true ? skipReasons : steps).push(sentence);
       });
     } catch (error) {
       this.#abort();
       throw error;
     } finally {
+      steps.push(...skipReasons);
+      const skip = skipReasons.length > 0 && { isSkipped: true as const };
       this.#dependencies.onResult({ name, metTraffic, steps, ...skip });
     }
   }

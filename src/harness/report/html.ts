@@ -4,6 +4,7 @@ import type { TargetInfo } from "../faults/target.ts";
 import { card, type Content, type Markup, markup, prose, section } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { Part, Report, RunDetails } from "./reporter.ts";
+import { describeSkippedSteps } from "./scope.ts";
 import { MATRIX_STYLES, renderStateMatrix } from "./state-matrix.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
@@ -283,6 +284,7 @@ function renderAbout(report: Report): Markup {
     ...runFields,
     Exploration: exploration !== undefined && describeEffort(exploration),
     "Nothing to test": formatList(report.coverage?.untested ?? [], Infinity) || false,
+    "Skipped steps": describeSkippedSteps(report).join(" ") || false,
     Target: report.target.name,
     Profile: traitsOf(report.target).hasProfiles && report.profile,
     Clients: codes(report.totals.clientIds),

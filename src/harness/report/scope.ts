@@ -1,5 +1,6 @@
 // Rule `stated-scope`: a pass says what the faults hit and what they did not, and names its longest outage.
 import { parseAddress } from "../../base/address.ts";
+import { groupBy } from "../../base/group-by.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
 import { isOnApplication, NODE_EXITS } from "../checks/evidence/cluster-history.ts";
 import { TIMES } from "../checks/times.ts";
@@ -26,15 +27,15 @@ const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], u
  * database at :5432 (add --dependency)."
  */
 export function describeScope(report: Report): string[] {
-  const { skipped = [], untested = [], sparedProcesses = [] } = report.coverage ?? {};
+  const { skipped = [], sparedProcesses = [] } = report.coverage ?? {};
   const { sinksWithoutPattern = [] } = report.totals;
   return [
     describeBroken(report) +
       (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
     ...describeOutages(report.timeline),
     ...describeDeliveryTimeout(report),
-    untested.length > 0 &&
-      `${countOf(untested.length, "scenario")} had nothing to test: ${formatList(untested)}.`,
+    ...describeUnplayed(report),
+    ...describeSkippedSteps(report),
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
     sinksWithoutPattern.length > 0 &&
       `Counted as an output: anything with the id in ${list(sinksWithoutPattern)}. To be stricter, set id-at.`,
@@ -43,6 +44,26 @@ export function describeScope(report: Report): string[] {
     report.scope === "brokers" &&
       `To check end to end, give holdfast ${report.exploration ? "explore" : "run"} the application's input with --feed or --accepted, and its output with --expect.`,
   ].filter((line) => line !== false);
+}
+
+/** Returns a line for each reason why steps had nothing to test, with the names of those steps. */
+export function describeSkippedSteps({ steps = [] }: Report): string[] {
+  const skipped = steps.filter(({ result }) => result === "skipped");
+  const byNote = groupBy(skipped, ({ note }) => note);
+  return Array.from(byNote, ([note, group]) => {
+    const names = new Set(group.map(({ name, aim }) => `${name} ${aim}`.trim()));
+    return `${list([...names])} had ${note}`;
+  });
+}
+
+/** Names the scenarios of a set for which the run had no step. */
+function describeUnplayed({ coverage, steps = [] }: Report): string[] {
+  const skipped = new Set(steps.flatMap(({ name, result }) => (result === "skipped" ? name : [])));
+  const names = coverage?.untested.filter((name) => !skipped.has(name)) ?? [];
+  if (names.length === 0) return [];
+  return [
+    `${countOf(names.length, "scenario")} had nothing to test: ${formatList(names)}. The application has no matching traffic or topic config.`,
+  ];
 }
 
 /** Such as "Longest outage: 3.0 s of Kafka, 9.2 s of one broker and 5.0 s of a dependency." */

@@ -133,7 +133,7 @@ export function titleOfStep(name: string): string {
 }
 
 /** Puts a step into words. */
-export function describeStep({ findings, absentCount, ...step }: CodedStep): Step {
+export function describeStep({ findings, absentCount, skipReason, ...step }: CodedStep): Step {
   const notes: Record<StepResult, string> = {
     passed: "",
     failed: titlesOf(findings.filter(({ severity }) => severity === "error")),
@@ -143,7 +143,7 @@ export function describeStep({ findings, absentCount, ...step }: CodedStep): Ste
         ? `${records(absentCount)} not there yet`
         : "the wait ended before the application worked again",
     missed: "no request to aim at arrived",
-    skipped: "nothing to test",
+    skipped: skipReason === undefined ? "nothing to test" : `nothing to test: ${skipReason}`,
   };
   return { ...step, title: titleOfStep(step.name), note: notes[step.result] };
 }

@@ -289,6 +289,8 @@ export interface StepEndEvent {
   /** More than one for faults that were in force together. */
   readonly steps: readonly StepIdentity[];
   readonly outcome: StepOutcome;
+  /** For the outcome `nothing-to-test`, the sentence that says why. */
+  readonly skipReason?: string | undefined;
 }
 
 /** A step has `missed` if no request to aim at arrived in time. One replica leaves a leader move `nothing-to-test`. */

@@ -47,6 +47,7 @@ export class StepLog {
       name: result.name,
       steps: ended.map(({ id, name }) => ({ id, name })),
       outcome,
+      ...(outcome === "nothing-to-test" && { skipReason: result.steps.at(-1) }),
     });
   }
 

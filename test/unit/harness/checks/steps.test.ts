@@ -66,6 +66,16 @@ class Pipeline extends ScriptedRun {
 const NO_FINDINGS = { findings: [], absent: [], byInput: new Map() };
 
 describe("a step", () => {
+  test("keeps the reason why it had nothing to test", () => {
+    const run = new Pipeline();
+    const name = "leader-move";
+    const skipReason = "It has one replica.";
+    run.append({ kind: "step-begin", names: [name] });
+    run.append({ kind: "step-end", name, steps: [], outcome: "nothing-to-test", skipReason });
+    run.wait("recovery", run.work);
+    expect(run.read().live).toMatchObject([{ result: "skipped", skipReason }]);
+  });
+
   test("lasts until the application works again", () => {
     const run = new Pipeline();
     run.play("lost-ack");

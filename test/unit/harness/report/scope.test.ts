@@ -2,8 +2,11 @@ import { describe, expect, test } from "vitest";
 import type { FaultCoverage } from "../../../../src/harness/checks/coverage.ts";
 import type { DependencyScope } from "../../../../src/harness/checks/dependency-use.ts";
 import type { ClientUse, FaultEvent } from "../../../../src/harness/checks/types.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import type { Report } from "../../../../src/harness/report/reporter.ts";
 import { describeScope } from "../../../../src/harness/report/scope.ts";
+import { describeStep } from "../../../../src/harness/report/steps.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
 import { auditReport, KILL, LOST } from "../../../support/audit-reports.ts";
@@ -35,7 +38,7 @@ describe("stated-scope", () => {
 
   test("a pass names the scenarios that were skipped, and those that had nothing to test", () => {
     expect(scopeOf([KILL], { skipped: ["throttling"], untested: ["leader-move"] })).toMatch(
-      /\. Left out with --skip: throttling\. .*1 scenario had nothing to test: leader-move\.$/,
+      /\. Left out with --skip: throttling\. .*1 scenario had nothing to test: leader-move\. The application has no/,
     );
   });
 
@@ -155,3 +158,24 @@ describe("stated-scope", () => {
     expect(formatSummary(auditReport({ findings: [LOST] }))).not.toContain("Faults hit");
   });
 });
+
+test.for([formatSummary, renderHtml, renderJunit])(
+  "each format says why a step had nothing to test (%#)",
+  (render) => {
+    const step = describeStep({
+      number: 1,
+      name: "leader-move",
+      aim: "",
+      result: "skipped",
+      startMs: 0,
+      durationMs: 1,
+      findings: [],
+      absentCount: 0,
+      skipReason: "It has one replica.",
+    });
+    const coverage = { hit: ["lost-ack"], missed: [], untested: [step.name], skipped: [] };
+    const text = render(auditReport({ coverage, steps: [step] }));
+    expect(text).toContain("leader-move had nothing to test: It has one replica.");
+    expect(text).not.toContain("no matching traffic");
+  },
+);
