@@ -53,7 +53,7 @@ function firstGapOf(attempt: Attempt, schemaFiles: readonly string[]): string[] 
 /** Returns the additions that a run does not need, but that may change its verdict. */
 export function hintsOf({ options, seen }: Attempt): string[] {
   if (!seen.hasConnected) return [];
-  const hints = seen.servers.flatMap(serverHintOf);
+  const hints = [...seen.startAtEndWarning, ...seen.servers.flatMap(serverHintOf)];
   const failures = [...seen.written, ...seen.lookedUp].filter((topic) => FAILURE.test(topic));
   // As a default, it would let an application pass that rejects every input.
   if (failures.length > 0 && options.orExpect === undefined)

@@ -17,6 +17,7 @@ import type { EventReader } from "../timeline/writer.ts";
 import { configOf, configOfJob } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import { FAILURE, fileSinksOf, isResult, reportsFailure, stdoutSinksOf } from "./output-search.ts";
+import { ADDED_PARTITION_STEP, startAtEndWarningOf } from "./start-at-end.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { searchTables } from "./table-search.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
@@ -85,6 +86,8 @@ export interface Observation extends Activity {
   readonly inputError: string | null;
   /** Whether its output reports a failure for most inputs. */
   readonly rejectsInput: boolean;
+  /** The lines of the warning about a consumer that starts at the end of the log. Empty if its step is skipped. */
+  readonly startAtEndWarning: readonly string[];
   /** Why a run without faults would not pass, in sentences. Without a described output, only why it would not start. */
   readonly problems: readonly string[];
   /** A sentence for each API version that the brokers have rejected. */
@@ -142,6 +145,7 @@ class Observer implements EventReader {
   readonly #found = new Set<string>();
   readonly #missing: string[] = [];
   readonly #stores: Store[] = [];
+  #startAtEndWarning: readonly string[] = [];
   #startMs = Infinity;
   #failureLineCount = 0;
   #loggedBrokerPort: number | undefined;
@@ -173,6 +177,8 @@ class Observer implements EventReader {
     if (isDescribed) await parts.phases.run(signal);
     else await this.#watch({ ...running, signal: AbortSignal.any([ended.signal, signal]) });
     if (ended.signal.aborted) this.#exit = await parts.application.exited;
+    if (!cluster.config.skip.includes(ADDED_PARTITION_STEP))
+      this.#startAtEndWarning = startAtEndWarningOf(cluster, this.#views.deliveries.source?.topic);
     // Docker publishes a port whether or not anything listens, so these are no sign of a start.
     for (const port of cluster.stack?.applicationPorts ?? []) this.#ports.add(port);
     const client = clientOf(cluster, SUPERVISOR_CLIENT_ID);
@@ -202,6 +208,7 @@ class Observer implements EventReader {
       files: ids.length === 0 ? [] : fileSinksOf(".", { sinceMs: this.#startMs, ids, fedPath }),
       lines: stdoutSinksOf(this.#stdout, ids),
       stores: this.#stores,
+      startAtEndWarning: this.#startAtEndWarning,
       inputError: ids.length === 0 ? inputError : null,
       rejectsInput: ids.length > 0 && this.#failureLineCount >= ids.length / 2,
     };

@@ -10,7 +10,7 @@ import { SchemaRegistryRelay } from "../application/dependencies/schema-registry
 import { describeDependency } from "../application/dependencies/spec.ts";
 import { Application } from "../application/processes/application.ts";
 import { type Routes, sharedEnvironmentOf, targetsOf } from "../application/processes/spec.ts";
-import { Setup } from "../application/processes/setup.ts";
+import { Setup, type SetupRun } from "../application/processes/setup.ts";
 import { EarlyCommits } from "../checks/early-commits.ts";
 import { type LikelyFinding, LikelyFindings } from "../checks/likely-findings.ts";
 import { Steps } from "../checks/steps.ts";
@@ -36,6 +36,7 @@ import { Recovery } from "./phases/recovery.ts";
 import { soleBootstrapNodeOf } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
 import { type Redact, redactReport, savedRedactorOf } from "./secrets.ts";
+import { ADDED_PARTITION_STEP, startAtEndWarningOf } from "./start-at-end.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 
@@ -163,19 +164,26 @@ export function partsOf(
       state,
       faults,
       recovery,
-      async setUp(run) {
-        if (!(await setup.run(run))) return false;
-        outputs.saved.endSetup();
-        await tracker.afterSetup();
-        return true;
-      },
+      setUp: (run) => setUp({ setup, tracker, saved: outputs.saved }, run),
       enter: (phase) => announcer.enter(phase),
       notify,
     },
     config,
   );
+  if (faults.names.includes(ADDED_PARTITION_STEP)) warnOfStartAtEnd(cluster, outputs);
   const forecast = forecastOf(cluster, outputs, { faults, likely });
   return { ...outputs, ...parts, monitor: state, faults, recovery, phases, forecast };
+}
+
+/** Runs the option `setup`, and resolves with whether it has succeeded. */
+async function setUp(
+  { setup, tracker, saved }: Pick<TrialParts, "setup" | "tracker" | "saved">,
+  run: SetupRun,
+): Promise<boolean> {
+  if (!(await setup.run(run))) return false;
+  saved.endSetup();
+  await tracker.afterSetup();
+  return true;
 }
 
 /** Follows the steps, and reports the result of each. */
@@ -203,6 +211,20 @@ function announceTimeout({ timeline, announcer, views: { liveness } }: TrialOutp
         return;
       announcedMs = liveness.timeoutMs;
       announcer.reporters.emit((each) => each.onRecoveryTimeout?.(announcedMs));
+    },
+  });
+}
+
+/** Warns right after the baseline, because the step that shows the loss is among the last. */
+function warnOfStartAtEnd(
+  cluster: TrialCluster,
+  { timeline, announcer, views }: TrialOutputs,
+): void {
+  timeline.follow({
+    read(event) {
+      if (event.kind !== "phase" || event.phase !== "faults") return;
+      const lines = startAtEndWarningOf(cluster, views.deliveries.source?.topic);
+      if (lines.length > 0) announcer.notify(lines.map((line) => line.trim()).join(" "));
     },
   });
 }

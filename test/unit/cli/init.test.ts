@@ -34,6 +34,7 @@ const NOTHING: Observation = {
   stores: [],
   inputError: null,
   rejectsInput: false,
+  startAtEndWarning: [],
   problems: [],
   rejections: [],
 };
