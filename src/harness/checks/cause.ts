@@ -75,7 +75,8 @@ export type Cause =
       // skipped
       "offsets-reused": object;
       "sought-past": object;
-      "reset-to-end": { hadCommitted: boolean };
+      /** `addedPartition`, such as "orders-3", is set if the partition is newer than the group's subscription. */
+      "reset-to-end": { hadCommitted: boolean; addedPartition?: string };
       // abandoned
       "first-batch-overtaken": Failure & { isSampled: boolean };
       // reordered

@@ -115,10 +115,13 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
     "offsets were used again, but the group kept its position.",
   "sought-past": () =>
     "The consumer sought past these records, or committed an offset that it had not reached.",
-  "reset-to-end": ({ hadCommitted }) =>
-    hadCommitted
+  "reset-to-end": ({ hadCommitted, addedPartition }) => {
+    if (addedPartition !== undefined)
+      return `Partition ${addedPartition} was added, and got records before the consumer found it. The group had no committed offset there, so its offset reset policy started it at the end of the log.`;
+    return hadCommitted
       ? 'The consumer jumped to the end of the log. The offset reset policy "latest" does that when the committed offset is lost or out of range, and so does a seek to the end.'
-      : "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log.",
+      : "The group had no committed offset for the partition, so its offset reset policy started it at the end of the log.";
+  },
 
   "first-batch-overtaken": (cause) =>
     `The idempotent producer's first request for the partition ${failed(cause)}. ` +

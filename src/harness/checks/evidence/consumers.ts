@@ -194,13 +194,18 @@ export class Consumers {
   /**
    * Returns a member of a group without a commit at or below `offset` that looked up a higher end offset.
    */
-  clientThatJumpedPast(log: LogIndex, offset: number): string | undefined {
-    const groups = [...(this.#groups.get(log)?.values() ?? [])].filter(
-      ({ commits }) => (commits[0]?.offset ?? Infinity) > offset,
+  memberThatJumpedPast(
+    log: LogIndex,
+    offset: number,
+  ): Pick<GroupProgress, "clientId" | "joinedMs"> | undefined {
+    const groups = [...(this.#groups.get(log) ?? [])].filter(
+      ([, { commits }]) => (commits[0]?.offset ?? Infinity) > offset,
     );
     return groups
-      .flatMap(({ assignees }) => [...assignees])
-      .find((clientId) => {
+      .flatMap(([group, { assignees }]) =>
+        Array.from(assignees, (clientId) => ({ clientId, joinedMs: this.#joinedMs(log, group) })),
+      )
+      .find(({ clientId }) => {
         const lookups = this.#readers.get(log)?.get(clientId)?.latestLookups.keys() ?? [];
         return [...lookups].some((endOffset) => endOffset > offset);
       });
@@ -268,7 +273,7 @@ export class Consumers {
       );
       const [first = null, ...others] = isMembershipKnown ? assignees : clientIds;
       const clientId = others.length === 0 ? first : null;
-      const joinedMs = this.#joinsMs.get(`${log.topicId}/${group}`) ?? Infinity;
+      const joinedMs = this.#joinedMs(log, group);
       return [
         {
           group,
@@ -333,6 +338,10 @@ export class Consumers {
       reader.aborted.offsets.addAll(log.select("aborted", { first, last }));
       reader.aborted.endMs = event.timeMs;
     }
+  }
+
+  #joinedMs({ topicId }: LogIndex, group: string): number {
+    return this.#joinsMs.get(`${topicId}/${group}`) ?? Infinity;
   }
 
   #reader(log: LogIndex, clientId: string): Reader {

@@ -9,6 +9,7 @@ import type { Explanation, Tally } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 import { fixOf } from "./principles.ts";
 import { explainRepetition } from "./repetition.ts";
+import { explainAddedPartition } from "./skipped.ts";
 
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
@@ -103,9 +104,11 @@ function explainLateStart(
   { hop: { source } }: MissingInput,
 ): Explanation | undefined {
   if (source?.fetchesMs.length !== 0) return undefined;
-  const clientId = evidence.consumers.clientThatJumpedPast(source.log, source.offset);
-  if (clientId === undefined) return undefined;
-  const fix = clientFix(evidence, clientId, ["earliest"]);
+  const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
+  if (member === undefined) return undefined;
+  const added = explainAddedPartition(evidence, source.log, member);
+  if (added !== undefined) return added;
+  const fix = clientFix(evidence, member.clientId, ["earliest"]);
   return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
 }
 

@@ -66,6 +66,23 @@ function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
   return wasAddedAfter(evidence, progress.log, progress.joinedMs) ? 0 : firstPositionOf(progress);
 }
 
+/** Explains why a group without a commit began at the end of a partition, if that was added after the group had joined. */
+export function explainAddedPartition(
+  evidence: Evidence,
+  log: LogIndex,
+  { joinedMs, clientId }: Pick<GroupProgress, "joinedMs" | "clientId">,
+): Explanation | undefined {
+  if (!wasAddedAfter(evidence, log, joinedMs)) return undefined;
+  const { cluster } = evidence;
+  const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
+  const addedPartition = `${log.topic}-${log.partition}`;
+  return {
+    fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
+    cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
+    fix: clientFix(evidence, clientId, ["earliest"]),
+  };
+}
+
 /** Whether a partition was added to its topic after `timeMs`. The first sample of a whole topic may be late. */
 function wasAddedAfter({ cluster, source }: Evidence, log: LogIndex, timeMs: number): boolean {
   if (timeMs >= (cluster.statesOf(log)[0]?.timeMs ?? -Infinity)) return false;
@@ -96,12 +113,15 @@ function explain(
   if (lookupMs === undefined)
     return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
+  const clientId = consumerOf(progress);
+  const added = explainAddedPartition(evidence, log, { joinedMs: progress.joinedMs, clientId });
+  if (previous === undefined && added !== undefined) return added;
   const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
   return {
     fault: hasStartedEarlier
       ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
       : null,
     cause: { code: "reset-to-end", hadCommitted: previous !== undefined },
-    fix: clientFix(evidence, consumerOf(progress), ["earliest"]),
+    fix: clientFix(evidence, clientId, ["earliest"]),
   };
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { FaultKind } from "../../../../src/harness/faults/faults.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { Script } from "./support/script.ts";
 
 /** Returns a script with ten records, whose keys are their offsets, and a member of "billing". */
@@ -308,4 +309,23 @@ describe("hanging-transaction", () => {
       },
     ]);
   });
+});
+
+test("records that are skipped in an added partition are blamed on that, and not on a rebalance", async () => {
+  const script = new Script();
+  script.join({ partitions: [1] });
+  script.fault("add-partitions");
+  const addedMs = script.wait(1);
+  script.fault("rebalance");
+  script.send(["a"]);
+  script.join({ partitions: [0, 1] });
+  script.lookUpLatest();
+  script.commit(1);
+  const source = script.source();
+  const partitionStates = source.partitionStates.map((state) =>
+    state.partition === 0 ? { ...state, timeMs: addedMs } : state,
+  );
+  const { findings } = await auditCluster({ ...source, partitionStates });
+  expect(findings).toMatchObject([{ severity: "error", fault: { kind: "add-partitions" } }]);
+  expect(findings[0]?.cause).toContain("Partition orders-0 was added");
 });
