@@ -1,7 +1,7 @@
 // Steps that several scenarios share.
 import { ClusterError } from "../../client/errors.ts";
 import type { DiskFailure } from "./disk-faults.ts";
-import type { HeldRequest, TriggerApi } from "./target.ts";
+import type { HeldRequest, InjectOptions, TriggerApi } from "./target.ts";
 import type { ScenarioRun, Situation } from "./types.ts";
 
 export const WRITES: readonly TriggerApi[] = ["Produce"];
@@ -79,9 +79,10 @@ export async function isolateLeader(run: ScenarioRun, write: HeldRequest): Promi
 export async function rebalance(
   run: ScenarioRun,
   group: string,
+  options: InjectOptions = {},
 ): Promise<"stable" | "unstable" | "empty"> {
   try {
-    await run.inject({ kind: "rebalance", group });
+    await run.inject({ kind: "rebalance", group }, options);
     run.log(`Group ${JSON.stringify(group)} rebalanced.`);
     return "stable";
   } catch (error) {

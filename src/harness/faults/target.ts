@@ -98,6 +98,12 @@ export interface FailureOptions {
   readonly isRepeated?: boolean | undefined;
 }
 
+/** How a fault on the cluster treats the requests that its session holds. */
+export interface InjectOptions {
+  /** Whether they stay held during a rebalance. Default: only if a call of `next` is in progress when it begins. */
+  readonly keepsHolding?: boolean | undefined;
+}
+
 /** Whether held requests proceed, or never take effect. */
 export type HoldEnding = "release" | "discard";
 
@@ -206,8 +212,8 @@ export interface SessionSteps {
    * applied. A JoinGroup or SyncGroup request needs those of the other members, so all requests proceed with it.
    */
   failRequest(request: HeldRequest, action: RequestAction, options?: FailureOptions): Promise<void>;
-  /** Resolves when the fault is in force. It lasts until the scenario ends. A rebalance lets all requests proceed. */
-  inject(fault: ClusterFault): Promise<void>;
+  /** Resolves when the fault is in force. It lasts until the scenario ends. By default, a rebalance lets all requests proceed. */
+  inject(fault: ClusterFault, options?: InjectOptions): Promise<void>;
   /** Undoes now, and not when the scenario ends, what `inject` has changed in topics. Held requests stay held. */
   revertConfigs(): Promise<void>;
   /**

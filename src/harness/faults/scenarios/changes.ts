@@ -14,6 +14,7 @@ const DISCOVERY_MS = 15_000;
 const INPUT_WAIT_MS = 10_000;
 /** Enough for two instances with a fetch at each of three brokers. */
 const MAX_DISCONNECTS = 6;
+const FETCHES_AND_LOOKUPS = ["Fetch", "ListOffsets"] as const;
 const TRUNCATED_COUNT = 2;
 /** A few inputs for each partition. */
 const FEW_INPUTS = Array.from({ length: 9 }, () => null);
@@ -58,31 +59,26 @@ export const ADDED_INPUT_PARTITION: Scenario = {
       run.skip(`Topic ${topic} got no partition, because no consumer group subscribes to it.`);
       return;
     }
+    // Offset lookups are held from before the partition exists until it has input, so no consumer can find it empty.
+    await run.next(FETCHES_AND_LOOKUPS, 0, { topic });
     const partition = await addPartition(run, overview, topic);
     if (partition === null) return;
     await disconnectConsumers(run, topic);
-    // Only a consumer that looks up the partition's offset is known to read it. Feeding it any earlier would make
-    // one that refreshes its metadata every five minutes look stalled.
-    const feedAtLookup = async (): Promise<boolean> => {
-      const lookup = await run.next(["ListOffsets"], DISCOVERY_MS, { topic, partition });
-      if (lookup !== null && run.feed?.topic === topic) {
-        run.feed.usePartitions(partition + 1);
-        if (await run.feed.waitForInputs(partition, 1, INPUT_WAIT_MS))
-          run.log("The feed wrote to it before a consumer had looked up where to start.");
-      }
-      await run.allowTraffic();
-      return lookup !== null;
-    };
     // Other clients refresh their metadata when they compute an assignment.
     const rebalanceAll = async (): Promise<void> => {
-      for (const group of overview.groups) await rebalance(run, group);
+      for (const group of overview.groups) await rebalance(run, group, { keepsHolding: true });
     };
-    const [isFound] = await Promise.all([feedAtLookup(), rebalanceAll()]);
+    const [isFound] = await Promise.all([feedAtLookup(run, topic, partition), rebalanceAll()]);
     if (isFound) return;
     // If the change has stopped the consumers, it has hit, and a replay needs this step.
     if ((await run.next(FETCHES, undefined, { topic })) === null)
       run.log(`No consumer fetches from topic ${topic} any more.`);
-    else run.skip(`No consumer has found ${topic}-${partition} yet, so it got no input.`);
+    else
+      run.skip(
+        `No consumer noticed the new partition ${topic}-${partition} within ${DISCOVERY_MS / 1000} s, so it got no input. ` +
+          "With auto.offset.reset=latest, a consumer skips all that is written there until it does. " +
+          "To test that, lower the client's metadata.max.age.ms.",
+      );
   },
 };
 
@@ -249,6 +245,25 @@ async function fetchOfInput(run: ScenarioRun, first: HeldRequest): Promise<HeldR
   return topic === first.topic ? first : run.next(FETCHES, undefined, { topic });
 }
 
+/**
+ * Feeds a new partition while a consumer's lookup of its offset is held, and resolves with whether there was a lookup.
+ * Feeding it any earlier would make a correct consumer that refreshes its metadata every five minutes look stalled.
+ */
+async function feedAtLookup(run: ScenarioRun, topic: string, partition: number): Promise<boolean> {
+  const lookup = await run.next(["ListOffsets"], DISCOVERY_MS, { topic, partition });
+  if (lookup !== null && run.feed?.topic === topic) {
+    run.feed.usePartitions(partition + 1);
+    if (await run.feed.waitForInputs(partition, 1, INPUT_WAIT_MS))
+      run.log("The feed wrote to it before a consumer had looked up where to start.");
+    else
+      run.skip(
+        `No input went to the new partition ${topic}-${partition} in time. Use more keys or a higher rate.`,
+      );
+  }
+  await run.allowTraffic();
+  return lookup !== null;
+}
+
 /** Returns the index of the new partition, or null if no operator would add one. */
 async function addPartition(
   run: ScenarioRun,
@@ -286,7 +301,7 @@ function keepsStateByPartition(run: ScenarioRun, overview: ClusterOverview): boo
  */
 async function disconnectConsumers(run: ScenarioRun, topic: string): Promise<void> {
   for (let count = 0; count < MAX_DISCONNECTS; count += 1) {
-    const request = await run.next(["Fetch", "ListOffsets"], WORK_MS, { topic });
+    const request = await run.next(FETCHES_AND_LOOKUPS, WORK_MS, { topic });
     if (request?.api !== "Fetch") return;
     await run.failRequest(request, { action: "drop-request" });
   }

@@ -23,6 +23,7 @@ import {
   type HeldCall,
   type HeldRequest,
   type HoldEnding,
+  type InjectOptions,
   type LastingFault,
   type PartitionLeader,
   type PartitionReplicas,
@@ -140,10 +141,10 @@ export class ClusterSession implements TargetSession {
     return this.#requests.waitFor(request, event);
   }
 
-  async inject(fault: ClusterFault): Promise<void> {
+  async inject(fault: ClusterFault, options: InjectOptions = {}): Promise<void> {
     const { kind, ...input } = fault;
     this.#needsRecovery ||= disturbsNodes(fault);
-    if (kind === "rebalance") return this.#rebalance(parseInput("rebalance", input).group);
+    if (kind === "rebalance") return this.#rebalance(parseInput("rebalance", input).group, options);
     if (kind === "disk-fault") {
       this.#diskFaultId = (await invoke(this.#cluster, "injectDiskFault", input)).id;
       this.#faultIds.push(this.#diskFaultId);
@@ -395,12 +396,12 @@ export class ClusterSession implements TargetSession {
   }
 
   /** After a cancellation, the rebalance goes on in the background, so that its temporary member leaves. */
-  async #rebalance(group: string): Promise<void> {
+  async #rebalance(group: string, options: InjectOptions): Promise<void> {
     const { gate, history, takeSnapshot, signal } = this.#dependencies;
     history.add("rebalance", sentenceOf("rebalance", { group }));
     const admin = new Admin(takeSnapshot, new Deadline(signal));
     // A scenario that is waiting for a request of the rebalance must not miss it.
-    const keepsHolding = this.#requests.isWaiting;
+    const keepsHolding = options.keepsHolding ?? this.#requests.isWaiting;
     const releaseRequests = (): void => {
       if (!this.#cancelled.aborted && !keepsHolding) gate.open();
     };

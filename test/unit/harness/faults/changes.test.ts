@@ -5,11 +5,18 @@ import { playScenario } from "../../../../src/harness/faults/play.ts";
 import type { TopicOverview } from "../../../../src/harness/faults/target.ts";
 import { FakeTarget } from "./fake-target.ts";
 
+/** A real target returns the same held request to each call of `next`. */
+const WITH_LOOKUP = ["Fetch", "Fetch", "ListOffsets", "ListOffsets"] as const;
+
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** Plays a scenario with a feed into `orders`, and returns the calls. */
-async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<string> {
+async function play(
+  name: keyof typeof SCENARIOS,
+  target: FakeTarget,
+  { getsInput = true } = {},
+): Promise<string> {
   const feed: FeedControl = {
     variants: [],
     abortCopies: () => Promise.resolve(false),
@@ -26,7 +33,7 @@ async function play(name: keyof typeof SCENARIOS, target: FakeTarget): Promise<s
     whileSilent: (action) => action(),
     topic: "orders",
     inputCount: () => 0,
-    waitForInputs: () => Promise.resolve(true),
+    waitForInputs: () => Promise.resolve(getsInput),
     usePartitions: (count) => void target.calls.push(`feed ${count} partitions`),
     remove: (removal) => Promise.resolve(void target.calls.push(`remove ${removal}`)),
     whileDrained: (action) => action(),
@@ -62,10 +69,22 @@ test("reassignment does not go below min.insync.replicas", async () => {
 
 test("the feed uses a new partition only if a consumer looks up its offset", async () => {
   const name = "added-input-partition";
-  // A real target returns the same held lookup twice.
-  const target = new FakeTarget(["Fetch", "ListOffsets", "ListOffsets"]);
+  const target = new FakeTarget(WITH_LOOKUP);
   expect(await play(name, target)).toContain("feed 2 partitions");
   expect(await play(name, new FakeTarget(["Fetch"]))).not.toContain("feed");
+});
+
+test("nothing releases the lookup of a new partition before the feed has written there", async () => {
+  const target = new FakeTarget(WITH_LOOKUP);
+  target.overview = { ...target.overview, groups: ["billing", "shipping"] };
+  const calls = await play("added-input-partition", target);
+  expect(calls.match(/"keepsHolding":true/g)).toHaveLength(2);
+  expect(calls.indexOf("release")).toBeGreaterThan(calls.indexOf("feed 2 partitions"));
+});
+
+test("a new partition that gets no input is not tested", async () => {
+  const target = new FakeTarget(WITH_LOOKUP);
+  expect(await play("added-input-partition", target, { getsInput: false })).toContain("skip");
 });
 
 test("a new partition that no consumer finds is not tested, unless the consumers have stopped", async () => {

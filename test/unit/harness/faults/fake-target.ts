@@ -113,8 +113,10 @@ export class FakeTarget implements Target {
       endHold: ({ id }, ending) => log(`${ending} held ${id}`),
       releaseAll: () => log("release all"),
       waitForRequest: ({ id }, event) => log(`wait for the ${event} of ${id}`).then(() => true),
-      inject: (fault) =>
-        this.injectError === null ? log(JSON.stringify(fault)) : Promise.reject(this.injectError),
+      inject: (fault, options) =>
+        this.injectError === null
+          ? log(JSON.stringify({ ...fault, ...options }))
+          : Promise.reject(this.injectError),
       revertConfigs: () => log("revert"),
       failRequestsFor: (durationMs, faults) =>
         log(`${JSON.stringify(faults)} for ${durationMs} ms`),
