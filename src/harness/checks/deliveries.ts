@@ -80,11 +80,6 @@ export class Deliveries implements InputFacts {
   /** The number of inputs that have arrived, and the newest of them or -1. */
   arrivedCount = 0;
   newestArrived = -1;
-  /**
-   * The first input that was fed after the last wait had begun. `Liveness` sets it when the run has stopped waiting. It
-   * stays Infinity if the application had stalled, or if the run has no sink or cannot stop the input.
-   */
-  firstAfterLastWait = Infinity;
   /** Why the last input was not accepted, or the accepted ids could not be read. Null after a success. */
   inputError: string | null = null;
   /** Whether that error rejects the credentials of the feed, as after a restart that ends a session. */
@@ -100,6 +95,16 @@ export class Deliveries implements InputFacts {
   readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
   #firstPending = 0;
+  readonly #firstAfterLastWait: () => number;
+
+  /** `firstAfterLastWait` returns the current value of `Liveness.firstAfterLastWait`. */
+  constructor(firstAfterLastWait = () => Infinity) {
+    this.#firstAfterLastWait = firstAfterLastWait;
+  }
+
+  get firstAfterLastWait(): number {
+    return this.#firstAfterLastWait();
+  }
 
   /** The number of records and lines with the id of an input in all sinks, including duplicates. */
   get arrivalCount(): number {

@@ -70,6 +70,11 @@ export class Liveness {
    * been overtaken by later input, and may be lost.
    */
   firstUnpassed = 0;
+  /**
+   * The first input that was fed after the final `catch-up` wait began. It is Infinity until the `end` wait has finished,
+   * and stays so if the application had stalled, or if the run has no sink or cannot stop the input.
+   */
+  firstAfterLastWait = Infinity;
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
@@ -264,7 +269,7 @@ export class Liveness {
     this.#unawaitedInputs ??= [];
     if (name === "end") {
       this.#unawaitedInputs = goal.awaited?.() ?? [];
-      if (this.#hasTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
+      if (this.#hasTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
       this.#endRun(this.lastStatus, silence);
     } else if (name !== "failover" && name !== "idle")
       this.hasRecovered &&= this.#awaitsOnlyOvertakenInput(goal);
@@ -275,7 +280,7 @@ export class Liveness {
     // The last inputs may produce output only when more input follows, as in a window that is still open. The feed has
     // stopped, so a timeout is no stall here. The audit decides whether those inputs are missing.
     const isTail = name === "end" && this.#hasTail;
-    if (isTail) this.deliveries.firstAfterLastWait = this.#firstAfterCatchUp;
+    if (isTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
     const status: WaitStatus =
       goal.isMet || isTail ? { state: "recovered" } : this.#label(goal, silence);
     this.lastStatus = status;
