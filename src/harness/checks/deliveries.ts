@@ -125,6 +125,11 @@ export class Deliveries implements InputFacts {
     return /^(?:file:|tcp:|stdin$)/.test(this.source?.name ?? "");
   }
 
+  /** Whether the feed writes to stdin or a socket. Unlike a topic or a file, those cannot deliver an input again. */
+  get isPiped(): boolean {
+    return /^(?:tcp:|stdin$)/.test(this.source?.name ?? "");
+  }
+
   /** The oldest pending input, or the number of inputs if there is none. */
   get firstPending(): number {
     // Until the baseline has ended, an input can become required, or need more outputs.

@@ -59,6 +59,8 @@ export function explainAbsences(
       return pending.every(mayBeDropped) ? "held-up" : "pending";
     }
     if (pending.length > 0) return "pending";
+    // The application had the only copy of a piped line, and had to flush it when it was stopped.
+    if (deliveries.isPiped) return undefined;
     // The application may spread the inputs of one partition over several, each with its own open window.
     return deliveries.isOvertaken(input) && copies.every(isOvertaken) ? undefined : "unchecked";
   };

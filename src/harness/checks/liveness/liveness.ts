@@ -249,7 +249,7 @@ export class Liveness {
       case "end":
         if (!work.run.isService) return commandExit(work, () => this.#completion.hasFinished);
         return work.hasSink || !this.hasRecovered
-          ? allInput(work, beginMs, hasHadTime)
+          ? allInput(work, beginMs, hasHadTime, (input) => this.#isDueAtStop(input))
           : allCommits(work, beginMs);
     }
   }
@@ -268,7 +268,7 @@ export class Liveness {
     if (!this.hasFailed) return;
     this.#unawaitedInputs ??= [];
     if (name === "end") {
-      this.#unawaitedInputs = goal.awaited?.() ?? [];
+      this.#unawaitedInputs = goal.awaited?.().filter((input) => !this.#isDueAtStop(input)) ?? [];
       if (this.#hasTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
       this.#endRun(this.lastStatus, silence);
     } else if (name !== "failover" && name !== "idle")
@@ -316,6 +316,15 @@ export class Liveness {
     const { hasFeed, hasSink, deliveries } = this.#work;
     const isCutOff = hasFeed || deliveries.source?.hasDriver === true;
     return isCutOff && hasSink && this.hasRecovered && this.#firstAfterCatchUp < Infinity;
+  }
+
+  /**
+   * Whether an input is one of the last lines of a `stdin` or `tcp:` feed. The application may keep those in a partial
+   * batch until it is stopped, so the audit requires them after that stop, however short the `end` wait was.
+   */
+  #isDueAtStop(input: number): boolean {
+    const isInTail = this.#hasTail && input >= this.#firstAfterCatchUp;
+    return isInTail && this.deliveries.isPiped && !this.deliveries.isOvertaken(input);
   }
 
   /**

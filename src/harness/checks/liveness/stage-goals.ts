@@ -1,5 +1,6 @@
 // The goals of the waits for all work so far, as at the end of a stage (a group of steps) or of the run.
 import { type CheckResult, hasAnswered } from "../aggregate.ts";
+import { TIMES } from "../times.ts";
 import { Backlog } from "./backlog.ts";
 import { labelInputs, labelStoppedGroups, noProgress } from "./labels.ts";
 import type { Goal } from "./wait.ts";
@@ -11,11 +12,16 @@ const MAX_CHANGE_COUNT = 200;
 /** The status of a timeout that reports nothing itself, because the final result of the `--check` command decides. */
 const LEFT_TO_CHECK = { state: "overdue", stalls: [] } as const;
 
-/** The goal that all required input from before the wait has arrived. `hasHadTime` exempts input that has already timed out. */
+/**
+ * The goal that all required input from before the wait has arrived. `hasHadTime` exempts input that has already timed out.
+ * `isDueAtStop` selects the input that the application may hold until it is stopped. Once only such input is left, the wait
+ * lasts only while output keeps arriving.
+ */
 export function allInput(
   work: Work,
   beginMs: number,
   hasHadTime: (input: number) => boolean,
+  isDueAtStop?: (input: number) => boolean,
 ): Goal {
   const backlog = new Backlog(work, beginMs);
   const awaited = (): number[] =>
@@ -24,6 +30,12 @@ export function allInput(
       .filter((input) => input < backlog.firstNewInput && !hasHadTime(input));
   return {
     awaited,
+    get timeoutMs() {
+      const gapMs = Math.max(TIMES.maxOutputGapMs, 2 * work.baselineLatencyMs);
+      return isDueAtStop && awaited().every(isDueAtStop)
+        ? Math.min(gapMs, work.timeoutMs)
+        : undefined;
+    },
     get isMet() {
       return awaited().length === 0;
     },

@@ -82,6 +82,15 @@ export class PipelineRun extends ScriptedRun {
         this.write(last, { sink: name, contents });
     }
     this.wait("end");
+    return this.stopAndAudit(options, script, changes);
+  }
+
+  /** Like `audit`, for a run whose waits have ended. */
+  stopAndAudit(
+    options: AuditOptions = {},
+    script = new Script(),
+    changes: Partial<SinkContentsEvent> = {},
+  ): Promise<AuditReport> {
     this.append({ kind: "phase", phase: "stopping" });
     for (const [sink, outputs] of this.#outputs) {
       this.append({
