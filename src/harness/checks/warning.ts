@@ -30,6 +30,8 @@ export type CodedWarning = Coded<{
   "unsupported-request": Omit<UnsupportedRequestEvent, "kind">;
   /** `number` is the position of the entry in the option `known`, counted from 1. */
   "unmatched-known": { number: number; entry: KnownEntry };
+  /** `count` is the number of `unchecked` inputs that a group has committed past. */
+  "committed-without-output": { count: number };
   "idle-during-faults": object;
   "equal-records": Topics;
   "commit-maybe-lost": { group: string };

@@ -106,14 +106,16 @@ function combineDependencies(all: readonly DependencyScope[]): DependencyScope |
 function combineWarnings(reports: readonly AuditReport[]): Warning[] {
   const groups = groupBy(
     reports.flatMap(({ warnings }) => warnings),
-    ({ code, message, topics }) => (code === "redelivery" ? code : [message, topics].join()),
+    ({ code, message, topics, count }) => (count === undefined ? [message, topics].join() : code),
   );
   return [...groups.values()].flatMap((same) => {
     const [warning] = same;
     const names = { topics: namesIn(same, "topics"), clientIds: namesIn(same, "clientIds") };
     if (OF_ALL_TRIALS.has(warning.code) && same.length < reports.length) return [];
-    if (warning.code !== "redelivery") return warning.topics ? { ...warning, ...names } : warning;
     const count = same.reduce((sum, each) => sum + (each.count ?? 0), 0);
+    if (warning.code === "committed-without-output")
+      return describeWarning({ code: warning.code, count });
+    if (warning.code !== "redelivery") return warning.topics ? { ...warning, ...names } : warning;
     const fix = same.find((each) => each.fix !== undefined)?.fix ?? null;
     return describeWarning({ code: "redelivery", count, fix, ...names });
   });

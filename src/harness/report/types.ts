@@ -168,7 +168,7 @@ export interface Warning {
   readonly topics?: readonly string[] | undefined;
   readonly clientIds?: readonly string[] | undefined;
   readonly fix?: Advice | undefined;
-  /** For `redelivery`, the number of records. */
+  /** For `redelivery` and `committed-without-output`, the number of records. */
   readonly count?: number | undefined;
 }
 

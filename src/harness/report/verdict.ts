@@ -267,16 +267,19 @@ export function totalOf(findings: readonly Pick<Finding, "count">[]): number {
   return findings.reduce((sum, { count }) => sum + count, 0);
 }
 
-function passingHeadline({ findings, totals, scope }: AuditReport): string {
+function passingHeadline({ findings, warnings, totals, scope }: AuditReport): string {
   const known = knownIn({ findings });
   if (known.length > 0) return `No error other than the known findings: ${titlesOf(known)}`;
   // Only the loss of an unusual input is a `missing` that lets a run pass.
   const dropped = findings.filter(({ kind }) => kind === "missing");
+  const committedCount = warnings.find(({ code }) => code === "committed-without-output")?.count;
   const titles = [
+    committedCount && `${countOf(committedCount, "record")} committed without an output`,
     dropped.length > 0 ? `${countOf(totalOf(dropped), "unusual record")} dropped` : "",
     titlesOf(findings.filter(({ kind }) => kind !== "missing")),
   ].filter(Boolean);
   const but = titles.length > 0 ? `, but with ${titles.join(", ")}` : "";
+  if (committedCount !== undefined) return `No error found (end to end)${but}`;
   if (scope === "end-to-end") return `${describeArrivals(totals, findings)} (end to end)${but}`;
   if (scope === "aggregate") return `The output is right according to --check${but}`;
   const isIdle = findings.length + totals.sent + totals.delivered === 0;

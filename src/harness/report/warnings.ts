@@ -52,6 +52,10 @@ const WORDS: WordsByCode<CodedWarning, string> = {
       : "Holdfast does not support that request, so lower the client's protocol version or turn off the feature that sends it."),
   "unmatched-known": ({ number, entry }) =>
     `Entry ${number} of "known" matched no finding (${formatEntry(entry)}). Remove it if its bug is fixed.`,
+  "committed-without-output": ({ count }) =>
+    `${records(count)} from the end of the input ${agree(count, "was", "were")} committed, but had no output when the application had stopped. ` +
+    "That is safe only if the application keeps such records in durable state, as Kafka Streams does for an open window. " +
+    "If it keeps them in memory, they are lost: commit only after the output is written.",
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>
@@ -70,11 +74,11 @@ const WORDS: WordsByCode<CodedWarning, string> = {
 
 /** Puts a warning into words. */
 export function describeWarning(warning: CodedWarning): Warning {
-  const words = { code: warning.code, message: wordsOf(WORDS, warning) };
+  const count = "count" in warning && { count: warning.count };
+  const words = { code: warning.code, message: wordsOf(WORDS, warning), ...count };
   if (!("fix" in warning)) return words;
   const { topics, clientIds, fix } = warning;
-  const count = "count" in warning && { count: warning.count };
-  return { ...words, topics, clientIds, ...count, ...(fix && { fix: describeFix(fix) }) };
+  return { ...words, topics, clientIds, ...(fix && { fix: describeFix(fix) }) };
 }
 
 /** Adds to a warning about the run how often it was given. */

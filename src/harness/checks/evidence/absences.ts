@@ -71,6 +71,19 @@ export function explainAbsences(
   return absences;
 }
 
+/** Returns the number of `unchecked` inputs that a group has committed past, so that it would not read them after a restart. */
+export function countCommittedUnchecked(
+  evidence: Evidence,
+  arrivals: IdSearch & { readonly absences: ReadonlyMap<number, Absence> },
+): number {
+  const positions = new Positions(evidence);
+  const { absences } = arrivals;
+  const unchecked = [...absences.keys()].filter((input) => absences.get(input) === "unchecked");
+  return [...idHistoriesOf(evidence, arrivals, unchecked)].filter(([, { copies }]) =>
+    copies.some((copy) => positions.isPassed(copy)),
+  ).length;
+}
+
 /** For each sink, the offsets in each partition between which the inputs that have arrived there are stored. */
 class ArrivedOffsets {
   readonly #evidence: Evidence;

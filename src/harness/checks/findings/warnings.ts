@@ -1,3 +1,4 @@
+import { countCommittedUnchecked } from "../evidence/absences.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../warning.ts";
@@ -25,7 +26,9 @@ export function findWarnings(
   const wasIdle = source.faults.length > 0 && !source.faults.some((fault) => traffic.hasMet(fault));
   const areSinksUnique =
     arrivals?.areAllRead === true && arrivals.sinks.every(({ repeats }) => repeats.size === 0);
+  const count = arrivals === null ? 0 : countCommittedUnchecked(evidence, arrivals);
   return [
+    ...(count > 0 ? [{ code: "committed-without-output", count } as const] : []),
     ...(wasIdle ? [{ code: "idle-during-faults" } as const] : []),
     ...[...uncheckedGroups].sort().map((group) => ({ code: "commit-maybe-lost", group }) as const),
     ...unchecked

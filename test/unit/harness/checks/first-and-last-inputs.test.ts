@@ -1,6 +1,12 @@
 import { describe, expect, test } from "vitest";
-import type { DescriptionEvent } from "../../../../src/harness/timeline/run-events.ts";
+import { combine } from "../../../../src/harness/report/combine.ts";
+import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import {
+  type DescriptionEvent,
+  FEED_CLIENT_ID,
+} from "../../../../src/harness/timeline/run-events.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
+import { Script } from "./support/script.ts";
 
 /** Returns a run with the default recovery timeout, whose input 101 has come through. */
 function started(source: Partial<DescriptionEvent["source"]> = {}): PipelineRun {
@@ -44,4 +50,20 @@ describe("the last lines of a feed", () => {
     run.wait("end", (second) => run.write(second === 60 ? retried : []));
     expect(await run.stopAndAudit()).toMatchObject({ verdict: "passed", totals: { arrived: 3 } });
   });
+});
+
+test("a pass counts the last records that are committed and have no output", async () => {
+  const run = started();
+  holdLastBatch(run);
+  const script = new Script();
+  script.send(["101", "102", "103"], { clientId: FEED_CLIENT_ID });
+  script.join();
+  script.fetch(0, 2);
+  script.commit(2);
+  const report = await run.stopAndAudit({}, script);
+  expect(report.totals.absent).toMatchObject({ unchecked: 1, pending: 1 });
+  expect(report.warnings).toMatchObject([{ code: "committed-without-output", count: 1 }]);
+  expect(summaryOf(combine([report, report])).conclusion.headline).toBe(
+    "No error found (end to end), but with 2 records committed without an output",
+  );
 });
