@@ -319,7 +319,7 @@ export class Deliveries implements InputFacts {
     if (this.#isInBaseline) {
       // Only a consumer or a reader of lines can have begun after an accepted input.
       this.#probes?.onBaselineEnd({
-        maySkip: this.source?.topic !== null || this.fetchedTopics.size > 0 || this.feedsLines,
+        maySkip: this.feedsLines || (this.#hasConsumer && !this.#probes.areAllFetched),
       });
       for (const sink of this.sinks) sink.learnShape();
       this.arrivedCount = this.ids.filter((_, input) => this.hasArrived(input)).length;
@@ -327,15 +327,25 @@ export class Deliveries implements InputFacts {
     this.#isInBaseline = isBaseline;
   }
 
-  #readRequest({ request: { api, topics, fault } }: RequestEvent): void {
+  get #hasConsumer(): boolean {
+    return this.source?.topic !== null || this.fetchedTopics.size > 0;
+  }
+
+  #readRequest({ request }: RequestEvent): void {
+    const { api, fault } = request;
     const probes = this.#probes;
     const inputTopic = this.source?.topic;
     if (fault !== null) probes?.trustPositions();
     if (inputTopic === null && ["Produce", "Fetch"].includes(api)) probes?.onPosition(0);
-    for (const { topic, partitions } of api === "Fetch" ? topics : []) {
+    if (api === "Fetch") this.#readFetch(request);
+  }
+
+  #readFetch(request: RequestEvent["request"]): void {
+    this.#probes?.onFetch(request);
+    for (const { topic, partitions } of request.topics) {
       this.fetchedTopics.add(topic);
-      if (topic !== inputTopic) continue;
-      for (const partition of partitions) probes?.onPosition(partition);
+      if (topic !== this.source?.topic) continue;
+      for (const partition of partitions) this.#probes?.onPosition(partition);
     }
   }
 

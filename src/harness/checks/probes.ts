@@ -1,3 +1,5 @@
+import type { RequestEvent } from "../timeline/run-events.ts";
+
 /**
  * The first inputs of a feed, which the waits leave out: a new group may rightly begin after them, as with
  * auto.offset.reset=latest. The audit checks that it has (`explainAbsences`). A consumer gets its position on each
@@ -13,6 +15,14 @@ export class Probes {
   #firstTrusted = Infinity;
   #firstAfterBaseline = Infinity;
   #inputCount = 0;
+  /** For each connection and each partition of any topic that it has fetched, whether it began at offset 0. */
+  readonly #beganAtZero = new Map<string, boolean>();
+
+  /** Whether probes have come through on all partitions, and each consumer began at offset 0, so that none was skipped. */
+  get areAllFetched(): boolean {
+    const starts = [...this.#beganAtZero.values()];
+    return starts.length > 0 && starts.every(Boolean) && this.silentPartitions.length === 0;
+  }
 
   /** The partitions that have got probes, of which none has come through. */
   get silentPartitions(): number[] {
@@ -33,6 +43,15 @@ export class Probes {
   onInput(partition: number): void {
     if (!this.#firstSent.has(partition)) this.#firstSent.set(partition, this.#inputCount);
     this.#inputCount += 1;
+  }
+
+  onFetch({ topics, sender }: RequestEvent["request"]): void {
+    for (const { topic, partitions } of topics) {
+      for (const partition of partitions) {
+        const key = `${sender.port} ${topic}-${partition}`;
+        if (!this.#beganAtZero.has(key)) this.#beganAtZero.set(key, sender.isFromStart === true);
+      }
+    }
   }
 
   onPosition(partition: number): void {

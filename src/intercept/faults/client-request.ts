@@ -271,7 +271,14 @@ function fetchConfigOf({ topics, maxBytes, isolationLevel }: FetchRequest): Part
   let bytes = 0;
   for (const { partitions } of topics)
     for (const { partitionMaxBytes } of partitions) bytes = Math.max(bytes, partitionMaxBytes);
-  return { fetchBytes: Math.min(bytes, maxBytes), isReadCommitted: isolationLevel === 1 };
+  const isFromStart =
+    topics.length > 0 &&
+    topics.every(({ partitions }) => partitions.every(({ fetchOffset }) => fetchOffset === 0));
+  return {
+    fetchBytes: Math.min(bytes, maxBytes),
+    isReadCommitted: isolationLevel === 1,
+    isFromStart: isFromStart || undefined,
+  };
 }
 
 /** Returns true for the heartbeat with which a member leaves its group (KIP-848), and undefined for any other request. */

@@ -49,6 +49,8 @@ export interface Sender {
   readonly fetchBytes?: number | undefined;
   /** Whether it is a Fetch request with the isolation level `read_committed`. */
   readonly isReadCommitted?: boolean | undefined;
+  /** Whether it is a Fetch request that lists partitions, and asks for offset 0 in each. */
+  readonly isFromStart?: boolean | undefined;
   /** The member id in a request to a group coordinator, if it has one. */
   readonly memberId?: string | undefined;
   /** Whether it is a ConsumerGroupHeartbeat with a negative member epoch, with which a member leaves (KIP-848). */

@@ -67,3 +67,29 @@ test("a pass counts the last records that are committed and have no output", asy
     "No error found (end to end), but with 2 records committed without an output",
   );
 });
+
+describe("a probe that later input has overtaken", () => {
+  function probed(): PipelineRun {
+    const run = new PipelineRun(undefined, {}, { recoveryTimeoutMs: null });
+    run.feed(0);
+    run.send("Fetch", { isFromStart: true });
+    run.send("Fetch");
+    run.write(run.feed(0));
+    return run;
+  }
+
+  test("gets the time for a retry if the consumer began at offset 0", async () => {
+    const run = probed();
+    run.endBaseline();
+    run.wait("catch-up", (second) => run.write(second === 60 ? [0] : []));
+    expect(await run.audit()).toMatchObject({ verdict: "passed", totals: { arrived: 3 } });
+  });
+
+  test("costs no wait if a consumer of any topic began at a later offset", () => {
+    const run = probed();
+    run.send("Fetch", { topic: "enriched" });
+    run.endBaseline();
+    run.wait("catch-up");
+    expect(run.waitedMs).toBe(0);
+  });
+});

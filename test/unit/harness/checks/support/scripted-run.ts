@@ -20,6 +20,7 @@ export interface RequestOptions {
   readonly timeoutMs?: number;
   readonly pollIntervalMs?: number;
   readonly isLeaving?: true;
+  readonly isFromStart?: true;
   /** The errors of the response, or null for none. Default: a success. */
   readonly errors?: readonly string[] | null;
   /** The action of the fault that it gets. */
@@ -53,7 +54,14 @@ export function requestFacts(api: string, timestampMs: number, options: RequestO
     topics: [{ topic, partitions: [partition] }],
     groups: group === undefined ? [] : [group],
     transactionalIds: options.transactionalIds ?? [],
-    sender: { port: 40_000, acks, timeoutMs, pollIntervalMs, isLeaving },
+    sender: {
+      port: 40_000,
+      isFromStart: options.isFromStart,
+      acks,
+      timeoutMs,
+      pollIntervalMs,
+      isLeaving,
+    },
   };
   const requests = errors === null ? [arrival] : [arrival, { ...arrival, errors }];
   return requests.map((request) => ({ kind: "request", process, request }));
