@@ -25,6 +25,8 @@ export type DeliveryDoubt = Coded<{
     error: string | null;
     fetchedTopics?: readonly string[];
   };
+  /** No input was accepted or has arrived since the first step began. */
+  "no-input-under-faults": { isFed: boolean };
   "output-unchecked": { source: string };
   "nothing-arrived": {
     isFed: boolean;
@@ -91,6 +93,8 @@ export class Deliveries implements InputFacts {
   /** Null unless a feed has run during a baseline. An id that the application reports itself is never a probe. */
   #probes: Probes | null = null;
   #isInBaseline = false;
+  /** Whether an input was accepted or has arrived since the first step began. Null before that step. */
+  #hasInputUnderFaults: boolean | null = null;
   /** The newest input of each partition that has arrived. */
   readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
@@ -109,6 +113,11 @@ export class Deliveries implements InputFacts {
   /** The number of records and lines with the id of an input in all sinks, including duplicates. */
   get arrivalCount(): number {
     return this.sinks.reduce((sum, { arrivalCount }) => sum + arrivalCount, 0);
+  }
+
+  /** Whether the run has had input, but none was accepted or has arrived since its first step began. */
+  get lacksInputUnderFaults(): boolean {
+    return this.ids.length > 0 && this.#hasInputUnderFaults === false;
   }
 
   get isInBaseline(): boolean {
@@ -155,7 +164,15 @@ export class Deliveries implements InputFacts {
     this.#readOwn(event);
     if (this.#isInBaseline && event.kind === "request") this.#readRequest(event);
     if (this.#isInBaseline && event.kind === "step-begin") this.#probes?.trustPositions();
+    this.#noteInputUnderFaults(event);
     this.irregular.read(event);
+  }
+
+  #noteInputUnderFaults(event: RunEvent): void {
+    if (event.kind === "step-begin") this.#hasInputUnderFaults ??= false;
+    if (this.#hasInputUnderFaults !== false) return;
+    const isAccepted = event.kind === "input" && event.failure === undefined;
+    this.#hasInputUnderFaults = isAccepted || this.justArrived.length > 0;
   }
 
   #readOwn(event: RunEvent): void {

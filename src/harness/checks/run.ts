@@ -83,7 +83,12 @@ export function readRun(
     dependencies,
     deliveries,
     arrivals,
-    doubts: doubts.concat(dependencies.doubts(checked), coverage.doubts(checked), checked.doubts),
+    doubts: doubts.concat(
+      doubtIdleFaults(deliveries, checked),
+      dependencies.doubts(checked),
+      coverage.doubts(checked),
+      checked.doubts,
+    ),
     warnings: [...warnings, ...rate.warnings()],
   };
 }
@@ -142,4 +147,13 @@ function doubtUnchecked({ source, sinks }: Deliveries): CodedDoubt[] {
   return source !== null && sinks.length === 0
     ? [{ code: "output-unchecked", source: source.name }]
     : [];
+}
+
+/** Rule `stated-scope`: a fault cannot lose input if none is in flight. A run that has ended early has a more exact reason. */
+function doubtIdleFaults(
+  { lacksInputUnderFaults, source }: Deliveries,
+  { hasEndedEarly }: { readonly hasEndedEarly: boolean },
+): CodedDoubt[] {
+  if (!lacksInputUnderFaults || hasEndedEarly) return [];
+  return [{ code: "no-input-under-faults", isFed: source?.isFed === true }];
 }

@@ -166,12 +166,12 @@ export class Steps implements EventReader {
     for (; this.#firstUnpassed < firstUnpassed; this.#firstUnpassed += 1)
       if (deliveries.sinks.length > 0 && deliveries.isPending(this.#firstUnpassed))
         leftBehind.push(this.#firstUnpassed);
+    const isIdle = deliveries.lacksInputUnderFaults && deliveries.pendingInputs().length === 0;
     this.#ended.push({
       number: this.#ended.length + 1,
       name,
       aim: aimOf(name, steps[0]?.id ?? ""),
-      outcome,
-      skipReason,
+      ...(outcome === "hit" && isIdle ? WITHOUT_INPUT : { outcome, skipReason }),
       hasRecovered: this.#hasRecovered,
       isCutShort: this.#isCutShort,
       startMs: this.#startMs,
@@ -205,6 +205,12 @@ function resultOf(
   if (absentCount > 0 || !hasRecovered || isCutShort) return { ...facts, result: "undecided" };
   return { ...facts, result: RESULTS[outcome] };
 }
+
+/** The outcome of a step that has hit only the requests of an idle application, such as its heartbeats. */
+const WITHOUT_INPUT = {
+  outcome: "nothing-to-test",
+  skipReason: "No input was in flight.",
+} as const;
 
 const RESULTS = { hit: "passed", missed: "missed", "nothing-to-test": "skipped" } as const;
 

@@ -42,6 +42,13 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       ? `Check --feed, --value and --header. ${SLOW_START}`
       : "Check --accepted against the application's output.",
   }),
+  "no-input-under-faults": ({ isFed }) => ({
+    reason:
+      "No input was accepted or arrived after the first step began, so the faults had nothing to lose.",
+    remedy: isFed
+      ? "Check that the application keeps accepting the input of --feed, or raise --rate."
+      : "Make the application or its driver send input until it is stopped, or let the run supply it with --feed.",
+  }),
   "output-unchecked": ({ source }) => ({
     reason: `Nothing checked what became of the inputs of ${source}.`,
     remedy: "Say with --expect where each id must arrive, or check an aggregate with --check.",

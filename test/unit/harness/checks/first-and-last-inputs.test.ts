@@ -93,3 +93,38 @@ describe("a probe that later input has overtaken", () => {
     expect(run.waitedMs).toBe(0);
   });
 });
+
+describe("a driver that has finished before the first step", () => {
+  const DRIVER = { name: "stdout:sent (.+)", topic: null, isFed: false, hasDriver: true };
+
+  function playStep(run: PipelineRun, arriving: readonly number[]) {
+    const name = "leader-crash";
+    run.append({ kind: "step-begin", names: [name] });
+    run.write(arriving);
+    run.append({ kind: "step-end", name, steps: [{ id: "1", name }], outcome: "hit" });
+    for (const goal of ["recovery", "catch-up", "end"] as const) run.wait(goal);
+    return run.stopAndAudit();
+  }
+
+  test("leaves the run inconclusive if all its input has arrived by then", async () => {
+    expect(await playStep(started(DRIVER), [])).toMatchObject({
+      verdict: "inconclusive",
+      doubts: [{ code: "no-input-under-faults" }],
+      steps: [{ result: "skipped" }],
+    });
+  });
+
+  test("is enough if it has left a backlog", async () => {
+    const run = started(DRIVER);
+    expect(await playStep(run, run.feed(0))).toMatchObject({
+      verdict: "passed",
+      steps: [{ result: "passed" }],
+    });
+  });
+
+  test("is enough for a run without faults", async () => {
+    const run = started(DRIVER);
+    run.wait("end");
+    expect(await run.stopAndAudit()).toMatchObject({ verdict: "passed" });
+  });
+});
