@@ -112,7 +112,9 @@ function findingsOf(
 
 /** A run that has failed was right to end early or to cut its waits short, unless that has left input undecided. */
 function isSettledByFailure(doubt: CodedDoubt): boolean {
-  return doubt.code === "bailed" || (doubt.code === "undecided" && doubt.count === 0);
+  return (
+    doubt.code === "bailed" || (doubt.code === "undecided" && doubt.count === 0 && !doubt.stuckAt)
+  );
 }
 
 /** A failed setup explains why there was no input, no traffic and no fault. */

@@ -8,7 +8,7 @@ import type {
   SinkDescription,
   SinkGap,
 } from "../timeline/run-events.ts";
-import { isInvalid } from "../timeline/variants.ts";
+import { type IrregularVariant, isInvalid } from "../timeline/variants.ts";
 import type { Coded } from "./cause.ts";
 import { IrregularInputs } from "./irregular-inputs.ts";
 import { SinkOutputs } from "./outputs.ts";
@@ -47,7 +47,12 @@ export type DeliveryDoubt = Coded<{
    * Absent inputs that are neither known to be lost nor to be safe. They are `unawaited` if the run had failed and has
    * cut its waits short, which is a doubt even without such an input. `Absence` defines the other reasons.
    */
-  undecided: { reason: "held-up" | "unread" | "unawaited"; count: number };
+  undecided: {
+    reason: "held-up" | "unread" | "unawaited";
+    count: number;
+    /** The input that the application had not got past when a wait was cut short. */
+    stuckAt?: IrregularVariant | undefined;
+  };
   "no-ordered-pair": object;
 }>;
 

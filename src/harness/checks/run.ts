@@ -114,7 +114,14 @@ function readEnd(
 /** A run that has cut a wait short may have missed harm, so it cannot pass even if the audit finds no error. */
 function doubtUnawaited(liveness: LivenessResult, arrivals: Arrivals | null): CodedDoubt[] {
   if (liveness.unawaitedInputs === null) return [];
-  return [{ code: "undecided", reason: "unawaited", count: arrivals?.unawaited.size ?? 0 }];
+  return [
+    {
+      code: "undecided",
+      reason: "unawaited",
+      count: arrivals?.unawaited.size ?? 0,
+      stuckAt: liveness.stuckAt,
+    },
+  ];
 }
 
 /** Adds the result of the option `check`, which ends a run early unless it passes. */

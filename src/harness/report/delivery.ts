@@ -1,6 +1,8 @@
 import type { DeliveryDoubt } from "../checks/deliveries.ts";
 import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
+import type { IrregularVariant } from "../timeline/variants.ts";
+import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { agree, formatCount, list, records, type WordsByCode } from "./text.ts";
 
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
@@ -81,12 +83,9 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     reason: `${pendingCount === 0 ? "The command of --check had not passed" : `${records(pendingCount, "accepted")} had not arrived`} when the run ended, before the application had its time to recover.`,
     remedy: "Let the run finish.",
   }),
-  undecided: ({ reason, count }) =>
+  undecided: ({ reason, count, stuckAt }) =>
     ({
-      unawaited: {
-        reason: `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count)} had not arrived by the end, and may be lost or only late.`}`,
-        remedy: "Fix the errors or mark them as known, and run it again.",
-      },
+      unawaited: describeUnawaited(count, stuckAt),
       "held-up": {
         reason: `The application stopped at an invalid or unusual input. For ${records(count, "accepted")} without an output, no committed offset shows that the application could still deliver ${agree(count, "it", "them")}.`,
         remedy:
@@ -105,6 +104,16 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       "Use keys that repeat, a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
   }),
 };
+
+function describeUnawaited(count: number, stuckAt: IrregularVariant | undefined): Doubt {
+  const reason = `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count)} had not arrived by the end, and may be lost or only late.`}`;
+  const remedy = "Fix the errors or mark them as known, and run it again.";
+  if (stuckAt === undefined) return { reason, remedy };
+  return {
+    reason: `The application seems to be stuck at ${IRREGULAR_INPUTS[stuckAt]}. ${reason}`,
+    remedy: `Make the application handle such an input, or set it aside and go on. ${remedy}`,
+  };
+}
 
 function describeNoInput({
   source,

@@ -1,5 +1,6 @@
 import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
 import type { Deliveries } from "../deliveries.ts";
+import type { IrregularInput } from "../irregular-inputs.ts";
 import { endsMembership, MEMBERSHIP_APIS } from "./memberships.ts";
 import type { Block, WaitStatus } from "./types.ts";
 
@@ -46,10 +47,9 @@ export class Blocks {
 
   /** Records and returns the block that explains why a wait has timed out with `status`. Returns null if there is none. */
   explain(status: WaitStatus, endMs: number): Block | null {
-    const { unpassed, latest } = this.#deliveries.irregular;
-    const suspect = unpassed ?? latest;
+    const suspect = this.suspectOf(status);
     const sign = this.#sign;
-    if (suspect === undefined || (sign !== "exits" && !this.#mayBeBlocked(status))) return null;
+    if (suspect === undefined) return null;
     const block = { input: suspect.input, variant: suspect.variant, sign, endMs, isSkipped: false };
     // The application is back at an input that the run had skipped. It never reached the later ones, so forget their
     // blocks.
@@ -58,6 +58,12 @@ export class Blocks {
         if (input > block.input) this.#byInput.delete(input);
     this.#byInput.set(block.input, block);
     return block;
+  }
+
+  /** Returns the invalid or unusual input at which the application may have stopped, if a wait ends with `status`. */
+  suspectOf(status: WaitStatus): IrregularInput | undefined {
+    const { unpassed, latest } = this.#deliveries.irregular;
+    return this.#sign === "exits" || this.#mayBeBlocked(status) ? (unpassed ?? latest) : undefined;
   }
 
   get #sign(): Block["sign"] {

@@ -1,5 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent, WaitGoal } from "../../timeline/run-events.ts";
+import type { IrregularVariant } from "../../timeline/variants.ts";
 import { type Aggregate, hasAnswered } from "../aggregate.ts";
 import type { Deliveries } from "../deliveries.ts";
 import { TIMES } from "../times.ts";
@@ -38,6 +39,11 @@ export interface LivenessResult {
    * run has ended some wait early (see `Liveness.cutOffMs`).
    */
   readonly unawaitedInputs: readonly number[] | null;
+  /**
+   * The kind of invalid or unusual input that the application had not got past when a failed run ended its `input` wait
+   * early. That wait was too short to prove a block, so only a doubt mentions it.
+   */
+  readonly stuckAt: IrregularVariant | undefined;
   /** Whether the application has sent a Fetch request. The ledger has only those that returned records. */
   readonly hasFetched: boolean;
   /** Whether the application is a command (not a service) that has exited by itself with code 0, so no retry is to come. */
@@ -89,6 +95,7 @@ export class Liveness {
   #firstAfterCatchUp = Infinity;
   #lagStalls: readonly Stall[] = [];
   #unawaitedInputs: readonly number[] | null = null;
+  #stuckAt: IrregularVariant | undefined;
   /**
    * Set if the latest wait was for the `--check` command and has timed out. It is reported if the command passes once the
    * application has been stopped, because the output then needed a shutdown to become correct.
@@ -216,6 +223,7 @@ export class Liveness {
       doubts: [...general, ...statuses.flatMap((each) => ("doubt" in each ? each.doubt : []))],
       timedOutInputs: hasWorked ? this.#expiredWaits.timedOutInputs : [],
       unawaitedInputs: this.#unawaitedInputs,
+      stuckAt: this.#stuckAt,
       hasFetched: this.#work.traffic.firstFetchesMs.size > 0,
       hasRecoveryEnded: (this.#hasDrained || hasFinished) && hasWorked && !this.#wasUnobservable,
       hasCommandSucceeded: hasFinished && !general.some(({ code }) => code === "run-broke"),
@@ -267,12 +275,16 @@ export class Liveness {
     this.lastStatus = { state: "called-off" };
     if (!this.hasFailed) return;
     this.#unawaitedInputs ??= [];
-    if (name === "end") {
-      this.#unawaitedInputs = goal.awaited?.().filter((input) => !this.#isDueAtStop(input)) ?? [];
-      if (this.#hasTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
-      this.#endRun(this.lastStatus, silence);
-    } else if (name !== "failover" && name !== "idle")
+    if (name === "input") this.#stuckAt ??= this.#blocks.suspectOf(this.lastStatus)?.variant;
+    if (name === "end") this.#callOffEnd(goal, silence);
+    else if (name !== "failover" && name !== "idle")
       this.hasRecovered &&= this.#awaitsOnlyOvertakenInput(goal);
+  }
+
+  #callOffEnd(goal: Goal, silence: Silence): void {
+    this.#unawaitedInputs = goal.awaited?.().filter((input) => !this.#isDueAtStop(input)) ?? [];
+    if (this.#hasTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
+    this.#endRun(this.lastStatus, silence);
   }
 
   #end(goal: Goal, silence: Silence): void {

@@ -102,6 +102,16 @@ test("one-wait: a stall after the run has failed ends the faults, and its step i
   });
 });
 
+test.for(["stop", "exit"] as const)(
+  "one-wait: a run that has failed names the invalid input at which the application is stuck: %s",
+  async (handling) => {
+    const plan = [step(LOSS), step({ kind: "invalid", handling }, "irreversible")];
+    const { doubts, ...result } = await playModel(DESIGN, plan);
+    expect(result).toMatchObject({ errorKinds: ["missing"], timeoutCount: 1 });
+    expect(doubts[0]?.reason).toContain("seems to be stuck at an input with a truncated value");
+  },
+);
+
 test("one-wait: a run that has failed has no doubt if all later input arrives", async () => {
   const plan = [
     step(LOSS),
