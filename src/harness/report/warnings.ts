@@ -53,9 +53,9 @@ const WORDS: WordsByCode<CodedWarning, string> = {
   "unmatched-known": ({ number, entry }) =>
     `Entry ${number} of "known" matched no finding (${formatEntry(entry)}). Remove it if its bug is fixed.`,
   "committed-without-output": ({ count }) =>
-    `${records(count)} from the end of the input ${agree(count, "was", "were")} committed, but had no output when the application had stopped. ` +
-    "That is safe only if the application keeps such records in durable state, as Kafka Streams does for an open window. " +
-    "If it keeps them in memory, they are lost: commit only after the output is written.",
+    `${records(count)} from the end of the input ${agree(count, "was", "were")} committed but had no output, and ${agree(count, "is", "are")} lost ` +
+    "unless the application has durable state, such as an open window of Kafka Streams. " +
+    "If it keeps its batch in memory, commit only after the output is written.",
   "idle-during-faults": () =>
     "No fault met any traffic: the application was idle during each of them.",
   "equal-records": ({ topics }) =>
