@@ -81,7 +81,7 @@ describe.for([
   });
 
   test("short ids that a producer reports are decoded, also by a later audit", async () => {
-    const accepted = String.raw`--service --accepted stdout:accepted\s(\d+) --faults zombie-leader`;
+    const accepted = String.raw`--service --accepted stdout:accepted\s(\d+) --id-at /order --faults zombie-leader`;
     const report = await run(`${accepted} ${IMPATIENT}`, `producer.py ${format}`);
     expect(errorsIn(report).map(({ kind }) => kind)).toEqual(["missing", "lost"]);
     const [missing, lost] = errorsIn(report);

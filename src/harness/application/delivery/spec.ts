@@ -71,7 +71,7 @@ export interface DeliveryOptions {
   /**
    * Where an output has its id: a JSON Pointer, `column:NUMBER` or `pattern:REGEX`. A map has one for each kind of output, such
    * as `debit` and `credit`, and each input then needs one output of each kind. Give one entry for all sinks, or one for each
-   * of `expect` and then `orExpect`. Required if `feed` saves short numbers as `id`. Default: anywhere.
+   * of `expect` and then `orExpect`. Required if the application's own ids are short numbers. Default: anywhere.
    */
   readonly idAt?: readonly (string | Readonly<Record<string, string>>)[] | undefined;
   /**
@@ -206,15 +206,17 @@ export function showsDualWrites(spec: DeliverySpec): boolean {
   return expected.length > 1 && !hasOwnIds(spec) && (spec.feed?.requests?.length ?? 1) === 1;
 }
 
-/** Throws ClusterError INVALID_ARGUMENT if the application assigns serial ids, and the sinks have no location for them. */
-export function checkAssignedIds({ feed, sinks }: DeliverySpec, ids: readonly string[]): void {
-  if (feed?.idPointer === undefined || sinks.every(({ idAt }) => idAt !== undefined)) return;
+/** Throws ClusterError INVALID_ARGUMENT if the application's own ids are serial, and the sinks have no location for them. */
+export function checkAssignedIds(spec: DeliverySpec, ids: readonly string[]): void {
+  const { feed, sinks } = spec;
+  const idPointer = feed?.idPointer ?? "";
+  if (!hasOwnIds(spec) || sinks.every(({ idAt }) => idAt !== undefined)) return;
   if (ids.slice(0, SERIAL_ID_COUNT).filter(isSerial).length < SERIAL_ID_COUNT) return;
   fail(
     [
       `The application assigns short ids such as ${String(ids[0])}, which any other number in an output could match. ` +
         "Say where an output has its id, with a line like one of these in holdfast.yaml:",
-      `  id-at: ${feed.idPointer === "" ? "/id" : feed.idPointer}`,
+      `  id-at: ${idPointer === "" ? "/id" : idPointer}`,
       "  id-at: column:1",
       String.raw`  id-at: pattern:saved order (\d+)`,
       ...(sinks.length > 1 ? ["If the sinks differ, give a list with one entry for each."] : []),

@@ -236,11 +236,11 @@ export function finderOf(
 ): IdFinder {
   const sink = sinks.find((each) => each.topic === topic);
   if (sink !== undefined) return matcher.inSink(sink);
-  if (source?.idPointer === undefined || !ids.every(isSerial)) return matcher.inRecords;
-  const inResponse = source.idPointer === "" ? "column:1" : source.idPointer;
-  return matcher.at([inResponse, ...sinks.flatMap(({ idAt }) => locationsOf(idAt))], {
-    isTopic: true,
-  });
+  const inResponse = source?.idPointer === "" ? "column:1" : source?.idPointer;
+  const locations = [inResponse, ...sinks.map(({ idAt }) => idAt)].flatMap(locationsOf);
+  return locations.length > 0 && ids.every(isSerial)
+    ? matcher.at(locations, { isTopic: true })
+    : matcher.inRecords;
 }
 
 /** Returns whether the final reads of the sinks can show that an input is absent. */

@@ -143,6 +143,14 @@ describe("the ids of a record", () => {
     expect(outputOf(`${B}-debit`)).not.toEqual(outputOf(`${B}-credit`));
   });
 
+  test("leave out a quantity that equals a reported id, also in a topic on the way", () => {
+    const sinks = [{ name: "topic:out", topic: "out", isAlternative: false, idAt: "/id" }];
+    const run = new PipelineRun(["topic:out"], { isFed: false, topic: null }, { sinks });
+    run.feed(0, 0);
+    const finder = finderOf(run.deliveries, IdMatcher.of(run.deliveries.ids), "between");
+    expect(finder.find([null, '{"id":102,"quantity":101}'])).toEqual([1]);
+  });
+
   test("keep the key's if the value has only a short number, which may be a quantity", () => {
     expect(IdMatcher.of(["7", "25"]).inRecords.find(["7", '{"amount":25}'])).toContain(0);
   });

@@ -160,6 +160,21 @@ describe("accepted ids", () => {
     expect((await pollLater()).sinks[0]!.seenCount(0)).toBe(2);
   });
 
+  test("short reported ids need a location", async () => {
+    const { tracker, accept } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+    accept("1", "2", "3");
+    await expect(tracker.poll()).rejects.toThrow("id-at: /id");
+    await expect(tracker.finish()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  });
+
+  test("a short reported id counts only at its location", async () => {
+    const options = { accepted, expect: ["stdout:done (.*)"], idAt: ["/id"] };
+    const { tracker, accept, print } = await prepare(options);
+    accept("1", "2", "3");
+    print('done {"id":2,"quantity":1}');
+    expect((await finish(tracker)).sinks[0]!.contents!.inputs).toEqual([1]);
+  });
+
   test("a poll before the preparation does not accept the ids of an earlier run", async () => {
     const options = { accepted: `file:${path}`, expect: ["stdout:(.*)"] };
     await prepare(options);
