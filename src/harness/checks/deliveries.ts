@@ -39,6 +39,8 @@ export type DeliveryDoubt = Coded<{
   };
   /** The application has used this id, and `count - 1` others, for more than one input. */
   "reused-id": { id: string; count: number };
+  /** The inputs have different numbers of outputs in an expected sink, and the option `outputsPerInput` is not set. */
+  "uneven-outputs": { sink: string; minCount: number; maxCount: number };
   "sink-unreadable": { error: string };
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
   /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
@@ -100,6 +102,7 @@ export class Deliveries implements InputFacts {
   #isInBaseline = false;
   /** Whether an input was accepted or has arrived since the first step began. Null before that step. */
   #hasInputUnderFaults: boolean | null = null;
+  #hasStepInBaseline = false;
   /** The newest input of each partition that has arrived. */
   readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
@@ -168,7 +171,10 @@ export class Deliveries implements InputFacts {
     this.justArrived = [];
     this.#readOwn(event);
     if (this.#isInBaseline && event.kind === "request") this.#readRequest(event);
-    if (this.#isInBaseline && event.kind === "step-begin") this.#probes?.trustPositions();
+    if (this.#isInBaseline && event.kind === "step-begin") {
+      this.#hasStepInBaseline = true;
+      this.#probes?.trustPositions();
+    }
     this.#noteInputUnderFaults(event);
     this.irregular.read(event);
   }
@@ -299,6 +305,15 @@ export class Deliveries implements InputFacts {
         hasIdAt: expected.some(({ idAt }) => idAt !== undefined),
       },
     ];
+  }
+
+  /**
+   * Returns the doubt about an expected sink whose inputs had different numbers of outputs in the baseline. A baseline with
+   * a step raises none, because a correct application may repeat an output after a fault.
+   */
+  baselineDoubtOf({ name, unevenCounts }: SinkOutputs): DeliveryDoubt | undefined {
+    if (unevenCounts === null || this.#hasStepInBaseline) return undefined;
+    return { code: "uneven-outputs", sink: name, ...unevenCounts };
   }
 
   #readInput({

@@ -36,6 +36,8 @@ export class SinkOutputs implements SinkDescription {
   readonly outputsPerInput: SinkDescription["outputsPerInput"];
   /** The number of different outputs of each input, as described or as in the baseline. Null if it varies, or is not known. */
   shape: number | null = null;
+  /** The min and max number of different outputs of an input in the baseline, if they differ and the user has described neither. */
+  unevenCounts: { readonly minCount: number; readonly maxCount: number } | null = null;
   /** The number of outputs, including duplicates. */
   arrivalCount = 0;
   /** Why the sink could not be read the last time. */
@@ -115,11 +117,13 @@ export class SinkOutputs implements SinkDescription {
 
   /** Ends the baseline. An input that has not settled may have fewer outputs than the others, but not more. */
   learnShape(): void {
-    const [count, ...others] = new Set(this.settledInputs.map((input) => this.seenCount(input)));
-    const isUniform =
-      count !== undefined && others.length === 0 && this.#seenCounts.every((n) => n <= count);
-    if (isUniform && this.outputsPerInput === undefined) this.shape = count;
+    const counts = new Set(this.settledInputs.map((input) => this.seenCount(input)));
     this.#firstSeenMs = null;
+    if (this.outputsPerInput !== undefined || counts.size === 0) return;
+    const minCount = Math.min(...counts);
+    const maxCount = Math.max(...new Set(this.#seenCounts));
+    if (minCount === maxCount) this.shape = maxCount;
+    else this.unevenCounts = { minCount, maxCount };
   }
 
   #see(input: number, count: number): void {

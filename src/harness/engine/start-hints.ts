@@ -1,6 +1,7 @@
 // Says early what is wrong while the first inputs do not come through. The run waits on, because the application may
-// only be slow to start, and no hint has an effect on the verdict.
+// only be slow to start, and no hint has an effect on the verdict. A doubt that the baseline has raised is shown early too.
 import type { RunViews } from "../checks/views.ts";
+import { describeDoubt } from "../report/doubts.ts";
 import { formatList } from "../report/text.ts";
 import type { RequestEvent, RunEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
@@ -26,6 +27,7 @@ export class StartHints implements EventReader {
   }
 
   read(event: RunEvent): void {
+    if (event.kind === "phase") this.#showBaselineDoubts();
     const { isInBaseline, hasComeThrough } = this.#views.deliveries;
     if (!isInBaseline || hasComeThrough) return;
     if (event.kind === "request") this.#readRequest(event);
@@ -40,6 +42,17 @@ export class StartHints implements EventReader {
       if (sentence === null) this.#sinceMs.delete(kind);
       else if (event.timeMs - sinceMs < GRACE_MS) this.#sinceMs.set(kind, sinceMs);
       else this.#showOnce(kind, sentence);
+    }
+  }
+
+  /** The run cannot pass with such a doubt, so the user may prefer to stop it now. */
+  #showBaselineDoubts(): void {
+    const { deliveries } = this.#views;
+    for (const sink of deliveries.expectedSinks) {
+      const doubt = deliveries.baselineDoubtOf(sink);
+      if (doubt === undefined) continue;
+      const { reason, remedy } = describeDoubt(doubt);
+      this.#showOnce(sink.name, `This run cannot pass. ${reason} ${remedy}`);
     }
   }
 

@@ -74,6 +74,10 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     remedy:
       "Check whether it lost accepted inputs in a restart. Give each input an id that no other has, such as a UUID, or let the run choose the ids with {id} in --feed.",
   }),
+  "uneven-outputs": ({ sink, minCount, maxCount }) => ({
+    reason: `Some inputs had ${maxCount} different outputs in ${sink} and others only ${minCount}, so the run cannot tell whether an output is missing.`,
+    remedy: `Say in holdfast.yaml how many each input must have, as in "outputs-per-input: ${maxCount}". If the number depends on the input, write "outputs-per-input: varies", which requires only one.`,
+  }),
   "sink-unreadable": ({ error }) => ({
     reason: error,
     remedy: "Check that this --expect can be read, and run again.",

@@ -14,6 +14,7 @@ import type { Observation } from "../../../src/harness/engine/observation.ts";
 import type { RunOptions } from "../../../src/harness/engine/options.ts";
 import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/harness/engine/output-search.ts";
 import { psqlOf } from "../../../src/harness/engine/table-search.ts";
+import { describeDoubt } from "../../../src/harness/report/doubts.ts";
 
 const NOTHING: Observation = {
   read: [],
@@ -79,6 +80,14 @@ test("a pipeline gets its topics, and not its log", async () => {
   const attempt = await init(pipeline, { ...APP, value: "{uuid}" });
   expect(attempt.options).toEqual({ ...FED, value: "{uuid}", expect: ["topic:out"] });
   expect(gapOf(attempt, [])).toEqual([]);
+});
+
+test("uneven numbers of outputs keep the sink, and leave the choice to the user", async () => {
+  const doubt = { code: "uneven-outputs", sink: "topic:out", minCount: 1, maxCount: 2 } as const;
+  const problems = [describeDoubt(doubt).remedy];
+  const attempt = await init((each) => ({ ...pipeline(each), ...(each.expect && { problems }) }));
+  expect(attempt.options).toEqual({ ...FED, expect: ["topic:out"] });
+  expect(gapOf(attempt, [])).toEqual(problems);
 });
 
 test("an application gets the broker address of its config, and the topics that it needs", async () => {

@@ -5,6 +5,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { doubtOrder } from "./reordered.ts";
+import { doubtUnevenOutputs } from "./uneven-outputs.ts";
 import { stallsOf } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
 import type { CodedDoubt } from "../doubt.ts";
@@ -63,7 +64,10 @@ export function findDoubts(
               ]),
           ...(failingKindsOf(options).includes("reordered") ? doubtOrder(evidence) : []),
         ]
-      : doubtArrivals(options, arrivals, run?.doubts ?? [])),
+      : [
+          ...doubtArrivals(options, arrivals, run?.doubts ?? []),
+          ...doubtUnevenOutputs(evidence, arrivals),
+        ]),
     ...(run === undefined ? [] : doubtReusedIds(run.deliveries)),
     ...doubtCommits(options, results.uncheckedGroups),
   ];

@@ -69,3 +69,14 @@ test.for<[string, RunFact[][]]>([
 ])("an application that %s gets no hint", ([, seconds]) => {
   expect(hintsAfter([...seconds, ...idle(20)])).toEqual([]);
 });
+
+test("uneven numbers of outputs are shown once, with both remedies, when the baseline ends", () => {
+  const inputs = ["a", "b"].map((id): RunFact => ({ kind: "input", id, partition: 0 }));
+  const baseline = [inputs, read(null, [0, 0, 1]), read(null)];
+  const faults: RunFact[] = [{ kind: "phase", phase: "faults" }];
+  expect(hintsAfter(baseline)).toEqual([]);
+  expect(hintsAfter([...baseline, faults])).toEqual([
+    expect.stringMatching(/topic:invoices.*"outputs-per-input: 2".*"outputs-per-input: varies"/),
+  ]);
+  expect(hintsAfter([...baseline, faults, [{ kind: "phase", phase: "recovery" }]])).toHaveLength(1);
+});
