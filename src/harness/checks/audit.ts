@@ -107,7 +107,7 @@ function findingsOf(
       ? "error"
       : severityOf(tally, options, run),
   );
-  return run?.known.apply(findings, likely) ?? findings;
+  return run?.known.apply(findings, likely, collected.byInput) ?? findings;
 }
 
 /** A run that has failed was right to end early or to cut its waits short, unless that has left input undecided. */

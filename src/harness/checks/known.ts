@@ -11,8 +11,9 @@ import { programOf, type RunEvent } from "../timeline/run-events.ts";
 import type { RecordedFault } from "../timeline/source.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { stallsOf } from "./cause.ts";
+import type { Deliveries } from "./deliveries.ts";
 import { getOrCreate } from "./evidence/collections.ts";
-import { compareFindings, exitMsOf, type TalliedFinding } from "./findings/findings.ts";
+import { compareFindings, exitMsOf, type TalliedFinding, type Tally } from "./findings/findings.ts";
 import { KNOWN_PRINCIPLES, principleOf, PRINCIPLES } from "./principle.ts";
 import type { FindingKind } from "./types.ts";
 import type { CodedWarning } from "./warning.ts";
@@ -62,9 +63,14 @@ export class KnownEntries implements EventReader {
   /** The programs behind each group, and behind each client of a topic. Many libraries have one default client id. */
   readonly #senders = new Map<string, Set<string>>();
   readonly #periods = [START];
+  readonly #deliveries: Deliveries;
+  /** By input, the first period at whose end it was absent although a later input of its partition had arrived. */
+  readonly #overtakenIn = new Map<number, Period>();
 
-  constructor(faults: readonly RecordedFault[]) {
+  /** `deliveries` must read each event before this does. */
+  constructor(faults: readonly RecordedFault[], deliveries: Deliveries) {
     this.#faults = faults;
+    this.#deliveries = deliveries;
   }
 
   read(event: RunEvent): void {
@@ -73,9 +79,9 @@ export class KnownEntries implements EventReader {
       this.#givenSinks = event.givenSinks ?? [];
     } else if (event.kind === "description") this.#sinks = event.sinks.map(({ name }) => name);
     else if (event.kind === "step-begin")
-      this.#periods.push({ startMs: event.timeMs, names: event.names, otherwise: "input" });
+      this.#begin({ startMs: event.timeMs, names: event.names, otherwise: "input" });
     else if (event.kind === "phase" && event.phase === "stopping")
-      this.#periods.push({ startMs: event.timeMs, names: [], otherwise: "sigterm" });
+      this.#begin({ startMs: event.timeMs, names: [], otherwise: "sigterm" });
     else if (event.kind === "process-start" && event.isDriver !== true)
       this.#programs.add(programOf(event.process));
     else if (event.kind === "request") {
@@ -88,11 +94,17 @@ export class KnownEntries implements EventReader {
   /**
    * Returns the findings, of which those that match are now `known`. An error also gets the signatures of the `likely`
    * losses from the same mistake: with an entry for it, the next run waits for those records, and finds them missing.
+   * `byInput` is that of `Findings`.
    */
-  apply(findings: readonly TalliedFinding[], likely: readonly TalliedFinding[]): TalliedFinding[] {
-    const expected = likely.flatMap((each) => this.#decide(each, likely).signatures ?? []);
+  apply(
+    findings: readonly TalliedFinding[],
+    likely: readonly TalliedFinding[],
+    byInput: ReadonlyMap<number, Tally>,
+  ): TalliedFinding[] {
+    const expected = likely.flatMap((each) => this.#decide(each, likely, []).signatures ?? []);
     return findings
-      .map((finding) => withSameMistake(this.#decide(finding, findings), expected))
+      .map((finding) => this.#decide(finding, findings, this.#earlierPeriodsOf(finding, byInput)))
+      .map((finding) => withSameMistake(finding, expected))
       .sort(compareFindings);
   }
 
@@ -106,12 +118,49 @@ export class KnownEntries implements EventReader {
     );
   }
 
-  #decide(finding: TalliedFinding, all: readonly TalliedFinding[]): TalliedFinding {
+  #begin(period: Period): void {
+    const deliveries = this.#deliveries;
+    const ended = this.#periods.at(-1) ?? START;
+    for (const input of deliveries.ids.keys()) {
+      if (!deliveries.hasArrived(input) && deliveries.isOvertaken(input))
+        getOrCreate(this.#overtakenIn, input, () => ended);
+    }
+    this.#periods.push(period);
+  }
+
+  /**
+   * Returns the periods before a finding's own in which the application had already gone past one of its missing records.
+   * Such a record was dropped then, or was still in memory at the later fault. The finding's cause is only a guess between
+   * the two, so the entries must allow both.
+   */
+  #earlierPeriodsOf(finding: TalliedFinding, byInput: ReadonlyMap<number, Tally>): Period[] {
+    if (finding.kind !== "missing") return [];
+    const own = this.#periodsOf(finding);
+    const overtaken = [...this.#overtakenIn].filter(
+      ([input]) => byInput.get(input) === finding.tally,
+    );
+    return [...new Set(overtaken.map(([, period]) => period))].filter((period) =>
+      own.every(({ startMs }) => period.startMs < startMs),
+    );
+  }
+
+  #periodsOf(finding: TalliedFinding): Period[] {
+    return [...new Set(timesOf(finding).map((timeMs) => this.#periodAt(timeMs)))];
+  }
+
+  #decide(
+    finding: TalliedFinding,
+    all: readonly TalliedFinding[],
+    earlier: readonly Period[],
+  ): TalliedFinding {
     if (finding.severity !== "error") return finding;
-    const periods = [...new Set(timesOf(finding).map((timeMs) => this.#periodAt(timeMs)))];
+    const periods = this.#periodsOf(finding);
     const steps = [...new Set(periods.flatMap(({ names }) => finding.fault?.scenario ?? names))];
     const kinds = canBeKnown(finding)
-      ? new Set(periods.map((period) => this.#kindsOfFaultIn(period, finding)))
+      ? new Set([
+          ...periods.map((period) => this.#kindsOfFaultIn(period, finding.fault)),
+          ...earlier.map((period) => this.#kindsOfFaultIn(period, null)),
+        ])
       : [undefined];
     const signatures = this.#breachesOf(lossBehind(finding, all) ?? finding).flatMap((breach) =>
       Array.from(kinds, (after) => ({ ...breach, after })),
@@ -119,9 +168,10 @@ export class KnownEntries implements EventReader {
     const reasons = signatures.map(
       (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
     );
-    if (reasons.includes(undefined)) return { ...finding, steps, signatures };
+    const signed = { ...finding, steps, signatures, mayPrecedeStep: earlier.length > 0 };
+    if (reasons.includes(undefined)) return signed;
     const knownReason = [...new Set(reasons)].join("; ");
-    return { ...finding, steps, signatures, severity: "known", knownReason };
+    return { ...signed, severity: "known", knownReason };
   }
 
   /** Each sink has a signature of its own, so that the entry for one sink hides no loss in another. */
@@ -157,7 +207,7 @@ export class KnownEntries implements EventReader {
    * Returns the kinds of all faults of a step, such as `sigterm+dependency`. Which of them a record meets first is a
    * race, so the finding's own fault only chooses among steps that a plan has played without a pause.
    */
-  #kindsOfFaultIn(period: Period, { fault: own }: TalliedFinding): string {
+  #kindsOfFaultIn(period: Period, own: TalliedFinding["fault"]): string {
     const faults = this.#faults.filter(
       ({ startMs, scenario }) =>
         this.#periodAt(startMs) === period &&

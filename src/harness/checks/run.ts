@@ -51,7 +51,7 @@ export function readRun(
   if (!hasRun(evidence)) return undefined;
   const views = new RunViews();
   const coverage = new Coverage();
-  const known = new KnownEntries(evidence.cluster.faults);
+  const known = new KnownEntries(evidence.cluster.faults, views.deliveries);
   const dependencies = new DependencyUse();
   const rate = new ProcessingRate(evidence, views);
   const steps = new Steps(views.liveness);

@@ -144,9 +144,12 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
 };
 
+const OVERTAKEN_EARLIER =
+  "Later input had overtaken some of them before this step began, so the application may have dropped those earlier.";
+
 /** Puts a finding into words. */
 export function describeFinding(
-  { tally, ...finding }: TalliedFinding,
+  { tally, mayPrecedeStep = false, ...finding }: TalliedFinding,
   trace: Trace,
   bug?: ClientBug,
 ): Omit<Finding, "originMs"> {
@@ -157,7 +160,11 @@ export function describeFinding(
     ...finding,
     message: FINDING_WORDS[finding.kind].message({ ...incident, count }, place),
     causeCode: finding.cause.code,
-    cause: [describeCause(finding.cause), ...(bug ? [describeClientBug(bug)] : [])].join(" "),
+    cause: [
+      describeCause(finding.cause),
+      ...(mayPrecedeStep ? [OVERTAKEN_EARLIER] : []),
+      ...(bug ? [describeClientBug(bug)] : []),
+    ].join(" "),
     fix: describeFix(
       bug?.workaround ? { changes: bug.workaround, library: bug.library } : finding.fix,
       finding.kind,

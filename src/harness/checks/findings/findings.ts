@@ -123,6 +123,8 @@ export interface Incident extends Pick<
 /** A finding, and the records from which it was made. A report traces one of them. */
 export interface TalliedFinding extends CodedFinding {
   readonly tally: Tally;
+  /** For `missing`, whether later input had overtaken some of the records before the finding's step began. */
+  readonly mayPrecedeStep?: boolean;
 }
 
 const SAMPLE_KEYS = 5;

@@ -112,6 +112,16 @@ test.for([
   expect(report.verdict).toBe(verdict);
 });
 
+test("an entry for SIGKILL does not hide the records that were dropped before the first step", async () => {
+  const name = "dropped-at-start-before-a-kill";
+  const known = read("- { principle: output-first, after: [sigkill], reason: TICKET-1 }");
+  const report = await audit(name, { known });
+  expect(report.totals.absent).toMatchObject({ missing: 9, known: 9 });
+  expect(errorsIn(report)[0]!.cause).toContain("before this step began");
+  expect(entriesIn(report)[0]!.after).toContain("start");
+  expect((await audit(name, { known: entriesIn(report) })).verdict).toBe("passed");
+});
+
 test("an entry for a failing dependency does not hide a loss at a rebalance during its retries", async () => {
   const after = "[sigkill, sigterm, dependency]";
   const known = read(`- { principle: repeatable-work, after: ${after}, reason: TICKET-1 }`);
