@@ -175,6 +175,25 @@ export class Tally {
     if (isWanted && !this.ids.includes(id)) this.ids.push(id);
   }
 
+  /** Adds records of which only the number is known. */
+  addCount(count: number): void {
+    this.count += count;
+  }
+
+  /** Sets the count to zero, so that the tally does not become a finding. */
+  discard(): void {
+    this.count = 0;
+  }
+
+  /** Removes the offsets in `replaced`, and counts the rest again. */
+  removeReplaced(): void {
+    if (this.replaced.size() === 0) return;
+    const kept = this.offsets.ranges().flatMap((range) => this.replaced.missingFrom(range));
+    this.offsets = new OffsetSet();
+    this.offsets.addAll(kept);
+    this.count = countOffsets(kept);
+  }
+
   addKey(offset: number | null, key: string): void {
     if (this.missingKeys.length < this.sampleKeyCount) this.missingKeys.push({ offset, key });
   }
@@ -255,19 +274,14 @@ export class Findings {
   /** Drops the findings of a kind that follow from the ledger alone. */
   discard(kind: FindingKind): void {
     for (const log of this.#atBrokers.keys()) {
-      for (const tally of this.talliesOf(log, kind)) tally.count = 0;
+      for (const tally of this.talliesOf(log, kind)) tally.discard();
     }
   }
 
   /** Removes the replaced records, and returns the tallies that become findings. */
   #settle(): Tally[] {
     const tallies = [...this.#tallies.values()].flatMap((byKey) => [...byKey.values()]);
-    for (const tally of tallies.filter(({ replaced }) => replaced.size() > 0)) {
-      const kept = tally.offsets.ranges().flatMap((range) => tally.replaced.missingFrom(range));
-      tally.offsets = new OffsetSet();
-      tally.offsets.addAll(kept);
-      tally.count = countOffsets(kept);
-    }
+    for (const tally of tallies) tally.removeReplaced();
     return tallies.filter(({ count, incident }) => count > 0 || UNCOUNTED.has(incident.kind));
   }
 

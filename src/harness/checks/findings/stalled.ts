@@ -36,10 +36,10 @@ export function findStalled(evidence: Evidence, run: RunEvidence, findings: Find
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
     // Work that has waited for a node is no longer pending once the node is back.
     if (downNode !== undefined) continue;
-    if (inputs.length === 0) tally.count = Math.max(tally.count, stall.count);
+    if (inputs.length === 0) tally.addCount(Math.max(0, stall.count - tally.count));
     for (const input of inputs.filter((each) => !byInput.has(each))) {
       byInput.set(input, tally);
-      tally.count += 1;
+      tally.addCount(1);
     }
   }
 }
