@@ -119,10 +119,8 @@ function describeBroken({
   dependencies = NO_DEPENDENCIES,
   run,
 }: Report): string {
-  if (coverage?.hit.length === 0 && coverage.skipped.length === 0 && run?.shard === undefined)
-    return coverage.untested.length === 0
-      ? "No fault was asked for."
-      : "No step has hit the application.";
+  const chosen = coverage && [...coverage.hit, ...coverage.skipped, ...coverage.untested];
+  if (chosen?.length === 0 && run?.shard === undefined) return "No fault was asked for.";
   const hasHitInput = [...BUILT_IN_SCENARIOS].some(
     ([name, { isOnInput }]) => isOnInput === true && coverage?.hit.includes(name) === true,
   );

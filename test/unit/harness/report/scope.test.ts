@@ -150,6 +150,10 @@ describe("stated-scope", () => {
     );
   });
 
+  test("a pass whose steps all had nothing to test says that no fault was injected", () => {
+    expect(scopeOf([], { untested: ["leader-move"] })).toContain("No fault was injected.");
+  });
+
   test("a pass says that no fault was asked for", () => {
     expect(scopeOf([])).toBe("No fault was asked for.");
   });
