@@ -1,13 +1,13 @@
 import type { CheckResultEvent, RunEvent } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
 
-/** A shell reports with the exit codes from this one on that it could not start a program, or that a signal ended it. */
+/** The lowest exit code with which a shell reports that it could not start a program, or that a signal killed it. */
 const FIRST_SHELL_CODE = 126;
 
 /** A result of the command, with the time at which it ended. */
 export type CheckResult = CheckResultEvent & { readonly timeMs: number };
 
-/** The command of the option `check` cannot tell right from wrong, as its last result shows. */
+/** The doubt that the `--check` command is unusable: it could not run, it has never passed, or its output keeps changing. */
 export type AggregateDoubt = Coded<{
   "check-unusable": Pick<CheckResult, "status" | "lines"> & {
     problem: "no-answer" | "never-passed" | "unsettled";
@@ -16,13 +16,13 @@ export type AggregateDoubt = Coded<{
 
 const ENDED_EARLY = { code: "ended-early", pendingCount: 0 } as const;
 
-/** An output that was right at `lastPassMs`, and is wrong for good. */
+/** An output that passed the check at `lastPassMs`, and still failed it when the final wait timed out. */
 export interface WrongOutput {
   readonly lastPassMs: number;
   readonly result: CheckResult;
 }
 
-/** Whether the command has said that the output is right or wrong. */
+/** Whether the `--check` command has run and exited by itself, so that its exit code is a statement about the output. */
 export function hasAnswered({ code }: CheckResult): boolean {
   return code !== null && code < FIRST_SHELL_CODE;
 }
@@ -32,11 +32,11 @@ export function hasAnswered({ code }: CheckResult): boolean {
  * without ids is right. It must pass in the baseline, and again after the recovery.
  */
 export class Aggregate {
-  /** Whether the run has such a command. */
+  /** Whether the run has a `--check` command. */
   isChecked = false;
   /** The last result before the application was stopped. */
   last: CheckResult | null = null;
-  /** Whether no earlier result of the same wait has the lines of the last. */
+  /** Whether `last` differs, in its exit code or its output, from every earlier result of the same wait. */
   hasChanged = false;
   /** The number of different results in the current wait. */
   changeCount = 0;
@@ -46,12 +46,12 @@ export class Aggregate {
   #waitBeginMs = 0;
   readonly #seen = new Set<string>();
   #lastPassMs: number | null = null;
-  /** Whether `last` is from after the recovery. */
+  /** Whether `last` is from the run's final phase, after all faults and all input. */
   #isFinal = false;
   /** Whether the command has passed after the last input. */
   isRight = false;
 
-  /** Whether the command has ever passed. If not, it shows nothing about the faults. */
+  /** Whether the command has ever passed. If not, its failure cannot be blamed on a fault. */
   get hasPassed(): boolean {
     return this.#lastPassMs !== null;
   }
@@ -94,7 +94,7 @@ export class Aggregate {
 
   #readResult(result: CheckResult): void {
     this.isRight = result.code === 0;
-    // The command may query the application, so only a pass counts after that has stopped.
+    // The command may query the application, and then fails once that has stopped. From then on, only a pass counts.
     if (this.#phase === "stopping" || this.#phase === "auditing") return;
     const text = JSON.stringify([result.code, result.lines]);
     this.hasChanged = !this.#seen.has(text);

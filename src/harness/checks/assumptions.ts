@@ -4,7 +4,7 @@ import type { Evidence } from "./evidence/evidence.ts";
 import { type Usage, usagesOf } from "./findings/exposures.ts";
 import { ASSUMPTION_CODES, type CodedAssumption } from "./types.ts";
 
-/** Returns the assumptions behind the application's writes. A value that the user has set is no assumption. */
+/** Returns the Holdfast defaults that have protected the application's writes, except for values that the user has set. */
 export function findAssumptions(evidence: Evidence): CodedAssumption[] {
   const { profile, userConfigs = [] } = evidence.source;
   if (profile === "kafka") return [];

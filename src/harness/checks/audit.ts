@@ -28,7 +28,7 @@ const CUT_SHORT =
 
 /** The limits that bound the memory of an audit and the size of its report. Tests change them. */
 export interface AuditLimits {
-  /** Trades memory for passes over the ledger; see README.md. */
+  /** The max number of record histories in memory. A lower value costs more passes over the ledger (see README.md). */
   readonly suspectsPerPass?: number;
   /** The max length of a finding's `sampleKeys`. */
   readonly sampleKeyCount?: number;
@@ -58,7 +58,7 @@ export async function runChecks(
   const runDoubts = auditRun(evidence, run, options, collected);
   const findings = findingsOf(evidence, collected, options, run);
   const results = { findings, uncheckedGroups, arrivals, ...producerResults };
-  // The end of a timeline explains whatever it lacks.
+  // If the timeline is truncated, all other doubts are only effects of that, so report just the truncation.
   const doubts: CodedDoubt[] =
     source.isCutShort === true
       ? [{ code: "incomplete-evidence", problem: CUT_SHORT }]
@@ -110,14 +110,14 @@ function findingsOf(
   return run?.known.apply(findings, likely, collected.byInput) ?? findings;
 }
 
-/** A run that has failed was right to end early or to cut its waits short, unless that has left input undecided. */
+/** Whether a failed run can omit a doubt from its report: one that says only that the run ended early because it had failed. */
 function isSettledByFailure(doubt: CodedDoubt): boolean {
   return (
     doubt.code === "bailed" || (doubt.code === "undecided" && doubt.count === 0 && !doubt.stuckAt)
   );
 }
 
-/** A failed setup explains why there was no input, no traffic and no fault. */
+/** If the setup has failed, returns only that doubt. The lack of input, traffic and faults merely follows from it. */
 function withoutEffectsOfSetup(doubts: CodedDoubt[]): CodedDoubt[] {
   const failure = doubts.find(
     (doubt) => doubt.code === "run-broke" && doubt.breakdown.cause === "setup-failed",
@@ -164,7 +164,7 @@ function shapesOf(
 }
 
 interface ProducerAuditOptions {
-  /** Whether duplicates fail the audit, and only equal payloads can show them. */
+  /** Whether duplicates fail the audit and there are no ids, so that they must be detected by comparing payloads. */
   readonly mustBeUnique: boolean;
   readonly haveProducersFinished: boolean;
   readonly suspectsPerPass: number | undefined;
@@ -231,9 +231,10 @@ function auditRun(
 }
 
 /**
- * The options can make an incident an error. With sinks, a guarantee is a promise about them: a
- * duplicate in a topic on the way breaks none if the application removes it. The ids of a driver's aborted
- * inputs are not known, so an aborted read counts as their arrival (rule `required-arrives`).
+ * Returns the severity of a finding. `--fail-on` and `--guarantee` can raise a warning to an error. In a run with sinks, a
+ * guarantee covers only the sinks: a duplicate in an intermediate topic is fine if the application removes it later. The
+ * exception is an aborted read in a run with a driver. The ids of the driver's aborted inputs are unknown, so the read
+ * itself counts as the violation (rule `required-arrives`).
  */
 function severityOf(
   { incident }: Tally,
@@ -249,7 +250,7 @@ function severityOf(
 function isOnTheWay({ kind, isEndToEnd, log }: Incident, run: CheckedRun | undefined): boolean {
   if (run === undefined || log === null || isEndToEnd === true) return false;
   const { arrivals, hasCheck } = run;
-  // The command of the option `check` decides what a duplicate does to the output. It cannot see the order.
+  // With `--check`, that command decides whether a duplicate has harmed the output. It cannot detect reordering.
   if (arrivals === null) return hasCheck && kind !== "reordered";
   if (kind === "aborted-read" && arrivals.deliveries.source?.hasDriver === true) return false;
   return !arrivals.isSinkTopic(log.topic);

@@ -21,7 +21,7 @@ export function hasFailed(call: Call): boolean {
   return protocol === "http" ? /^(5..|429)$/.test(status) : status !== "00000";
 }
 
-/** Returns when a call ended for the application. One that it has abandoned is recorded later, with its effect. */
+/** Returns when a call ended for the application. If the application gave up on it, that is earlier than the event's own time. */
 export function endOf({ abandonedMs, timeMs }: Call): number {
   return abandonedMs ?? timeMs;
 }
@@ -46,11 +46,11 @@ class OperationTraffic implements OperationSummary {
   readonly name: string;
   readonly all = new Occurrences();
   carriesInput = false;
-  /** The number of calls that cannot belong to a start or a shutdown, as those of a schema migration do. */
+  /** The number of calls that are part of processing input. Calls during a start or shutdown, such as migrations, are not. */
   workCount = 0;
   /** Whether the application makes these calls unprovoked, and not only when it connects or after an error. */
   isRegular = false;
-  /** The first of them since the last failed call to the dependency, or since a fault made the application connect. */
+  /** The time of the first such call since a call to the dependency last failed, or since a fault forced a reconnect. */
   firstSinceErrorMs = Infinity;
 
   constructor(name: string) {
@@ -84,7 +84,7 @@ class DependencyTraffic implements CallSummary {
   get operations(): CallSummary["operations"] {
     const seen = [...this.byOperation.values()].sort((a, b) => b.all.count - a.all.count);
     const working = seen.filter(({ carriesInput, workCount }) => carriesInput || workCount > 1);
-    // Before the first step, only their span shows that calls without an id recur.
+    // Before the first step, `workCount` has no calls without an id yet. Fall back to the operations that recur steadily.
     return working.length > 0 ? working : seen.filter(({ all }) => all.isSteady);
   }
 }
@@ -94,11 +94,14 @@ export class Calls implements EventReader {
   readonly byEndpoint = new Map<string, DependencyTraffic>();
   readonly #clock: WorkClock;
   readonly #starts = new Starts();
-  /** Whether no process is starting or stopping. A start may make calls until the first step after its end. */
+  /** Whether no process is starting or stopping. A start is taken to last until the first step after the process is up. */
   #isRunning = false;
   /** The number of steps that have begun and not ended. */
   #openStepCount = 0;
-  /** The operation of each call without an id in the current step. If a process exits, they may be its shutdown's. */
+  /**
+   * One entry for each call without an id in the current step. They count as work when the step ends, unless a process
+   * exits first: they may then have been part of its shutdown.
+   */
   #undecided: OperationTraffic[] = [];
 
   /** `clock` must read each event first. */

@@ -10,7 +10,7 @@ interface Failure {
   readonly error: string | null;
 }
 
-/** The scenarios, or else the kinds of the faults, since an output was last right. */
+/** The scenarios (or else the kinds of fault) that were played since the `--check` command last passed. */
 interface Suspects {
   readonly suspects: readonly string[];
 }
@@ -39,8 +39,8 @@ export type LossCause = { readonly acks: number } & Coded<{
 }>;
 
 /**
- * Why a finding happened. report/causes.ts has the words for each code. Records with equal causes share a finding, so
- * the data must not be more specific than those words.
+ * Why a finding happened. report/causes.ts has the message for each code. Records with equal causes are grouped into one
+ * finding, so a cause must have no data that its message omits, or two findings would read the same.
  */
 export type Cause =
   | LossCause
@@ -160,7 +160,7 @@ export interface Fix {
   readonly framework?: Framework | undefined;
 }
 
-/** A framework that commits for the application, and has its own words for when it does, or its own reported bugs. */
+/** A framework that commits offsets for the application. The report uses its config names in advice, and knows its bugs. */
 export type Framework =
   | "spring"
   | "camel"

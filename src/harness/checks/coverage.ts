@@ -1,4 +1,5 @@
-// Rule `stated-scope`: the steps of a set that cannot apply are listed. All other steps, and at least one, must hit.
+// Rule `stated-scope`: a pass requires that the planned faults really hit the application. A step of a set such as
+// `default` may have nothing to test, and the report then lists it.
 import type { RunEvent, StepOutcome } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedDoubt } from "./doubt.ts";
@@ -6,9 +7,9 @@ import { Programs } from "./programs.ts";
 
 /** The faults that a run has tested, as names of scenarios and kinds of fault. The lists are empty for `--faults none`. */
 export interface FaultCoverage {
-  /** Those that have met the application. */
+  /** The faults that have hit the application. */
   readonly hit: readonly string[];
-  /** Those that had to hit and have not. One may be in `hit` too, if it was planned for several writers. */
+  /** The faults that had to hit and did not. A name may be in `hit` too, if it was planned for several producers. */
   readonly missed: readonly string[];
   /** The scenarios of a set such as `default`, or of the option `lastFailed`, that had nothing to test in this application. */
   readonly untested: readonly string[];

@@ -18,7 +18,7 @@ import { TIMES } from "./times.ts";
 
 /** The doubts about a run's input and sinks. `source` is the text of its option, and a sink has its short name. */
 export type DeliveryDoubt = Coded<{
-  /** The description of the input does not fit. `fetchedTopics` is set if the application reads others than the feed's. */
+  /** No input has reached the application. `fetchedTopics` is set if it does not fetch the feed's topic, and lists those it does. */
   "no-input": {
     source: string;
     isFed: boolean;
@@ -30,7 +30,7 @@ export type DeliveryDoubt = Coded<{
   "output-unchecked": { source: string };
   "nothing-arrived": {
     isFed: boolean;
-    /** The expected sinks without any output, or else all, since no input is in all of them. */
+    /** The expected sinks that have no output. If each has some, but no input has reached them all, this lists them all. */
     sinks: readonly string[];
     hasEmptyTopic: boolean;
     /** Whether some of several expected sinks have output. */
@@ -68,7 +68,7 @@ export class Deliveries implements InputFacts {
   readonly sinks: SinkOutputs[] = [];
   /** The sinks of the option `expect`. */
   readonly expectedSinks: SinkOutputs[] = [];
-  /** The fields of each `InputEvent`. Only a topic has offsets. */
+  /** The fields of each `InputEvent`, indexed by input number. Only a `topic:` feed has offsets. */
   readonly ids: string[] = [];
   readonly acceptedMs: number[] = [];
   readonly partitions: number[] = [];
@@ -84,7 +84,7 @@ export class Deliveries implements InputFacts {
   /** The number of inputs by partition. */
   readonly inputCounts = new Map<number, number>();
   readonly irregular: IrregularInputs = new IrregularInputs(this);
-  /** The inputs that the last event has completed. */
+  /** The inputs that have arrived with the latest event, because it brought their last required output. */
   justArrived: readonly number[] = [];
   /** The number of inputs that have arrived, and the newest of them or -1. */
   arrivedCount = 0;
@@ -97,7 +97,7 @@ export class Deliveries implements InputFacts {
   hasComeThrough = false;
   /** The topics that the application has fetched from during the baseline. */
   readonly fetchedTopics = new Set<string>();
-  /** Null unless a feed has run during a baseline. An id that the application reports itself is never a probe. */
+  /** The feed's first inputs, which a new consumer may skip. Null without a feed: all ids from `--accepted` are required. */
   #probes: Probes | null = null;
   #isInBaseline = false;
   /** Whether an input was accepted or has arrived since the first step began. Null before that step. */
@@ -137,7 +137,7 @@ export class Deliveries implements InputFacts {
     return this.sinks.find(({ error }) => error !== null)?.error ?? null;
   }
 
-  /** Whether the feed writes lines. Unlike a topic or a response, they do not show when the application began to read. */
+  /** Whether the feed writes lines to a file, socket or stdin. Nothing then shows at which line the application began to read. */
   get feedsLines(): boolean {
     return /^(?:file:|tcp:|stdin$)/.test(this.source?.name ?? "");
   }
@@ -149,19 +149,19 @@ export class Deliveries implements InputFacts {
 
   /** The oldest pending input, or the number of inputs if there is none. */
   get firstPending(): number {
-    // Until the baseline has ended, an input can become required, or need more outputs.
+    // Do not cache the result during the baseline: an input can still become required, or turn out to need more outputs.
     let input = this.#firstPending;
     while (input < this.ids.length && !this.isPending(input)) input += 1;
     if (!this.#isInBaseline) this.#firstPending = input;
     return input;
   }
 
-  /** Whether an input has come through, and one from each partition that has got probes. */
+  /** Whether some input has reached every expected sink, and that holds for each partition to which the feed has sent probes. */
   get isFlowing(): boolean {
     return this.hasComeThrough && (this.#probes?.silentPartitions.length ?? 0) === 0;
   }
 
-  /** Whether there is input, and the probes have ended on each partition that has got some. */
+  /** Whether there is input, and the newest input of each partition is no longer a probe. */
   get haveProbesEnded(): boolean {
     const newest = new Map(this.ids.map((_, input) => [this.partitionOf(input), input]));
     return newest.size > 0 && [...newest.values()].every((input) => !this.isProbe(input));
@@ -212,8 +212,8 @@ export class Deliveries implements InputFacts {
   }
 
   /**
-   * Returns the partition of an input, as far as one can be stuck while the others deliver. The connections of a feed
-   * come and go, and all lead to the same application, so they count as one.
+   * Returns the partition of an input: the unit that can be stuck while others deliver. For a feed that is not a topic,
+   * this is always 0, because its connections come and go, and all lead to the same application.
    */
   partitionOf(input: number): number {
     const { source } = this;
@@ -280,7 +280,7 @@ export class Deliveries implements InputFacts {
     return isInAllExpected;
   }
 
-  /** Returns why the inputs show nothing about the application. That points at its description rather than at a loss. */
+  /** Returns a doubt if no input has ever reached all expected sinks. That suggests a wrong `--feed` or `--expect`, not a loss. */
   doubts(): DeliveryDoubt[] {
     const { source, inputError, sinkError } = this;
     if (source === null || this.hasComeThrough) return [];
@@ -334,13 +334,16 @@ export class Deliveries implements InputFacts {
     if (this.#isInBaseline) this.#probes?.onInput(this.partitionOf(this.ids.length - 1));
   }
 
-  /** A removal does not excuse an earlier loss: of an input that is committed, or that a later one of its partition has overtaken. */
+  /**
+   * Handles a step's deletion of the feed's records: marks the inputs that were still waiting in the topic as removed. An
+   * input that was already committed or overtaken stays required, so that the deletion hides no earlier loss.
+   */
   #readRemoval(): void {
     const passed = new Set<number>();
     for (let input = this.ids.length - 1; input >= 0; input -= 1) {
       const partition = this.partitionOf(input);
       const isWaiting = !passed.has(partition) && this.irregular.isCommitted(input) !== true;
-      // A deleted topic no longer shows where its consumer began.
+      // Excuse the probes too: once the topic is deleted, the audit cannot check that the consumer started after them.
       if (isWaiting || this.isProbe(input)) this.removed.add(input);
       if (this.hasArrived(input)) passed.add(partition);
     }
@@ -350,11 +353,12 @@ export class Deliveries implements InputFacts {
     if (isBaseline && this.source?.isFed === true) {
       this.#probes = new Probes();
       if (this.sinks.length === 0) this.#probes.trustPositions();
-      // Only the consumer of a topic needs a position, if a sink shows when the application works.
+      // A feed that is not a topic has no consumer position to wait for. Its probes end when the first one reaches the
+      // sinks.
       else if (this.source.topic === null) this.#probes.onPosition(0);
     }
     if (this.#isInBaseline) {
-      // Only a consumer or a reader of lines can have begun after an accepted input.
+      // Only a reader of lines, or a consumer that may not have begun at offset 0, can legitimately skip the first inputs.
       this.#probes?.onBaselineEnd({
         maySkip: this.feedsLines || (this.#hasConsumer && !this.#probes.areAllFetched),
       });
@@ -391,13 +395,15 @@ export class Deliveries implements InputFacts {
     const { withdrawn } = this.#sinkOf(name);
     read(this.#sinkOf(name));
     this.justArrived = [...awaited].filter((input) => this.hasArrived(input));
-    // An input that was not accepted is required whenever a sink has it.
+    // An input that was not accepted becomes required once any sink has it (a dual write), so `#firstPending` may move
+    // back.
     for (const input of [...awaited, ...withdrawn])
       if (this.unaccepted.has(input) && this.isPending(input))
         this.#firstPending = Math.min(this.#firstPending, input);
     this.arrivedCount += this.justArrived.length;
     for (const input of this.justArrived) this.#noteArrival(input);
-    // A probe that arrives only when the application is stopped has not made any input required.
+    // With a feed, only an arrival during the baseline ends the probes and sets `hasComeThrough`. A probe that arrives
+    // later, as at the application's shutdown, does not show that the application was working.
     if (!this.#isInBaseline && (this.hasComeThrough || this.#probes !== null)) return;
     for (const input of inputs) {
       if (this.expectedSinks.some((sink) => sink.seenCount(input) === 0)) continue;

@@ -1,4 +1,5 @@
-// Rule `stated-scope`, for the servers that the application calls besides Kafka.
+// Tracks the faults on the servers that the application calls besides Kafka, so that a pass states its limits (rule
+// `stated-scope`).
 import { COMBINATIONS } from "../faults/combinations/table.ts";
 import { SCHEMA_REGISTRY } from "../faults/dependency.ts";
 import type { DependencyDescription, RunEvent } from "../timeline/run-events.ts";
@@ -44,18 +45,18 @@ export class DependencyUse implements EventReader {
   readonly #called = new Set<string>();
   readonly #broken = new Set<string>();
   readonly #undescribed: string[] = [];
-  /** Whether the latest steps let a call hang. Others stall a call only to aim a kill, which breaks no dependency. */
+  /** Whether the current step tests a hanging call. Other steps hold a call only to time a kill, which is no dependency fault. */
   #isHangPlaying = false;
   /**
-   * Whether a set, such as `default`, has brought a scenario that works with any protocol, and so must reach every
-   * dependency. A plan or a named scenario asks only for itself, and `skip` can take those scenarios out of a set.
+   * Whether every dependency must get a fault for the run to pass. That is so if a set such as `default` includes a
+   * dependency scenario that works with any protocol. A plan or a named scenario requires only its own steps.
    */
   #mustBreakAll = false;
 
   read(event: RunEvent): void {
     if (event.kind === "run-begin") {
       this.#described = event.dependencies;
-      // Only a relay could show that the application does not call a server.
+      // Without a relay, the run cannot see the calls to a server. Assume that it is called.
       for (const { name, noRelay } of this.#described) if (noRelay) this.#called.add(name);
     } else if (event.kind === "other-server") this.#undescribed.push(event.address);
     else if (event.kind === "faults-chosen")
@@ -73,7 +74,7 @@ export class DependencyUse implements EventReader {
 
   /** Undefined if the application has no server but Kafka, as far as the run can tell. */
   get scope(): DependencyScope | undefined {
-    // An option may name a service of the Compose project again.
+    // Remove duplicates: `--dependency` may name a service that the Compose file has too.
     const names = [...new Set(this.#described.map(({ name }) => name))];
     if (this.#called.has(SCHEMA_REGISTRY)) names.push(SCHEMA_REGISTRY);
     if (names.length + this.#undescribed.length === 0) return undefined;
@@ -83,7 +84,8 @@ export class DependencyUse implements EventReader {
       unused: names.filter((name) => !this.#called.has(name)),
       undescribed: this.#undescribed,
     };
-    // A webhook is a sink, perhaps only for dead letters. A Compose file may have servers that are not the application's.
+    // Two kinds of dependency need no call: a webhook, which may only take dead letters, and a Compose service that was
+    // never called, which may not belong to the application.
     const required = this.#described.flatMap(({ name, origin, noRelay }) =>
       origin === "webhook" || (origin === "compose" && !this.#called.has(name))
         ? []
@@ -92,7 +94,7 @@ export class DependencyUse implements EventReader {
     return withMissed(scope, required);
   }
 
-  /** The early end of a run explains why a dependency was missed. */
+  /** Returns a doubt for each dependency that lacks its fault or call, unless the run has ended early, which explains that. */
   doubts({ hasEndedEarly = false } = {}): CodedDoubt[] {
     return hasEndedEarly ? [] : doubtDependencies(this.scope);
   }

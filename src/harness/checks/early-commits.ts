@@ -53,7 +53,10 @@ export class EarlyCommits implements OutputView {
     );
   }
 
-  /** It is the median, because faults delay some commits. Before the second commit, it is the wait for the first. */
+  /**
+   * The median time between commits, since faults delay some. Before the second commit, the time from the first fetch to
+   * the first commit, or 0 if that is too short to tell.
+   */
   get commitIntervalMs(): number {
     const medianMs = this.#gapsMs.toSorted((a, b) => a - b)[this.#gapsMs.length >> 1];
     const firstMs = this.#firstCommitMs - Math.min(...this.#traffic.firstFetchesMs.values());
@@ -62,7 +65,8 @@ export class EarlyCommits implements OutputView {
 
   get isLearningInterval(): boolean {
     const { uncommittedGroups, committingGroups } = this.#traffic;
-    // A group that keeps its offsets elsewhere never commits, and is awaited only once.
+    // Wait only a limited time after a group's first request, because a group that stores its offsets elsewhere never
+    // commits.
     const hasGroup = [...uncommittedGroups, ...committingGroups].some(
       ({ firstMs }) => this.#nowMs < firstMs + TIMES.maxFirstCommitMs,
     );
@@ -74,7 +78,10 @@ export class EarlyCommits implements OutputView {
     return Math.max(0, this.#checkedMs() - this.#firstCommitMs);
   }
 
-  /** An older commit may have passed an input that an earlier fault has lost for good. */
+  /**
+   * A commit of the current step that is ahead of its output, or null. Older commits are ignored: an earlier fault may have
+   * lost their input for good, so they would look early forever.
+   */
   get earlyCommit(): EarlyCommit | null {
     const topic = this.#deliveries.source?.topic ?? null;
     const passed = this.#passed.find(

@@ -22,7 +22,7 @@ export interface IrregularInput {
   readonly variant: IrregularVariant;
   /** The inputs of the step that has sent it: from `first` to before `end`. */
   readonly step: { readonly first: number; end: number };
-  /** The inputs before this one had been through a recovery when it was sent, so it cannot have held them up. */
+  /** The first input that this irregular one may hold up. Earlier inputs had already been through a wait when it was sent. */
   readonly firstUnsettled: number;
   /** Whether a later input of its partition has arrived. */
   isOvertaken: boolean;
@@ -49,8 +49,9 @@ export class IrregularInputs {
   }
 
   /**
-   * The first one that the application has not got past. The commits lag, so the sinks decide first. A skipped one comes
-   * last, because the next may block the application before anything shows that it has gone on.
+   * The first irregular input that the application has not got past, according to the sinks or else the commits, which lag.
+   * Inputs that the run has skipped are considered last: the application may already be blocked at the next one, without
+   * any output in between.
    */
   get unpassed(): IrregularInput | undefined {
     const firstOf = (inputs: readonly IrregularInput[]): IrregularInput | undefined =>
@@ -62,7 +63,7 @@ export class IrregularInputs {
     );
   }
 
-  /** The last one of the current step that was sent before any input of that step was left pending. */
+  /** The current step's last irregular input before the first pending input that follows one. It is the likeliest cause of a block. */
   get latest(): IrregularInput | undefined {
     const own = this.all.filter(({ step }) => step === this.#step);
     let pending = own[0]?.input ?? Infinity;
@@ -131,7 +132,8 @@ export class IrregularInputs {
     const groups = [...this.#offsets.values()]
       .map((committed) => committed.filter(({ topic }) => topic === source?.topic))
       .filter((committed) => committed.length > 0);
-    // The run's own commit shows nothing, because the application may keep its offsets elsewhere.
+    // If the run has committed past this input itself, require a further offset: the application may ignore the group's
+    // offsets.
     const lastOffset = (offsets[input] ?? Infinity) + Number(this.#skipped.has(input));
     const isPast = ({ partition, offset }: CommittedOffset): boolean =>
       partition === partitions[input] && offset > lastOffset;
@@ -142,7 +144,8 @@ export class IrregularInputs {
   /** Whether a group can be moved past an input without skipping an earlier one that is still to be processed. */
   canSkip(input: number): boolean {
     const deliveries = this.#deliveries;
-    // An input that has arrived may still be missing from an aggregate, which is saved with the commit.
+    // With `--check`, even an input that has arrived must be committed first, because the aggregate may be saved only with
+    // the commit.
     const isOpen = (each: number): boolean =>
       this.#hasCheck ? deliveries.isRequired(each) : deliveries.isPending(each);
     return deliveries.partitions.every(
@@ -158,10 +161,12 @@ export class IrregularInputs {
   isHeldUp(input: number): boolean {
     const { givenUpAt } = this;
     if (givenUpAt === null) return false;
-    // A later stage may have stopped at an earlier one on only some of its partitions.
+    // A downstream consumer may be stuck at an earlier irregular input of the same step, so count from the step's first
+    // one.
     const first = this.all.find(({ step }) => this.hasLaterStage && step === givenUpAt.step);
     if (input >= (first ?? givenUpAt).firstUnsettled) return true;
-    // Without a sink, nothing shows that an input has come through a later stage.
+    // Without a sink, the run cannot see whether a downstream consumer has processed an input, so any input may be held up
+    // there.
     if (this.#deliveries.sinks.length === 0)
       return this.hasLaterStage || this.isCommitted(input) !== true;
     return this.isCommitted(input) === false;

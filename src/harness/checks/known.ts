@@ -22,7 +22,7 @@ import type { CodedWarning } from "./warning.ts";
 interface Period {
   readonly startMs: number;
   readonly names: readonly string[];
-  /** Its kind of fault if the timeline has no fault for it. */
+  /** The fault class to use if the timeline has no fault in this period. */
   readonly otherwise: FaultClass;
 }
 
@@ -43,7 +43,7 @@ const HOLDS = new Set(["stall", "drop-request", "drop-response", "blackhole", "d
 /** The steps whose errors no client retries. An application may give up at those, and survive every other fault of Kafka. */
 const REJECTIONS = ["write-rejection", "record-too-large"] as const;
 
-/** Whether harm of one of these kinds may turn out to be known. Only the audit knows its principle and its fault. */
+/** Whether a `known` entry could match a finding of one of these kinds. Only the audit has the facts for an exact match. */
 export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind[]): boolean {
   return Object.entries(PRINCIPLES).some(
     ([name, itsKinds]) =>
@@ -52,7 +52,10 @@ export function mayBeKnown(entries: readonly KnownEntry[], ...kinds: FindingKind
   );
 }
 
-/** Gives the errors of a run their signatures and their steps, and compares the signatures with the run's entries. */
+/**
+ * Applies the option `known`. It gives each error its signatures (the broken principle, process, sink and kind of fault),
+ * and marks the error as `known` if an entry matches each of them.
+ */
 export class KnownEntries implements EventReader {
   readonly #faults: readonly RecordedFault[];
   #entries: readonly KnownEntry[] = [];
@@ -60,7 +63,7 @@ export class KnownEntries implements EventReader {
   #sinks: readonly string[] = [];
   #givenSinks: readonly string[] = [];
   readonly #programs = new Set<string>();
-  /** The programs behind each group, and behind each client of a topic. Many libraries have one default client id. */
+  /** The programs that use each group, and each pair of client id and topic. A client id alone is often a shared default. */
   readonly #senders = new Map<string, Set<string>>();
   readonly #periods = [START];
   readonly #deliveries: Deliveries;
@@ -92,9 +95,9 @@ export class KnownEntries implements EventReader {
   }
 
   /**
-   * Returns the findings, of which those that match are now `known`. An error also gets the signatures of the `likely`
-   * losses from the same mistake: with an entry for it, the next run waits for those records, and finds them missing.
-   * `byInput` is that of `Findings`.
+   * Returns the findings, with the severity `known` for those that match. `likely` has the losses that the failed run did
+   * not wait for. An error also gets their signatures if they show the same mistake, so that the entry which the report
+   * suggests covers what the next run will find. `byInput` is `Findings.byInput`.
    */
   apply(
     findings: readonly TalliedFinding[],
@@ -248,7 +251,10 @@ export function timesOf({ kind, fault, endMs, tally }: TalliedFinding): readonly
   return tally.timesMs.length > 0 ? tally.timesMs : [endMs];
 }
 
-/** The brokers see a loss in a topic on the way. If inputs are missing for it, it has their process and their sinks. */
+/**
+ * For a loss that the brokers saw in an intermediate topic, returns the `missing` finding about the same records, if any.
+ * Both then get the same process and sinks in their signatures, so that one entry covers them.
+ */
 function lossBehind(finding: TalliedFinding, all: readonly TalliedFinding[]) {
   if (finding.kind === "missing" || finding.topic === null) return undefined;
   const principle = principleOf(finding, finding.cause.code);
@@ -260,7 +266,7 @@ function lossBehind(finding: TalliedFinding, all: readonly TalliedFinding[]) {
   );
 }
 
-/** If records vanish without a fault, they do so in every step, so an entry would hide any other loss. */
+/** Whether an entry may match this finding. A loss without a fault happens in every step, so its entry would hide all others. */
 function canBeKnown(finding: TalliedFinding): boolean {
   const { kind, cause } = finding;
   const isUnprovokedLoss =
@@ -270,7 +276,7 @@ function canBeKnown(finding: TalliedFinding): boolean {
   );
 }
 
-/** A stall also counts the input that never arrived after its end. An entry for a delay must not hide that loss. */
+/** Whether a stall has ended, but some of its input never arrived. An entry that allows the stall must not hide that loss. */
 function hasLostInputInStall({ cause, sampleIds }: TalliedFinding): boolean {
   return (
     sampleIds !== undefined && stallsOf(cause).some(({ resumedAt }) => resumedAt !== undefined)

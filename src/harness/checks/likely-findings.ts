@@ -27,9 +27,12 @@ interface OvertakenInputs {
   inputs: readonly number[];
 }
 
-/** Tells from the sinks what will probably fail the run, and so leaves out the kinds that may be known. No verdict depends on it. */
+/**
+ * Predicts from the sinks which finding will fail the run, for the live display and `--bail`. It ignores the kinds that a
+ * `known` entry may match. No verdict depends on it.
+ */
 export class LikelyFindings implements EventReader {
-  /** The first one that still stands. */
+  /** The earliest likely finding that later arrivals have not refuted. */
   current: LikelyFinding | null = null;
   readonly #deliveries: Deliveries;
   readonly #liveness: Liveness;
@@ -43,7 +46,10 @@ export class LikelyFindings implements EventReader {
   /** Oldest first. Each has a pending input. */
   #overtaken: OvertakenInputs[] = [];
   #firstUnpassed = 0;
-  /** The longest time after which an overtaken input has arrived. Others get twice that, so a retry topic alarms only once. */
+  /**
+   * The longest delay with which an overtaken input has still arrived. Later ones get twice that time before they count as
+   * likely losses, so that a retry topic causes only one false alarm.
+   */
   #maxDelayMs = 0;
 
   /** `liveness` must read each event before this does. */
@@ -86,7 +92,7 @@ export class LikelyFindings implements EventReader {
     }
     this.#overtaken = this.#overtaken.filter(({ inputs }) => inputs.length > 0);
     const previous = this.current;
-    // An output cannot be taken back, but a missing input may still arrive.
+    // A duplicate or an aborted read is final. Only `missing` is evaluated again, because the input may still arrive.
     if (previous !== null && previous.kind !== "missing") return;
     const isKept = this.#overtaken.some(({ steps }) => steps === previous?.steps);
     this.current =
@@ -94,7 +100,7 @@ export class LikelyFindings implements EventReader {
     if (this.current !== previous) this.#onChange(this.current);
   }
 
-  /** An input that its group has not committed yet will be delivered again. */
+  /** Returns the oldest likely loss. It ignores input that the group has not committed, which will be delivered again. */
   #findMissing(nowMs: number): LikelyFinding | null {
     if (mayBeKnown(this.#known, "missing", "lost")) return null;
     const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
@@ -122,7 +128,7 @@ export class LikelyFindings implements EventReader {
     return found === undefined ? null : { kind: found[0], count: found[1], steps: this.#steps };
   }
 
-  /** No guarantee covers the outputs of an invalid input or a reused id, so the count ends with the first. */
+  /** Returns the number of duplicates in a sink, or 0 after any irregular input or reused id, whose outputs no guarantee covers. */
   #countDuplicates({ sink: name, arrived, arrivalCount }: SinkReadEvent): number {
     const { sinks, irregular, repeated, reused } = this.#deliveries;
     const sink = sinks.find((each) => each.name === name);
@@ -130,7 +136,7 @@ export class LikelyFindings implements EventReader {
     const regular = arrived.filter((input) => sink.seenCount(input) <= (sink.shape ?? Infinity));
     const count = (this.#firstOutputCounts.get(name) ?? 0) + regular.length;
     this.#firstOutputCounts.set(name, count);
-    // Only an idempotent application must deliver an input once that the feed has supplied twice.
+    // An input that the feed has sent twice may arrive twice, unless the application promises to be idempotent.
     return arrivalCount - count - (this.#isIdempotent ? 0 : repeated.size * sink.requiredCount);
   }
 }

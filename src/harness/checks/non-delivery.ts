@@ -19,26 +19,26 @@ export const LAST_SEEN = [
 /** The event that a record met at its last known location, and the second half of the cause's code. */
 export const EVENTS = {
   nothing: "without-output",
-  /** No fault was near either. */
+  /** Like `nothing`, and no fault was active around that time. */
   "no-fault": "without-fault",
-  // The seed decides which of these three an unchecked write meets, so they share a code.
+  // Which of these three hits a write whose result is ignored depends on the seed. They share a code to keep it stable.
   error: "after-error",
   "no-response": "after-error",
   rollback: "after-error",
-  /** A first attempt was interrupted, and the second one stopped at what the first had left behind. */
+  /** A first attempt was interrupted, and the retry dropped the record because of its leftovers, such as a deduplication key. */
   "second-attempt": "at-second-attempt",
-  /** A record that had begun later was stored first. */
+  /** The database transaction of another record began later, but committed first. */
   overtaken: "after-late-write",
   rebalance: "after-rebalance",
-  /** The sink has a copy of a neighbour in its place. */
+  /** The sink lacks this record, and has a neighbouring record twice instead. */
   replaced: "replaced-by-copy",
   "offset-gap": "after-offset-gap",
   "irregular-input": "beside-irregular-input",
 } as const;
 
 /**
- * The end of a lost record: the group `committed` past the record, the application `dropped` it and went on without such
- * a commit, or its process `exited`. In a stall, nothing has yet: the process is `looping`, `crashing` or `silent`.
+ * How the handling of a record ended. For a loss: the group `committed` past it, the application `dropped` it without such
+ * a commit, or the process `exited`. For a stall, what the process is doing instead: `looping`, `crashing` or `silent`.
  */
 type Ending = (typeof ENDINGS)[number];
 export const ENDINGS = ["committed", "dropped", "exited", "looping", "crashing", "silent"] as const;
@@ -48,16 +48,19 @@ export interface NonDelivery {
   readonly lastSeen: LastSeen;
   readonly event: keyof typeof EVENTS;
   readonly ending: Ending;
-  /** The call to a dependency in which it happened. */
+  /** The call to a dependency in which `event` happened. */
   readonly call?: CallName | undefined;
-  /** The API of the request to a broker in which it happened. */
+  /** The API of the Kafka request in which `event` happened. */
   readonly api?: string | undefined;
   /** Kafka's name of the error, an HTTP status or an SQLSTATE. */
   readonly error?: string | null | undefined;
   /** Why a producer made no further attempt, as far as its requests show. */
   readonly retries?: "not-retriable" | "none" | "used-up" | "timed-out" | "omitted" | undefined;
   readonly variant?: IrregularVariant | undefined;
-  /** Set if the application had given up its means to get the record again before the failure or the exit. */
+  /**
+   * Why the record could not be delivered again after the failure or exit: the application had already committed its
+   * offset, confirmed it to the sender, or advanced a position that it stores itself.
+   */
   readonly releasedBy?: "commit" | "acceptance" | "own-position" | undefined;
   /** The call that has changed or deleted the stored record before its output was acknowledged, as a relay marks a row as sent. */
   readonly markedBy?: CallName | undefined;
@@ -75,7 +78,7 @@ export interface NonDeliveryCause extends NonDelivery {
     | `exited-after-${"commit" | "acceptance"}`;
 }
 
-/** The code leaves out what depends on the timing of a run, such as how far a record had come at a kill. */
+/** Adds the code to the facts. The code omits details that depend on timing, such as how far a record had come at a kill. */
 export function causeOf(facts: NonDelivery): NonDeliveryCause {
   const { ending, event, releasedBy } = facts;
   if (ending !== "exited") return { ...facts, code: `${ending}-${EVENTS[event]}` };

@@ -1,7 +1,7 @@
 import type { SinkContentsEvent, SinkDescription, SinkReadEvent } from "../timeline/run-events.ts";
 import { TIMES } from "./times.ts";
 
-/** Tells the different outputs of each input from the identical ones. */
+/** Counts the distinct outputs of each input, by their digests. An identical output is a duplicate, and does not count. */
 export class OutputCounter {
   readonly #firstDigests: (number | null)[] = [];
   readonly #otherDigests = new Map<number, Set<number>>();

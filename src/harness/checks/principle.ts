@@ -26,7 +26,7 @@ export const PRINCIPLES = {
 } as const satisfies Record<string, readonly FindingKind[]>;
 export type Principle = keyof typeof PRINCIPLES;
 
-/** The option `check` says only that the output is wrong, so an entry of `known` for that would hide every bug. */
+/** The principles that a `known` entry may name. Every failure of `--check` breaks `right-output`, so that would hide all bugs. */
 export const KNOWN_PRINCIPLES = (Object.keys(PRINCIPLES) as Principle[]).filter(
   (principle) => principle !== "right-output",
 );

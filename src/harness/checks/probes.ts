@@ -9,9 +9,9 @@ export class Probes {
   /** By partition, the first input that was sent, and the first that has come through. */
   readonly #firstSent = new Map<number, number>();
   readonly #firstThrough = new Map<number, number>();
-  /** By partition, the first input after a consumer had its position there. */
+  /** By partition, the first input that was sent after a consumer had begun to fetch from it. */
   readonly #firstPositioned = new Map<number, number>();
-  /** The first input from which a position is enough to require it. */
+  /** From this input on, an input is no probe if a consumer was already fetching from its partition when it was sent. */
   #firstTrusted = Infinity;
   #firstAfterBaseline = Infinity;
   #inputCount = 0;
@@ -66,14 +66,15 @@ export class Probes {
   }
 
   /**
-   * Lets a position alone end the probes of a partition. Without a sink, none is seen to come through. And a fault at the
-   * application's start may destroy the first inputs, and that loss must not pass for a slow start.
+   * Ends the probes of each partition at the consumer's first fetch, without waiting for an arrival. A run without a sink
+   * sees no arrivals. And a fault during the application's start may lose the first inputs, which must not be excused as
+   * probes.
    */
   trustPositions(): void {
     this.#firstTrusted = 0;
   }
 
-  /** Unless the application `maySkip` its first inputs, they are required from now on. */
+  /** Ends the probes. If the application may not skip its first inputs, the probes so far become required too. */
   onBaselineEnd({ maySkip }: { maySkip: boolean }): void {
     this.#firstAfterBaseline = maySkip ? this.#inputCount : 0;
   }

@@ -1,4 +1,5 @@
-// The warnings about harm that would take too long to provoke, and follows from how fast the application works and commits.
+// Predicts two problems that would take too long to provoke: a poll that exceeds max.poll.interval.ms, and commits that
+// have stopped.
 import type { GroupLagEvent, RunEvent } from "../timeline/run-events.ts";
 import type { Library } from "./cause.ts";
 import { EarlyCommits } from "./early-commits.ts";
@@ -11,7 +12,7 @@ import type { CodedWarning } from "./warning.ts";
 /** The default `max.poll.records`. */
 export const FULL_POLL_RECORDS = 500;
 
-/** The inputs that must wait on a partition for the application, and not the feed, to set the speed. */
+/** The min backlog of a partition at which the output rate shows the application's speed, and not the feed's. */
 const MIN_WAITING_COUNT = 50;
 
 /**
@@ -28,7 +29,7 @@ const POLLING_LIBRARIES: ReadonlySet<Library> = new Set([
 /** A partition whose offset stays for this many of the application's commit intervals has stopped committing. */
 const MISSED_COMMIT_COUNT = 5;
 
-/** A committed offset, and the worked time at which it was first seen to be behind the output. */
+/** A committed offset, and the value of `#workedMs` when it was first seen to be behind the output. */
 interface PartitionCommit {
   readonly offset: number;
   readonly workedMs: number;
@@ -67,7 +68,7 @@ export class ProcessingRate {
 
   read(event: RunEvent): void {
     if (event.kind === "request") {
-      // The requests alone show the interval of the commits.
+      // `EarlyCommits` is used here only for the commit interval, for which it needs only the requests.
       this.#commits.read(event);
       const { groups, clientId, sender } = event.request;
       const { pollIntervalMs } = sender;
@@ -82,7 +83,7 @@ export class ProcessingRate {
       this.#readLag(event);
       this.#readOffsets(event);
     } else if (event.kind === "process-start") {
-      // The commit interval begins again.
+      // A new process starts its commit timer from zero, so measure again.
       this.#lastCommits.clear();
       this.#partitionCommits.clear();
     }
@@ -99,7 +100,7 @@ export class ProcessingRate {
       if (isSlow && readsInput === true && POLLING_LIBRARIES.has(library))
         warnings.push({ code: "slow-poll", group, pollMs, pollIntervalMs });
       const partitions = this.#stalledPartitionsOf(group);
-      // Kafka Connect commits once a minute.
+      // Kafka Connect is exempt: it commits only once a minute, which would look like a stall.
       if ((this.#stalledGroups.has(group) || partitions.length > 0) && library !== "connect")
         warnings.push({ code: "commits-stalled", group, partitions });
     }
@@ -147,7 +148,7 @@ export class ProcessingRate {
     );
   }
 
-  /** A group whose lag does not grow has no input, so the outputs are those of another group. */
+  /** Notes a group whose commits have stopped while output continues. Its lag must grow, or the output is another group's. */
   #readLag(lag: GroupLagEvent): void {
     const last = this.#lastCommits.get(lag.group);
     if (last?.committed !== lag.committed)

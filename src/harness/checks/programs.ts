@@ -2,9 +2,9 @@ import { programOf, type RunEvent } from "../timeline/run-events.ts";
 
 /** Follows the application's programs, without drivers, until the run stops them. The instances of a program share its name. */
 export class Programs {
-  /** Those that have started, except for the jobs that have finished. */
+  /** The programs that have started, except for one-off jobs that have finished. */
   readonly running = new Set<string>();
-  /** Those of which a fault has ended an instance. */
+  /** The programs of which a fault has stopped or killed an instance. */
   readonly stopped = new Set<string>();
   #isStopping = false;
 
@@ -15,7 +15,7 @@ export class Programs {
     const name = programOf(event.process);
     if (event.kind === "process-start") this.running.add(name);
     else if (event.ownCode === undefined) this.stopped.add(name);
-    // A job has finished. A service would start again.
+    // Exit code 0 means a finished job. If it is a service, its restart adds it again.
     else if (event.ownCode === 0) this.running.delete(name);
   }
 }

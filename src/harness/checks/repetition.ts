@@ -4,7 +4,10 @@ import type { NonDelivery } from "./non-delivery.ts";
 
 /** `call` or `api` is where the first output was written. Both are absent if no relay or broker has seen it. */
 export interface Repetition extends Pick<NonDelivery, "call" | "api" | "error"> {
-  /** The result of the first output, which took effect all the same. A neighbour is another batch of its producer. */
+  /**
+   * The result that the application saw for its first write, which took effect anyway. `neighbour-failed` means that
+   * another batch of the same producer failed.
+   */
   readonly event: "nothing" | "error" | "no-response" | "late-response" | "neighbour-failed";
   /** The event between the two outputs. `retry` is the application's, and `redelivery` has no rebalance that is known. */
   readonly between: keyof typeof CODES;
@@ -19,7 +22,7 @@ export const CODES = {
   nothing: "repeated-unexplained",
   "producer-retry": "repeated-by-producer",
   retry: "repeated-after-error",
-  // The seed decides which of these three meets uncommitted work, so they share a code.
+  // Which of these three interrupts uncommitted work depends on the seed. They share a code to keep it stable.
   exit: "repeated-after-interruption",
   rebalance: "repeated-after-interruption",
   redelivery: "repeated-after-interruption",
@@ -32,7 +35,7 @@ export interface RepetitionCause extends Repetition {
   readonly code: (typeof CODES)[Repetition["between"]];
 }
 
-/** A consumer that fetches its input again after a failed write is retrying that write. */
+/** Adds the code to the facts. A redelivery after a failed write counts as a retry of that write. */
 export function causeOfRepetition(facts: Repetition): RepetitionCause {
   const { event, between } = facts;
   const hasFailed = event === "error" || event === "no-response";

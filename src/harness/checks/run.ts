@@ -14,7 +14,7 @@ import { RunViews } from "./views.ts";
 import type { CodedWarning } from "./warning.ts";
 import { KnownEntries } from "./known.ts";
 
-/** The application of a run that was killed might still have gone on, and the logs might have had its outputs. */
+/** Overrides the liveness result if the run itself was killed. Its timeline is truncated, so it proves no stall and no loss. */
 const UNFINISHED = {
   stalls: [],
   timedOutInputs: [],
@@ -69,7 +69,8 @@ export function readRun(
   doubts.push(...doubtUnawaited(liveness, arrivals));
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
-  // An obstacle or a past rejection of input keeps a run from passing, but excuses no wrong output (rule `harm-stays`).
+  // A lasting stall or a doubt can explain a failing `--check`, which is then no finding. An obstacle, or a rejection of
+  // input from which the application has recovered, cannot (rule `harm-stays`).
   const cured = doubts.filter(({ code }) => code === "input-rejected" && check.hasRecovered);
   const isExcused = doubts.length + lasting.length > obstacles.length + cured.length;
   const checked = checkOutput(check, liveness, { hasEndedEarly, isExcused });
@@ -149,14 +150,17 @@ function hasRun({ source }: Evidence): boolean {
   return false;
 }
 
-/** Rule `stated-scope`: the brokers cannot see what an application does with its input. */
+/** Returns a doubt if the run has input but no sink. The brokers alone cannot show that it was processed (rule `stated-scope`). */
 function doubtUnchecked({ source, sinks }: Deliveries): CodedDoubt[] {
   return source !== null && sinks.length === 0
     ? [{ code: "output-unchecked", source: source.name }]
     : [];
 }
 
-/** Rule `stated-scope`: a fault cannot lose input if none is in flight. A run that has ended early has a more exact reason. */
+/**
+ * Returns a doubt if no input flowed during the faults, so that they could lose none (rule `stated-scope`). A run that has
+ * ended early already has a more exact doubt.
+ */
 function doubtIdleFaults(
   { lacksInputUnderFaults, source }: Deliveries,
   { hasEndedEarly }: { readonly hasEndedEarly: boolean },

@@ -43,7 +43,8 @@ export function statusOf(
   isExactlyOnce = false,
 ): InputStatus {
   const variant = facts.variants.get(input);
-  // An obstacle on the way does not excuse an output that has been in the sink, and has vanished from there.
+  // The excuses below apply only to input that has never reached the sink. An output that was there and vanished is
+  // required.
   const isOnItsWay = sink === "check" || sink.seenCount(input) < sink.requiredCount;
 
   if (variant === "aborted") return isExactlyOnce ? FORBIDDEN : optional("aborted");

@@ -21,7 +21,7 @@ export interface StepFacts {
   readonly number: number;
   /** The name of its scenario, or the kinds of its faults. */
   readonly name: string;
-  /** Tells it from the other steps of its scenario, such as "at DATABASE_URL". It may be empty. */
+  /** The step's target, such as "at DATABASE_URL", which distinguishes the steps of one scenario. It may be empty. */
   readonly aim: string;
   readonly result: StepResult;
   /** In ms since the epoch. */
@@ -34,7 +34,7 @@ export interface StepFacts {
 export interface CodedStep extends StepFacts {
   /** The findings that are blamed on it, each with the count of this step's records. */
   readonly findings: readonly CodedFinding[];
-  /** The number of records that it has left behind, and that have not arrived. */
+  /** The number of inputs that later input overtook during this step, and that have not arrived. */
   readonly absentCount: number;
   /** The sentence that says why it had nothing to test, if so. */
   readonly skipReason?: string | undefined;
@@ -129,7 +129,8 @@ export class Steps implements EventReader {
     );
     return this.#ended.map((step) =>
       resultOf(
-        // Any other verdict has a finding for the wait that has run out, or does not need that wait.
+        // A wait that timed out leaves its step undecided only in an inconclusive run. Otherwise a finding covers it, or it
+        // did not matter.
         { ...step, hasRecovered: step.hasRecovered || verdict !== "inconclusive" },
         (input) => unexplained.has(input),
         blamed.get(step)?.map(({ finding }) => finding),
@@ -151,7 +152,7 @@ export class Steps implements EventReader {
   #endWait(timeMs: number): void {
     const { lastStatus, hasFailed, goalName } = this.#liveness;
     this.#hasRecovered &&= !["stalled", "unknown"].includes(lastStatus.state);
-    // The wait in a silence may lack only the input that earlier steps have lost.
+    // Ignore an `idle` wait that was ended early: it may have been waiting only for input that earlier steps had lost.
     this.#isCutShort ||= hasFailed && lastStatus.state === "called-off" && goalName !== "idle";
     this.#end(timeMs);
   }
@@ -218,7 +219,7 @@ function isPrematureEnd(event: RunEvent): boolean {
   return event.kind === "engine-error" || (event.kind === "interruption" && !event.isRegularEnd);
 }
 
-/** The id of a step in a round is its name, its aim and its position in its point. That of a plan's step has no aim. */
+/** Extracts the aim from a step id of the form "NAME AIM#POSITION". The steps of a fixed plan have no aim in their ids. */
 function aimOf(name: string, id: string): string {
   return id.startsWith(`${name} `) ? id.slice(name.length, id.lastIndexOf("#")).trim() : "";
 }

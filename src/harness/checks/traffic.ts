@@ -9,7 +9,7 @@ import { Occurrences } from "./occurrences.ts";
 import { Programs } from "./programs.ts";
 import { WorkClock } from "./work-clock.ts";
 
-/** Stands for the instances whose connection had closed before its owner was found. */
+/** The process name for a request whose connection closed before the run could find out which process owned it. */
 export const UNKNOWN_PROCESS = "the application";
 
 /** The APIs by which a consumer is a member of its group. */
@@ -50,7 +50,7 @@ export class Traffic implements TrafficView {
   readonly groups = new Map<string, GroupTraffic>();
   /** The first Fetch request for each topic. */
   readonly firstFetchesMs = new Map<string, number>();
-  /** By topic. */
+  /** A summary of the Fetch requests for each topic. */
   readonly fetches = new Map<string, FetchSummary>();
   /** The configs of the written topics, as far as they have been read. */
   readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
@@ -58,7 +58,7 @@ export class Traffic implements TrafficView {
   hasCrashed = false;
   /** The longest session or transaction timeout that a client has announced. */
   maxTimeoutMs = 0;
-  /** The shortest that a member of a group has announced, or 0. */
+  /** The shortest session timeout and poll interval that any group member has announced, or 0. */
   readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
   /** The last measurement of each group. Only groups that have committed have one. */
   readonly lags = new Map<string, GroupLagEvent>();
@@ -135,7 +135,8 @@ export class Traffic implements TrafficView {
     if (seen.length === 0) return null;
     return {
       lastMs: Math.max(...seen.map(({ lastMs }) => lastMs)),
-      // A single request may recur slowly, as commits every 30 seconds do.
+      // An API that was seen only once may recur slowly, like a commit every 30 seconds. Use the time until that request as
+      // its gap.
       maxGapMs: Math.min(
         ...seen.map((each) => (each.count > 1 ? each.maxGapMs : each.firstMs - this.#firstMs)),
       ),
@@ -263,7 +264,10 @@ function noteResponse(request: RequestLogEntry, { failures }: ProcessTraffic): v
   else failures.set(api, { request, count: (failures.get(api)?.count ?? 0) + 1 });
 }
 
-/** Whether a member must get its partitions again. The consumer protocol (KIP-848) has no request for that, but an error. */
+/**
+ * Whether a request shows that a member needs a new assignment: JoinGroup or, in the consumer protocol (KIP-848), a fenced
+ * heartbeat.
+ */
 export function losesAssignment({ api, errors }: RequestLogEntry): boolean {
   if (api !== "ConsumerGroupHeartbeat") return api === "JoinGroup";
   return (errors ?? []).some(

@@ -1,9 +1,9 @@
 import type { RunEvent } from "../timeline/run-events.ts";
 
 /**
- * A clock that pauses while a fault keeps the application from working, so that the gaps between requests on it
- * are the application's own. It counts a silence of the sinks during a step, or during the recovery from it, only as long
- * as the longest one without a fault. In a run without sinks, it never pauses.
+ * A clock that pauses while a fault keeps the application from working, so that outages do not inflate the measured
+ * intervals between requests. During a step and its recovery, a gap between outputs advances it by no more than the longest
+ * gap seen without a fault. In a run without sinks, it never pauses.
  */
 export class WorkClock {
   /** The total time for which it has paused before `#silentSinceMs`. */
@@ -21,7 +21,7 @@ export class WorkClock {
     return this.#openStepCount > 0 || this.#isRecovering;
   }
 
-  /** Converts a time since the last event, in ms since the epoch. */
+  /** Converts a wall-clock time, which must not precede the last event, to this clock. Both are in ms since the epoch. */
   at(timeMs: number): number {
     const silenceMs = timeMs - (this.#silentSinceMs ?? timeMs);
     const isPaused = this.#hasOutput && this.isDisturbed;
@@ -40,7 +40,8 @@ export class WorkClock {
     else if (event.kind === "process-exit") this.#isRecovering ||= event.ownCode === undefined;
     else if (event.kind === "step-end") {
       this.#openStepCount -= 1;
-      // A step that has missed has injected nothing, and shows how long a batch really takes.
+      // A step that has missed has injected no fault, so the gaps between outputs after it are the application's normal
+      // ones.
       this.#isRecovering ||= event.outcome !== "missed";
     } else if (event.kind === "wait-end") {
       this.#endSilence(event.timeMs);
@@ -48,7 +49,7 @@ export class WorkClock {
     }
   }
 
-  /** The time that the application takes to start is no usual silence. */
+  /** Starts the first gap at the first Fetch (or else the first request), so that startup time does not count as a normal gap. */
   #readRequest(api: string, timeMs: number): void {
     const isFirstFetch = api === "Fetch" && !this.#hasFetched;
     if (this.#silentSinceMs === null || (isFirstFetch && !this.#hasOutput))

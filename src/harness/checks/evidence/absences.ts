@@ -1,4 +1,5 @@
-// The waits leave out some accepted input, such as probes. That excuses none of it: the ledger must show why it is absent.
+// The waits do not require some accepted input, such as probes. If such an input is absent, the ledger must show why, or it
+// is missing.
 import type { Deliveries } from "../deliveries.ts";
 import type { SinkOutputs } from "../outputs.ts";
 import type { InputStatus } from "../status.ts";
@@ -36,13 +37,14 @@ export function explainAbsences(
   const { deliveries } = arrivals;
   const arrived = new ArrivedOffsets(evidence, arrivals);
   const explainProbe = (input: number, copies: readonly Copy[]): Absence | undefined => {
-    // A sink does not depend on a consumer that began after a record which has arrived there.
+    // A probe is excused if a consumer started after it. That must be the consumer that feeds this sink, so its start
+    // offset must not lie beyond the first record that has reached the sink.
     const isSkippedFor = (sink: SinkOutputs): boolean =>
       copies.some(({ log, offset }) =>
         positions.startsOf(log).some((at) => offset < at && at <= arrived.in(sink, log).first),
       );
     if (arrivals.sinksLacking(input).every(isSkippedFor)) return "beforeStart";
-    // A deleted topic no longer shows where its consumer began.
+    // A step has deleted the topic, so the consumer's start offset can no longer be checked.
     if (copies.length === 0 && deliveries.removed.has(input)) return "removed";
     return deliveries.feedsLines ? "unread" : undefined;
   };
@@ -54,14 +56,16 @@ export function explainAbsences(
       arrivals.sinksLacking(input).some((sink) => offset < arrived.in(sink, log).last);
     const pending = copies.filter((copy) => positions.isPending(copy));
     if (reason !== "after-last-wait") {
-      // One group may have dropped the record and gone on, while another is blocked.
+      // One group's lag does not prove that the record is safe if another group has committed past it and delivered later
+      // ones.
       const mayBeDropped = (copy: Copy): boolean => positions.isPassed(copy) && isOvertaken(copy);
       return pending.every(mayBeDropped) ? "held-up" : "pending";
     }
     if (pending.length > 0) return "pending";
     // The application had the only copy of a piped line, and had to flush it when it was stopped.
     if (deliveries.isPiped) return undefined;
-    // The application may spread the inputs of one partition over several, each with its own open window.
+    // An overtaken input is missing only if it was overtaken in every topic that has it. After a repartition, it may wait
+    // in an open window of one partition while later input arrives through another.
     return deliveries.isOvertaken(input) && copies.every(isOvertaken) ? undefined : "unchecked";
   };
   for (const [input, { copies }] of idHistoriesOf(evidence, arrivals, inputs)) {
@@ -84,7 +88,7 @@ export function countCommittedUnchecked(
   ).length;
 }
 
-/** For each sink, the offsets in each partition between which the inputs that have arrived there are stored. */
+/** For each sink and partition, the lowest and highest offset of the inputs that have reached that sink. */
 class ArrivedOffsets {
   readonly #evidence: Evidence;
   readonly #arrivals: Outputs;
@@ -95,7 +99,7 @@ class ArrivedOffsets {
     this.#arrivals = arrivals;
   }
 
-  /** The first call for a sink reads the ledger. */
+  /** Returns the range for one sink and partition. The first call for a sink costs a pass over the ledger. */
   in(sink: SinkOutputs, log: LogIndex): OffsetRange {
     return getOrCreate(this.#ranges, sink, () => this.#read(sink)).get(log) ?? NO_OFFSETS;
   }
@@ -107,7 +111,7 @@ class ArrivedOffsets {
     );
     for (const [, { copies }] of idHistoriesOf(this.#evidence, this.#arrivals, inputs)) {
       for (const { log, offset } of copies) {
-        // Of several records of an input in one topic, a consumer need not have read each.
+        // Skip an input that has several records in this topic, because it is unknown which of them the consumer read.
         if (copies.filter((each) => each.log.topicId === log.topicId).length > 1) continue;
         const { first, last } = ranges.get(log) ?? NO_OFFSETS;
         ranges.set(log, { first: Math.min(first, offset), last: Math.max(last, offset) });
@@ -164,8 +168,9 @@ class Positions {
 }
 
 /**
- * Returns the offsets at which a group can have begun by its own request. If it shares a client id, the fetches may
- * be another group's, and its first commit comes after the records that it has read, so only an end offset shows that.
+ * Returns the offsets at which a group may have started to read. If it shares a client id with another group, its fetches
+ * cannot be identified. The candidates are then the log end offsets that the client looked up, up to the group's lowest
+ * commit.
  */
 function startsOf(progress: GroupProgress): number[] {
   const position = firstPositionOf(progress);

@@ -8,9 +8,9 @@ import { Frameworks } from "./frameworks.ts";
 export interface Exit {
   readonly process: string;
   readonly timeMs: number;
-  /** Set unless the run has requested it. */
+  /** The exit code if the process exited by itself. Undefined if the run stopped or killed it. */
   readonly ownCode?: number | undefined;
-  /** The beginning of the step that has caused it, which may have held the output since. Otherwise `timeMs`. */
+  /** The start of the step that caused the exit, which may have held the process's output since then. Outside a step, `timeMs`. */
   readonly aimedMs: number;
 }
 
@@ -98,7 +98,8 @@ export class Activity {
 
   #readCall(call: Call): void {
     for (const input of call.inputs) getOrCreate(this.#calls, input, () => []).push(call);
-    // Without a status or a fault, the call has only ended with its process.
+    // A failed call with neither a status nor a fault was only interrupted by its process's exit. The dependency did not
+    // fail.
     if (hasFailed(call) && (call.status ?? call.fault) !== null) this.failures.push(call);
   }
 }

@@ -39,9 +39,9 @@ export class Arrivals implements IdSearch {
   readonly absent: readonly number[];
   /** The other accepted inputs that have not arrived, with the reason. Invalid, aborted and unusual ones are in neither. */
   readonly absences: ReadonlyMap<number, Absence>;
-  /** The reasons why absent inputs may have arrived nevertheless. */
+  /** The known gaps in the reads of the sinks. An absent input may have arrived unseen in one of them. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
-  /** The absent inputs that a gap concerns. */
+  /** The absent inputs that may have arrived unseen in one of `gaps`. */
   readonly uncertain = new Set<number>();
   /** The newest input whose outputs are in the sinks, or -1. */
   readonly newestArrived: number;
@@ -115,12 +115,12 @@ export class Arrivals implements IdSearch {
       .reduce((strictest, each) => (each.status === "required" ? each : strictest));
   }
 
-  /** It is built on first use, which an audit without findings never makes. */
+  /** The search for this run's ids. It is built lazily, because an audit without findings does not need it. */
   get matcher(): IdMatcher {
     return (this.#matcher ??= IdMatcher.of(this.deliveries.ids, this.#decoder));
   }
 
-  /** It takes a pass over the ledger, and is built only if the order is checked. */
+  /** The order that the inputs must keep. It is built lazily, because it costs a pass over the ledger. */
   get order(): InputOrder {
     return (this.#order ??= new InputOrder(this.#evidence, this.deliveries, this));
   }
@@ -132,7 +132,7 @@ export class Arrivals implements IdSearch {
     ).find(records.fieldsAt(index));
   }
 
-  /** Returns the accepted ids in a line of the application's log. An assigned serial number may be any other there. */
+  /** Returns the accepted ids in a line of the application's log, except short numeric ones from a response, which match by chance. */
   idsInLog(line: string): readonly number[] {
     const { ids, source } = this.deliveries;
     const found = this.matcher.find(line);
@@ -157,8 +157,9 @@ export class Arrivals implements IdSearch {
   }
 
   /**
-   * Returns the absent inputs whose outputs only compaction has removed. The ledger shows those outputs, unless they were
-   * in a transaction: compaction removes an aborted one too. The run's reads show those, unless the cluster has lost one since.
+   * Returns the absent inputs whose outputs were written, and then removed by compaction. A non-transactional write in the
+   * ledger proves such an output. A transactional one may have been aborted, so it counts only if the run has read it from
+   * the sink, and the cluster has lost no write of that input.
    */
   #findCompacted(evidence: Evidence, absent: readonly number[]): Set<number> {
     const compacted = new Set<string | null>(
@@ -184,7 +185,7 @@ export class Arrivals implements IdSearch {
     return found;
   }
 
-  /** Returns, by input, of how many kinds a sink's topic has stored an output. */
+  /** Returns, for each input, how many of the sink's kinds of output (see the option `idAt`) its topic has stored. */
   #countStoredKinds(sink: SinkOutputs, inputs: readonly number[]): Map<number, number> {
     const counts = new Map<number, number>();
     for (const idAt of locationsOf(sink.idAt)) {
@@ -204,7 +205,8 @@ export class Arrivals implements IdSearch {
   }
 
   #addGap(sink: SinkOutputs, gap: SinkGap): void {
-    // An old row may hide a loss but no output: it is always a doubt, and an absent input is still missing.
+    // A row from before the run can make a lost input look arrived, so it is always a doubt. It cannot make an arrived
+    // input look absent, so absent inputs stay missing.
     if (gap.kind === "old-rows") {
       this.gaps.push({ sink: sink.name, gap });
       for (const input of gap.inputs) this.shared.add(input);
@@ -254,7 +256,7 @@ function areAllRead({ sinks, source, inputError }: Deliveries): boolean {
   return areIdsComplete && sinks.every(({ contents }) => contents?.error === null);
 }
 
-/** An aborted input was never accepted, and an invalid one has no result, so their outputs deliver nothing. */
+/** Whether the final read of the sinks has all required outputs of an input. Always false for an aborted or invalid input. */
 function isDelivered(deliveries: Deliveries, input: number): boolean {
   const variant = deliveries.variants.get(input);
   return (

@@ -31,7 +31,7 @@ const NODE_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
   "move-leader",
 ]);
 
-/** Whether a fault takes records from a node: those in its page cache, or all of them. */
+/** Whether a fault destroys data on a node: a power loss drops its page cache, and a disk wipe drops everything. */
 export function destroysData({ kind }: RecordedFault): boolean {
   return kind === "power-off" || kind === "wipe-disk";
 }

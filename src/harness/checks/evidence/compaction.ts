@@ -19,7 +19,7 @@ interface Facts {
 
 /** For each key hash of a log, the offset of its last record. */
 interface LastOffsets {
-  /** Among the records of the final log. */
+  /** The last offsets among the records of the final log. */
   readonly stored: ReadonlyMap<number, number>;
   /** Among the records that the final log may lack: tombstones, and writes during the audit. Infinity is an unknown offset. */
   readonly unseen: Map<number, number>;
@@ -40,7 +40,7 @@ export class Compaction {
   findLost(): number[] {
     const { source, logs } = this.#facts;
     const cleaned = logs.all.filter((log) => log.isCompacted && log.hasGaps());
-    // A missing event may be the tombstone that explains a gap.
+    // If the ledger is incomplete, it may lack the tombstone that explains a gap, so report no loss.
     if (cleaned.length === 0 || source.hasMissingEvents) return [];
     const byLog = new Map<LogIndex, LastOffsets>(
       cleaned.map((log) => [log, { stored: log.readLastOffsetsByKey(), unseen: new Map() }]),
@@ -105,8 +105,9 @@ export class Compaction {
       const [key, value] = records.fieldsAt(index);
       // The cleaner drops the records without a key, which are from before the topic was compacted.
       if (key === null) continue;
-      // It also drops a tombstone, after the older records of its key. The copy of the log may have read one of those
-      // just before, so that alone proves nothing.
+      // The cleaner also drops a tombstone, after the older records of its key. An older record in our copy of the log does
+      // not prove that the tombstone was lost, since the copy may have raced with the cleaner. Its offset must have been
+      // reused too.
       const isUndone = last.stored.has(keyHash) && this.#facts.overwrites.isReused(log, offset);
       if (value === null && !isUndone) continue;
       const byIdentity = getOrCreate(this.#lostOffsets, log, () => new Map<number, Set<number>>());
@@ -121,7 +122,7 @@ export class Compaction {
     return !transactions.isAborted(send, send.arrivalMs, send.resultMs);
   }
 
-  /** The cleaner drops the records of an aborted transaction, whatever their keys. */
+  /** Whether a send was acknowledged and, if transactional, committed. The cleaner drops aborted records whatever their keys. */
   #isCommitted(send: Send): boolean {
     if (send.baseOffset < 0) return false;
     if (send.transactionalId === null) return true;

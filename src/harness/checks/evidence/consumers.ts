@@ -35,11 +35,11 @@ export interface Reader {
   fetchedCount: number;
   /** The offsets at which a response ended in a partial batch that has not been delivered whole since. */
   readonly partialBatchOffsets: Set<number>;
-  /** By leader epoch, and by whether they were transactional. */
+  /** The delivered records that the final log lacks, by leader epoch and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
   /** The aborted records that were delivered under read_uncommitted. */
   aborted: Deliveries | null;
-  /** When it first looked up each offset as the end of the log. */
+  /** For each offset that ListOffsets(latest) has returned to this client, when it first did. */
   readonly latestLookups: Map<number, number>;
 }
 
@@ -96,7 +96,7 @@ export class Consumers {
   readonly #logs: LogIndexes;
   readonly #readers = new Map<LogIndex, Map<string, Reader>>();
   readonly #groups = new Map<LogIndex, Map<string, GroupPartition>>();
-  /** By topic id and group. */
+  /** When each group was first assigned a partition of a topic, by topic id and group. */
   readonly #joinsMs = new Map<string, number>();
   /** For each topic, the times at which a group received records of it again, in ascending order. */
   readonly #redeliveriesMs = new Map<string, number[]>();
@@ -161,7 +161,7 @@ export class Consumers {
       // Auto-commit repeats the offset of an idle partition.
       const previous = commits.at(-1);
       if (previous?.offset === offset && previous.transaction === null) {
-        // The transaction may still abort.
+        // A transactional commit does not count as a repetition, because its transaction may still abort.
         if (transaction === null) previous.repeatedMs = timeMs;
         continue;
       }
@@ -169,7 +169,7 @@ export class Consumers {
     }
   }
 
-  /** Learns of the commits whose response the ledger lacks. */
+  /** Confirms a commit whose response the ledger lacks, if an OffsetFetch response later returns its offset. */
   readOffsetFetch({ partitions }: OffsetFetchEvent): void {
     for (const fetched of partitions) {
       const { group, offset } = fetched;
@@ -378,7 +378,7 @@ export function commitPast({ commits }: GroupProgress, offset: number): Commit |
 export function firstPositionOf(progress: GroupProgress): number {
   const { commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
   const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
-  // The fetches and lookups may be those of another group.
+  // With a shared client id, the fetches and lookups may be another group's, so only the commits are reliable.
   if (hasSharedReaders) return lowestCommit;
   return readers
     .flatMap(({ latestLookups }) => [...latestLookups])

@@ -57,7 +57,7 @@ export class Evidence {
     for (const identity of this.compaction.findLost()) this.suspects.add(identity);
   }
 
-  /** It takes a pass over the run's events, which an audit without findings never makes. */
+  /** The exits and calls of the application's processes. Built lazily, because only the explanation of a finding needs them. */
   get activity(): Activity {
     return (this.#activity ??= new Activity(this.source.runEvents()));
   }
@@ -71,8 +71,9 @@ export class Evidence {
     // An equal record that a later leader wrote to the same offset is not the acknowledged one.
     const writer = this.cluster.startOfEpoch(log, log.epochAt(offset));
     if (writer === undefined || writer.leader === send.nodeId) return false;
-    // Only an idempotent retry is acknowledged at an offset that an earlier leader has written. A broker reports no
-    // leader, with the same epoch, while it takes the leader for dead.
+    // Another broker wrote this offset. Sampled history has no reliable times, so that means a loss unless the send was
+    // idempotent: a retry is acknowledged at the offset that an earlier leader wrote. A sample without a leader proves
+    // nothing, because a broker reports that, with the same epoch, while it considers the leader dead.
     if (this.cluster.isSampled) return send.producerId < 0 && writer.leader !== null;
     return writer.timeMs > send.resultMs;
   }
@@ -104,7 +105,7 @@ export class Evidence {
     );
   }
 
-  /** It is built on first use too. */
+  /** The fetches of each record. Built lazily, because it costs a pass over the ledger. */
   get fetches(): Fetches {
     return (this.#fetches ??= new Fetches(this.source.events(), this.logs));
   }
@@ -144,7 +145,7 @@ export class Evidence {
     }
   }
 
-  /** Holdfast's own ledger has every commit, with the coordinator's result. */
+  /** Uses OffsetFetch to confirm commits, but only behind a proxy. Holdfast's own ledger has the result of every commit. */
   #readOffsetFetch(event: OffsetFetchEvent): void {
     if (this.cluster.isSampled) this.consumers.readOffsetFetch(event);
   }

@@ -1,5 +1,5 @@
-// A fed id is a number of 14 digits, and the first of a run is random. It therefore does not occur by chance, and can be
-// found without a schema: every reading of a text or of bytes is tried, and a wrong one is just not an id.
+// A fed id is a number of 14 digits, and the first of a run is random, so it does not occur by chance. It can therefore be
+// found without a schema: try every common encoding at every position. A wrong decoding just matches no input.
 
 const MIN_ID = 3e13;
 const MAX_ID = 1e14;
@@ -47,7 +47,8 @@ function idsInBytes(bytes: Buffer): string[] {
       consider(varint / 2);
     }
     continuedCount = byte < 0x80 ? 0 : continuedCount + 1;
-    // A zero is next to the id in a 64-bit integer and in a `{uuid}`. A decimal has its length there, or twice that in Avro.
+    // The id's six bytes are next to a zero byte in a 64-bit integer or a `{uuid}`. In a binary decimal, they follow their
+    // length, which Avro's zigzag encoding doubles.
     if (byte === 0 || byte === INTEGER_BYTES || byte === 2 * INTEGER_BYTES)
       readIntegersBeside(bytes, at, consider);
     else if (byte === DOUBLE_HIGH_BYTE) readDoublesAt(bytes, at, consider);

@@ -13,7 +13,7 @@ const OFFSETS_PER_BUCKET = 64;
 
 /** When each record was fetched, and each partition assigned. It takes a pass over the ledger. */
 export class Fetches {
-  /** Each fetch is in the bucket of each of its offsets. */
+  /** An index of each log's fetches by offset range. A fetch is listed in every bucket that it overlaps. */
   readonly #buckets = new Map<LogIndex | undefined, Fetch[][]>();
   readonly #assignmentsMs = new Map<LogIndex | undefined, number[]>();
 

@@ -28,7 +28,7 @@ export interface RecordHistory {
   readonly keyHash: number;
   /** In the order of their arrival. If `isTruncated`, the later ones are listed only if missing. */
   readonly attempts: Attempt[];
-  /** At most one more than `attempts`, in the order of their offsets within each partition. */
+  /** The stored copies, in offset order within each partition. The list is capped at one more than `attempts`. */
   readonly copies: Copy[];
   acknowledgedCount: number;
   /** Whether it was sent far more often than retries can explain. */
@@ -41,8 +41,8 @@ export interface HistoryPass {
   /** The sends without a suspect record that came right before or after one on its connection. */
   readonly neighbors: readonly Send[];
   /**
-   * For a send with an attempt, when a fresh send next arrived on its connection: an acknowledged one
-   * with a record that is not a suspect, and so was never sent again.
+   * For each send of a suspect record, when the next fresh send arrived on its connection. A fresh send was acknowledged
+   * and has a record that was never sent again, which shows that the client was still receiving responses.
    */
   readonly nextFreshSendsMs: ReadonlyMap<Send, number>;
   /** The fraction of all suspects that this pass covers. They are a random sample. */

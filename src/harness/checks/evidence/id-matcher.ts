@@ -35,7 +35,7 @@ export class IdMatcher {
   /** The distinct lengths of the ids, longest first, by the code of their first character. */
   readonly #lengths: (number[] | undefined)[] = Array.from({ length: 256 });
 
-  /** Only reported ids and the option `idAt` need the decoder: a short number cannot be told from other bytes. */
+  /** `decoder` is needed only for reported ids and the option `idAt`. Fed ids are long enough to be found in raw bytes. */
   constructor(origin: "fed" | "reported", decoder?: Decoder) {
     this.#decoder = decoder;
     this.#areFed = origin === "fed";
@@ -77,8 +77,9 @@ export class IdMatcher {
   }
 
   /**
-   * The search in a record, whose fields are its key, its value and its headers. An id in the key or a header does not count
-   * if the value lacks it and has another input's (rule `required-arrives`). A short number there may be any quantity.
+   * The search in a record's key, value and headers. If the value has one input's id, another id in the key or a header
+   * does not count as arrived (rule `required-arrives`). A short numeric id in the value overrides nothing, because it may
+   * be a quantity.
    */
   readonly inRecords: IdFinder = {
     find: (record, ambiguous) => {

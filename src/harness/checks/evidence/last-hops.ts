@@ -35,10 +35,10 @@ export interface LastHop {
   /** The hop's last attempt to write it to a topic. No consumer can read that record. */
   readonly write: IdentifiedAttempt | undefined;
   readonly calls: readonly Call[];
-  /** The closest inputs of its partition that have arrived. */
+  /** The closest earlier and later input of the same partition that have arrived. */
   readonly previous: number | undefined;
   readonly next: number | undefined;
-  /** When `next` was seen in a sink, or else a part of its own output. Otherwise Infinity. */
+  /** When the application was seen to move on: the arrival of `next` or, without one, of this input's partial output. Else Infinity. */
   readonly passedMs: number;
 }
 
@@ -113,7 +113,7 @@ export class LastHops {
       );
   }
 
-  /** Leaves out the calls of earlier hops. */
+  /** Returns the dependency calls that carry an input, except those of earlier hops, which precede the fetch of `source`. */
   #callsOf(input: number, source: Consumption | undefined): readonly Call[] {
     const calls = this.evidence.activity.callsOf(input);
     if (source === undefined || source.log.topic === this.arrivals.deliveries.source?.topic)
@@ -125,7 +125,7 @@ export class LastHops {
     return copies.filter((copy) => this.#inputTopics.has(copy.log.topic) && isReadable(copy));
   }
 
-  /** Returns the last topic on the way to a sink. One that has no consumer, such as a changelog, is not on it. */
+  /** Returns the furthest topic toward a sink to which the id was sent. A topic without a consumer, such as a changelog, comes last. */
   #lastTopicOf({ attempts }: IdHistory): string | undefined {
     const topics = [...new Set(attempts.map(({ send }) => send.topic))];
     return (
@@ -135,7 +135,11 @@ export class LastHops {
     );
   }
 
-  /** A group that reads an id from two topics joins them, unless it has written the second itself, as for a retry. */
+  /**
+   * Returns the records from which the last hop has read the id, the last committed first. There are several in a join,
+   * where one group reads the id from two topics. A topic that the program writes itself, such as a retry topic, is no
+   * join.
+   */
   #sourcesOf(history: IdHistory, copy: Copy | undefined): Consumption[] {
     if (copy === undefined) return [];
     const last = this.#consumptionOf(copy);

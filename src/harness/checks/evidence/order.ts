@@ -30,13 +30,14 @@ export interface SinkOrder {
  * An input has the key and the partition of the first record with its id.
  */
 export class InputOrder {
-  /** By input, the name of the sequence within which it has an order. Null if it overlapped with others. */
+  /** For each input, the name of the sequence (source, partition and key) in which it must stay ordered. Null if it has no order. */
   readonly #sequences: readonly (string | null)[];
 
   constructor(evidence: Evidence, deliveries: Deliveries, search: IdSearch) {
     const { ids, partitions, sinks, variants } = deliveries;
     const records = firstRecordsOf(evidence, ids, search);
-    // A producer that gives each record its own key can promise only the order of a partition.
+    // If the application writes straight to the sink with unique keys, an order per key would check nothing. Check it per
+    // partition.
     const keys = records.flatMap((record) => record?.key ?? []);
     const ignoresKeys =
       records.every(
@@ -44,12 +45,13 @@ export class InputOrder {
       ) && new Set(keys).size === keys.length;
     this.#sequences = partitions.map((origin, input) => {
       const { topic, partition, key } = (ignoresKeys ? null : records[input]) ?? {};
-      // The input of a transaction is accepted at its end, after later records of its partition.
+      // Special inputs have no order. A transactional one, for example, is accepted at its commit, after later records of
+      // its partition.
       return origin < 0 || variants.has(input) ? null : [origin, topic, partition, key].join();
     });
   }
 
-  /** No input is late for arriving behind one of `unranked`. */
+  /** Finds the inputs that a sink has out of order. To arrive after one of `unranked`, whose own order is unknown, is not late. */
   compare(sink: OrderedOutputs, unranked: ReadonlySet<number> = new Set()): SinkOrder {
     const latePositions = new Map<number, number>();
     let hasOrderedPair = false;

@@ -7,7 +7,7 @@ import { OffsetSet } from "./offset-set.ts";
 import type { Send } from "./sends.ts";
 
 interface Writes {
-  /** By the start of each leader epoch, the offsets at which its leader had no older record. */
+  /** For each leader epoch, by its start time: the offsets at which its leader is known to have had no record of an earlier epoch. */
   readonly epochs: Map<number, OffsetSet>;
   /** The max sequence number that each producer id and epoch has sent. */
   readonly sequences: Map<string, number>;
@@ -39,7 +39,8 @@ export class Overwrites {
     const state = this.#cluster.stateAt(log, send.resultMs);
     const epoch = this.#cluster.startOfEpoch(log, state?.leaderEpoch ?? null);
     if (epoch?.leader !== send.nodeId || send.arrivalMs < epoch.timeMs) return;
-    // An append shows where the log ended. An idempotent retry may get the offset of its original.
+    // A new append shows that the leader had nothing from this offset on. An idempotent retry may be acknowledged at its
+    // original offset, so it says nothing about later ones.
     const last = isRetry ? send.baseOffset + recordCount - 1 : Infinity;
     getOrCreate(writes.epochs, epoch.timeMs, () => new OffsetSet()).add(send.baseOffset, last);
   }

@@ -37,9 +37,12 @@ export class Producers {
   readonly #lastResultsMs = new Map<string, number>();
   /** For each producer epoch and partition, the sequence number of its first acknowledged batch. */
   readonly #firstSequences = new Map<string, number>();
-  /** For each producer epoch and partition, its last batch that was rejected in sequence, until one is acknowledged. */
+  /**
+   * For each producer epoch and partition, the last batch with an error other than OUT_OF_ORDER_SEQUENCE_NUMBER, until one
+   * has none.
+   */
   readonly #rejections = new Map<string, Send>();
-  /** For each send that was out of sequence after such a batch, the error of that batch. */
+  /** For each send that got OUT_OF_ORDER_SEQUENCE_NUMBER because an earlier batch was rejected, the error of that batch. */
   readonly #gapErrors = new Map<string, string>();
 
   read(send: Send, recordCount: number): void {

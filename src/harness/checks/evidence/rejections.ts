@@ -17,7 +17,8 @@ const REJECTIONS: ReadonlySet<Send["error"]> = new Set([
 /** Whether a send is known to have failed before its batch was appended. */
 export function wasRejected(cluster: ClusterHistory, send: Send): boolean {
   const action = actionNamed(cluster.requestFault(send.faultId)?.kind);
-  // An error that replaces the handler's response says nothing about the append.
+  // This fault lets the broker handle the request, and then replaces the response with an error. The batch may have been
+  // appended.
   if (action?.effect === "full" && action.parameters.includes("error")) return false;
   return REJECTIONS.has(send.error) || action?.effect === "none";
 }

@@ -64,7 +64,8 @@ export function sortHistories(
   const resent = new Map<RecordHistory, "replay" | "unexplained">();
   for (const { history, reason, isReplay, count } of entries) {
     const uniqueCount = uniqueCounts.get(history.topic) ?? 0;
-    // A retry excuses an acknowledged attempt that is gone, and a replay does not: the input may not come again next time.
+    // A lost acknowledged write is harmless if the producer retried it. If the record came back only because the input
+    // happened to be processed again, the loss must still be reported, so do not merge the attempts.
     const mayHideLoss =
       isReplay && history.attempts.some((each) => each.isMissing && !isAborted(evidence, each));
     const isSingle =
@@ -79,7 +80,7 @@ export function sortHistories(
   return { single, repeated, resent };
 }
 
-/** Whether an interruption explains a repeat. One that may be a retry may as well be a replay. */
+/** Whether a restart or redelivery can explain why a record was sent again. That may also hold for a `possible-retry`. */
 function mayBeReplay(evidence: Evidence, { attempts }: RecordHistory, reason: Reason): boolean {
   const first = attempts[0]?.send;
   const last = attempts.at(-1)?.send;
@@ -146,9 +147,10 @@ function checkedReasonFor(
 ): Reason {
   const reason = reasonFor(evidence, earlier, later);
   if (reason !== "possible-retry") return reason;
-  // Responses arrive in order, and the client did not miss the one to the fresh send.
+  // Responses on a connection arrive in order. If the client received the one to a later send, it received the one to
+  // `earlier`.
   const wasReceived = (nextFreshSendsMs.get(earlier) ?? Infinity) < later.arrivalMs;
-  // The ledger has no responses from after the audit's beginning, so it cannot show that.
+  // For a send that was still in flight when the audit began, the ledger cannot show which responses the client received.
   const isPending = earlier.outcome === "pending" || later.outcome === "pending";
   return wasReceived || isPending ? "unknown" : reason;
 }

@@ -61,7 +61,7 @@ function sortedIdentities(logs: readonly LogIndex[]): Float64Array {
   for (const log of logs) {
     for (let index = 0; index < log.identities.length; index += 1) {
       const identity = log.identities[index] ?? 0;
-      // An aborted record is no copy: its application sends it again.
+      // An aborted record does not count as a duplicate, because the application is expected to send it again.
       if (identity !== 0 && log.slotAt(log.startOffset + index) !== "aborted")
         all[count++] = identity;
     }

@@ -39,7 +39,7 @@ export class TrafficMeter {
 
   /** Whether the application was active while a fault was in force, or right before or after. */
   hasMet({ kind, scenario, startMs, endMs }: RecordedFault): boolean {
-    // These begin only at a request or a call. The application may then be silent because its request is held.
+    // A request or call triggers these faults, so they always meet traffic, even if the application then waits in silence.
     if (scenario !== null || isDependencyFault({ kind })) return true;
     const first = this.#bucketOf(startMs - NEARBY_MS);
     const last = this.#bucketOf((endMs ?? Infinity) + NEARBY_MS);

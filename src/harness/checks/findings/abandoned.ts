@@ -71,7 +71,7 @@ export function countFailedWrites({ logs }: Evidence, findings: Findings): numbe
 
 /** Returns the records that were never stored, and whose attempts have all failed. */
 function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]) {
-  // The missing events may include the retry.
+  // If the ledger is incomplete, it may lack a successful retry, so report nothing.
   if (evidence.source.hasMissingEvents) return [];
   return histories.flatMap(({ attempts, copies, key, keyHash }) => {
     const sends = attempts.map(({ send }) => send);

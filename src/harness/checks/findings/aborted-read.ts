@@ -70,7 +70,7 @@ export function findAbortedOutputs(
   }
 }
 
-/** Under read_committed, the broker returns aborted records too, and the client must drop them (KIP-98). */
+/** Returns the incident for a read_committed client that has passed on aborted records. The client must filter them (KIP-98). */
 function unfilteredIn({ consumers }: Evidence, log: LogIndex): Incident {
   const [reader, other] = consumers.readersOf(log);
   const cause = { code: "aborted-not-dropped" } as const;
@@ -85,7 +85,10 @@ function unfilteredIn({ consumers }: Evidence, log: LogIndex): Incident {
   };
 }
 
-/** The run has aborted these inputs itself, so they do not show that the application's real input has transactions. */
+/**
+ * Removes the feed's own aborted inputs from the `aborted-read` warnings. The application's real input may never be
+ * transactional, so reading them is no problem unless the options forbid it.
+ */
 function excuseAbortedInput({ logs }: Evidence, deliveries: Deliveries, findings: Findings): void {
   for (const input of deliveries.variants.keys()) {
     const log = logs.ofInput(deliveries, input);

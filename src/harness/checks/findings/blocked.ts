@@ -7,7 +7,10 @@ import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import { clientFix, generalFix } from "./fix.ts";
 
-/** Reports the blocks that the liveness check has found. Every reader of a compacted topic must expect tombstones. */
+/**
+ * Reports the blocks that the liveness check has found. A block is a warning by default, but an error at a tombstone in a
+ * compacted topic, which every consumer of such a topic must expect.
+ */
 export function findBlocked(
   evidence: Evidence,
   { blocks, deliveries }: RunEvidence,
@@ -43,7 +46,7 @@ export function findBlocked(
   }
 }
 
-/** A deserializer passes a tombstone on as null, so no handler of its errors helps there. */
+/** Returns the fix for a block. A tombstone needs a null check: it deserializes to null, so no error handler sees it. */
 function fixOf(evidence: Evidence, log: LogIndex | null, variant: IrregularVariant): Fix {
   if (variant === "tombstone") return generalFix("handle-tombstones");
   const [reader] = log !== null && isInvalid(variant) ? evidence.consumers.readersOf(log) : [];

@@ -37,7 +37,7 @@ export interface RunEvidence {
   readonly wrongOutput?: WrongOutput | undefined;
   readonly guarantee: readonly Guarantee[];
   readonly failOn: readonly FindingKind[];
-  /** Those of `failOn`, and those that the guarantees rule out. */
+  /** The kinds of finding that the options turn into errors: those of `failOn`, and those that the guarantees rule out. */
   readonly failingKinds: readonly FindingKind[];
 }
 

@@ -51,7 +51,8 @@ export function findDoubts(
   const doubts = [
     ...(options.topics === undefined ? doubtTraffic(evidence, run, arrivals) : []),
     ...doubtRemoved(evidence),
-    // After a run, such a record is `abandoned`, or its process was stopped or has reported the failure by exiting.
+    // Only an audit without a run has this doubt. After a run, no retry is to come: a failed write is `abandoned`, or its
+    // process was stopped or has exited with an error.
     ...(run === undefined ? doubtUnresolved(results.unresolvedCount) : []),
     ...source.incomplete.map((problem) => ({ code: "incomplete-evidence", problem }) as const),
     ...(arrivals === null
@@ -77,10 +78,14 @@ export function findDoubts(
   return [...doubts, ...doubtUndecided(run, arrivals), ...doubtKnown(results.findings, run)];
 }
 
-/** Other doubts cover the required inputs that are undecided: those in a gap of a sink, or of a run that ended early. */
+/**
+ * Returns the doubts about inputs that may wait behind an invalid one (`held-up`), or were fed before the application began
+ * to read (`unread`). Undecided inputs in a gap of a sink, or of a run that ended early, have other doubts.
+ */
 function doubtUndecided(run: RunResults, arrivals: Arrivals | null): CodedDoubt[] {
   const { ids, irregular, hasComeThrough } = run.deliveries;
-  // The option `check` gets held-up input as uncertain, so only a commit can show that it is safe.
+  // The `--check` command is told that held-up input is optional, so its pass does not cover that. Only a group's offsets
+  // can.
   const isUnproven = (input: number): boolean =>
     run.deliveries.kindOf(input) === "ordinary" &&
     irregular.isHeldUp(input) &&
@@ -95,7 +100,7 @@ function doubtUndecided(run: RunResults, arrivals: Arrivals | null): CodedDoubt[
   });
 }
 
-/** A lasting stall or block leaves steps and input unchecked. A run that does not fail for it must not pass either. */
+/** Returns a doubt if a `known` stall or block has ended the run early. It is no error, but the remaining steps went untested. */
 function doubtKnown(findings: readonly CodedFinding[], run: RunResults): CodedDoubt[] {
   if (findings.some(({ severity }) => severity === "error")) return [];
   const hasEndedRun = ({ kind, severity, cause }: CodedFinding): boolean =>
@@ -112,7 +117,8 @@ function doubtTraffic(
   arrivals: Arrivals | null,
 ): CodedDoubt[] {
   if (consumers.deliveredCount > 0) return [];
-  // A run has watched its application connect, which may then stop at a fault before its first write.
+  // In a run, the lack of writes is no doubt here, because a fault may stop the application before its first one. Only
+  // consumers that fetched and received nothing are, if there is no sink.
   if (run !== undefined) {
     return run.liveness.hasFetched && arrivals === null
       ? [{ code: "no-traffic", hasFetched: true }]
@@ -148,7 +154,10 @@ function doubtUnchecked(
   return checked.length > 0 && topics.length === 0 ? [] : [{ code: "nothing-checked", topics }];
 }
 
-/** This is no finding, because only the log could show which of the two records is lost, and that it has no copy. */
+/**
+ * Returns a doubt if an offset was acknowledged for two writes, and retention has since deleted it. One write was
+ * overwritten, but without the log the audit cannot tell which, or whether a retry stored it again.
+ */
 function doubtRemoved({ logs, overwrites }: Evidence): CodedDoubt[] {
   return logs.all.flatMap((log) => {
     const [reused] = overwrites.reusedWithin(log, { first: 0, last: log.retainedFrom() - 1 });
@@ -162,7 +171,7 @@ function doubtRemoved({ logs, overwrites }: Evidence): CodedDoubt[] {
   });
 }
 
-/** `observed` has the run's own doubts, which are more specific than these. */
+/** Returns the doubts about the final read of the sinks. The general ones are omitted if the run has doubts already (`observed`). */
 function doubtArrivals(
   options: AuditOptions,
   arrivals: Arrivals,
@@ -195,7 +204,7 @@ function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts
   return doubts;
 }
 
-/** The output of one input could hide the loss of another with its id. */
+/** Returns a doubt if two inputs had the same id, because the output of one could hide the loss of the other. */
 function doubtReusedIds({ reused, ids }: Deliveries): CodedDoubt[] {
   const [first] = reused;
   return first === undefined

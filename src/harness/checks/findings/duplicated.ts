@@ -18,7 +18,7 @@ export function findDuplicated(
   for (const history of [...histories.single, ...resent.keys()]) {
     if (history.copies.length < 2) continue;
     const [original, ...duplicates] = committedCopiesOf(history);
-    // Copies beyond the number of attempts are older than this cluster.
+    // If there are more copies than attempts in the ledger, some were written before the recording began, so report none.
     if (original === undefined || duplicates.length >= history.attempts.length) continue;
     for (const { log, offset, send } of duplicates) {
       const tally = findings.tally({
@@ -46,8 +46,9 @@ function committedCopiesOf(history: RecordHistory) {
 }
 
 /**
- * A producer's retries end with its process, and it does not retry a request that has succeeded. Without an id, only
- * time ties a redelivery to the record.
+ * Explains a duplicate as a producer's retry, or as repeated work of the application. It is the latter if a new process
+ * sent the copy, or if the first request succeeded and input was redelivered in between. Without ids, only the timing links
+ * that redelivery to this record.
  */
 function explain(evidence: Evidence, original: Send, copy: Send, isResent: boolean): Explanation {
   const sinceMs = original.arrivalMs - TIMES.sameSendMs;

@@ -32,7 +32,7 @@ const RULES = {
 /** Returns what could lose or duplicate records, whether or not it did in this run. */
 export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const usages = usagesOf(evidence);
-  // The keys of an object literal are the ones that its type lists.
+  // The cast is safe, because `RULES` is an object literal and has no other keys.
   const warnings = (Object.keys(RULES) as (keyof typeof RULES)[]).flatMap((code) => {
     const affected = usages.flatMap((usage) => {
       const fix = RULES[code](usage, evidence);
@@ -73,7 +73,7 @@ function findRedelivery({ logs, consumers }: Evidence, areSinksUnique: boolean):
   const repeats = logs.all.flatMap((log) =>
     consumers
       .readersOf(log)
-      // Two groups that share a client id each receive every record once.
+      // Skip a client id that several groups share: each group receives every record, which would look like redelivery.
       .filter(({ clientId }) => consumers.groupsOf(log, clientId).length === 1)
       .map(({ clientId, fetched, fetchedCount }) => {
         return { topic: log.topic, clientId, count: fetchedCount - fetched.size() };

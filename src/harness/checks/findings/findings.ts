@@ -28,7 +28,7 @@ export interface CodedFinding {
   /** Null, like `partition`, for a stall and for records that were in no partition or went to another kind of sink. */
   readonly topic: string | null;
   readonly partition: number | null;
-  /** The number of records. It can be 0 only for `stalled`, and is for `wrong-output`. */
+  /** The number of records. It is always 0 for `wrong-output`, may be 0 for `stalled`, and is positive otherwise. */
   readonly count: number;
   /** Their offsets, in ascending order. Empty for records that never had one. */
   readonly offsets: readonly OffsetRange[];
@@ -70,7 +70,7 @@ export interface Explanation {
   readonly proof?: { readonly input: number; readonly clues: readonly Clue[] };
 }
 
-/** An event that has decided a cause. A bare time stands for a request that every trace has. */
+/** An event that supports a cause, and that the trace must show. A bare `timeMs` refers to one of the record's own requests. */
 export type Clue =
   | { readonly timeMs: number; readonly afterGap?: Copy }
   | { readonly call: Call }
@@ -298,7 +298,7 @@ export class Findings {
   }
 }
 
-/** Returns the time of the exit that has cost the records, if one has. */
+/** Returns the time of the process exit that caused an incident, if one did. */
 export function exitMsOf({ explanation }: Incident): number | undefined {
   return explanation.proof?.clues.find((clue) => "exit" in clue)?.exit.timeMs;
 }

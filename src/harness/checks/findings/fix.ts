@@ -4,7 +4,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 
 /** No common auto-commit interval is shorter: sarama's default is one second. */
 const MIN_AUTO_COMMIT_MS = 900;
-/** The share of a timer's intervals that are nearly equal. Rebalances, restarts and failovers disturb the others. */
+/** Commits look timer-driven if `minShare` of their intervals lie within a factor of `maxRatio`. Faults disturb the others. */
 const STEADY = { minShare: 0.25, maxRatio: 1.05 };
 /** The libraries whose auto-commit can commit a record that the application is still working on. */
 const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
@@ -15,7 +15,7 @@ const EAGER_COMMITTERS: ReadonlySet<Library> = new Set([
   "aiokafka",
 ] as const);
 
-/** The changes that a framework has its own words for. */
+/** The changes whose advice depends on the framework, such as Spring Kafka. */
 const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "commit-after-processing",
   "no-auto-commit",
@@ -24,7 +24,7 @@ const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "set-aside-invalid",
 ] as const);
 
-/** The results of `commitsOnTimer`, which each missing record needs. */
+/** Caches `commitsOnTimer`, which would otherwise be computed for each missing record. */
 const timers = new WeakMap<GroupProgress, boolean>();
 
 /** Returns a fix that is the same for every client. */
@@ -76,7 +76,7 @@ export function consumerOf({ clientId, readers }: GroupProgress): string | null 
   return clientId ?? readers[0]?.clientId ?? null;
 }
 
-/** Whether every request of a client shows that it has a change. */
+/** Whether a client's requests show that it already has the config that `change` would advise. */
 function isMade({ producers }: Evidence, clientId: string | null, change: ClientChange): boolean {
   const activities = producers.ofClient(clientId);
   if (activities.length === 0) return false;

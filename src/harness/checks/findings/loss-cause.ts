@@ -44,7 +44,8 @@ export function explainLoss(evidence: Evidence, loss: Loss): Explanation {
   const finalWriteMs = cluster.startOfEpoch(log, log.epochAt(offset))?.timeMs ?? Infinity;
   const endMs = finalWriteMs > timeMs ? finalWriteMs : Infinity;
   const firstOverwriteMs = Math.min(overwrites.firstAfter(log, offset, timeMs), endMs);
-  // What looks like an overwrite may be the acknowledgement of a retry of the record itself.
+  // Look for the cause up to the first overwrite of the offset, and then up to its final write. The apparent overwrite may
+  // have been only the acknowledgement of this record's retry.
   const context = contextUntil(endMs);
   const found = explainInContext(contextUntil(firstOverwriteMs)) ?? explainInContext(context);
   return found ?? unexplained(context.laterFaults.at(-1) ?? null);
@@ -103,7 +104,8 @@ function uncleanElection(context: LossContext): Explanation | null {
   if (election === undefined) return null;
   const isEnabled =
     cluster.configAt(log.topicId, election.timeMs)?.isUncleanElectionEnabled === true;
-  // Without the config, a replica that restarted after a crash is elected as the last resort.
+  // With unclean elections disabled, this is the last-resort election of a crashed replica. The fault that destroyed its
+  // data is the cause.
   if (!isEnabled && context.laterFaults.some(destroysData)) return null;
   const fault = faultBehindElection(context, election);
   return {
@@ -226,7 +228,7 @@ function flushPolicy({ config: { flushMessages, flushMs } }: LossContext): Flush
   return { flushMessages, flushMs };
 }
 
-/** Returns the `specific` changes, and those that the record lacked to be replicated. */
+/** Returns the `specific` changes, plus acks=all and min.insync.replicas=2 if the write lacked them. */
 function fixFor(context: LossContext, specific: readonly GeneralChange[]): Fix {
   const general = [...specific, ...replicationFixes(context)];
   if (context.acks !== -1)

@@ -67,7 +67,7 @@ function lostAttemptOf(evidence: Evidence, history: RecordHistory): Attempt | un
     : undefined;
 }
 
-/** Whether the producer was promised its records. In a transaction, only the commit promises that. */
+/** Whether the producer could rely on this send being stored. In a transaction, it can only after an acknowledged commit. */
 function isPromised({ source, transactions }: Evidence, send: Send): boolean {
   if (send.transactionalId === null) return true;
   // If the abort is among the missing events, the next transaction's commit looks like this one's.

@@ -60,7 +60,7 @@ function replacementTestOf(hops: LastHops): (missing: MissingInput) => boolean {
       (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next);
 }
 
-/** The copy shows what has become of the record, so a fault at that time is a coincidence. */
+/** Explains a record as replaced by a duplicate of its neighbour. That needs no fault, so any fault at that time is left out. */
 function asReplaced(missing: MissingInput): MissingInput {
   const facts = { lastSeen: "fetched", event: "replaced", ending: "committed" } as const;
   const clues = missing.clues.filter((clue) => "timeMs" in clue);
@@ -98,7 +98,7 @@ function explain(hops: LastHops, missing: MissingInput): Explanation {
   return { fault, cause: causeOf(facts), fix, proof: { input, clues } };
 }
 
-/** A group that has not committed yet has no `skipped` finding. */
+/** Explains a record that a consumer skipped by starting at the log end. `findSkipped` misses that if the group has not committed. */
 function explainLateStart(
   { evidence }: LastHops,
   { hop: { source } }: MissingInput,
@@ -118,7 +118,7 @@ function explainWithoutLastHop(
   { hop: { input }, facts, fault, known }: MissingInput,
   areIdsVisible: boolean,
 ): Explanation | undefined {
-  // The application has reported the failure, so no retry or flush closes the gap between its two writes.
+  // A dual write: the application rejected the input, but one of its writes took effect. Only an outbox makes them atomic.
   if (arrivals.statusOf(input).reason === "dual-write" && known?.incident.kind !== "lost")
     return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
   if (areIdsVisible || facts.lastSeen !== "accepted" || !isUneventful(facts)) return undefined;

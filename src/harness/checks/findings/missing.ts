@@ -44,7 +44,7 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
   addAbsentIds(evidence, run, arrivals, findings);
   if (!arrivals.isFinal) return;
   findPassedOver(evidence, run, findings);
-  // The application had not accepted the other abandoned writes, or has delivered them in another way.
+  // The remaining `abandoned` writes did no harm: their input was not accepted, or has reached the sinks in another way.
   if (!failOn.includes("abandoned")) findings.discard("abandoned");
 }
 
@@ -65,7 +65,7 @@ export function findLikelyLosses(
   const hops = new LastHops(evidence, arrivals);
   const likely = new Findings();
   const explain = explainerOf(hops, areIdsVisible(hops, inputs));
-  // An application may keep its offsets elsewhere.
+  // An uncommitted record will be delivered again, but only if the application uses Kafka's offset commits at all.
   const { logs, consumers, transactions } = evidence;
   const hasCommits = logs.all.some((log) => consumers.progressOn(log, transactions).length > 0);
   for (const [input, history] of historiesOfAbsent(hops, inputs)) {
@@ -76,7 +76,7 @@ export function findLikelyLosses(
   return likely.finish(() => "error");
 }
 
-/** A new group that starts at the end of the log skips the probes before it, and may. */
+/** Removes the probes and other optional inputs from the `skipped` findings. A new group may start at the log end, after them. */
 function excuseSkippedProbes(
   { logs }: Evidence,
   { deliveries }: Arrivals,
@@ -145,7 +145,7 @@ function addAbsentIds(
     addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
 }
 
-/** Whether requests or calls have shown any id, so that their silence about another means something. */
+/** Whether ids can be found in requests or calls at all. Only then does the absence of an id show that it was never sent. */
 function areIdsVisible({ evidence, arrivals }: LastHops, absent: readonly number[]): boolean {
   const sample = [absent, ...arrivals.sinks.map(({ inputs }) => inputs)].flatMap((inputs) =>
     inputs.slice(0, SAMPLE_COUNT),
@@ -167,7 +167,8 @@ function stallOf(
 ): Stall | undefined {
   if (known?.incident.kind === "lost") return undefined;
   const onHealthyCluster = stalls.filter(({ downNode }) => downNode === undefined);
-  // The restart of a stalled process loses the input that was waiting in its memory.
+  // Input that was lost from memory when the run restarted a stalled process counts toward that stall, not as a separate
+  // loss.
   const ended = onHealthyCluster.find(
     ({ isRestarted = false, firstWaiting = Infinity, resumedAt = 0 }) =>
       isRestarted && firstWaiting <= input && input < resumedAt,
@@ -205,7 +206,8 @@ function locate(
   const isCommitted = source?.commitMs !== undefined && source.fetchesMs.length > 0;
   const isInterrupted =
     observed.fault !== null && (ending === "exited" || event === "second-attempt");
-  // A write that an interruption has cut off did not lose the record: the commit of its input did.
+  // Locate the loss at the failed write, unless an interruption left that write without a response after its input was
+  // committed. The early commit is then the mistake, so locate the loss at the input record.
   if (write !== undefined && !(isCommitted && isInterrupted && lacksResponse(write.send)))
     return { ...nowhere, ...locateWrite(hops.evidence, write, findings) };
   if (source === undefined) return nowhere;
@@ -244,7 +246,8 @@ function addMissing(
   const id = arrivals.deliveries.ids[hop.input];
   const lacking = arrivals.sinksLacking(hop.input);
   const { reason } = arrivals.statusOf(hop.input);
-  // An application may give up the write of an input that it does not accept. The harm of a dual write is the other write.
+  // Do not link a dual write to the `abandoned` finding. To give up a write for a rejected input is fine; the one that
+  // succeeded is not.
   const known = explanation.cause.code === "dual-write" ? undefined : located.known?.incident;
   const severity = "error";
   const tally = findings.tally({

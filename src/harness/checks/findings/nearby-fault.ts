@@ -7,9 +7,9 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { RecordedFault } from "../../timeline/source.ts";
 import { TIMES } from "../times.ts";
 
-// Inside the application, only time ties a fault to its effect.
+// The run cannot see inside the application, so this file attributes an effect to a fault by their times.
 
-/** A fault on a single request has no duration. The fault that it prepares follows within this time. */
+/** The max time from the end of a preparing fault, such as a dropped request, to the scenario's main fault, such as a kill. */
 const PREPARATION_MS = 1000;
 
 /** The kinds of fault that concern a single partition or topic. */
@@ -58,7 +58,7 @@ export function faultBehindExit({ cluster }: Evidence, { timeMs }: Exit): Record
   );
 }
 
-/** Returns the fault that a call has got. A step that holds a call until another fault records only that other one. */
+/** Returns the fault that hit a call. If a step held the call only to time a kill or restart, it returns that kill or restart. */
 export function faultBehindCall({ cluster }: Evidence, call: Call): RecordedFault | null {
   if (call.fault === null) return null;
   const fits = (fault: RecordedFault): boolean =>
@@ -72,7 +72,7 @@ export function faultBehindCall({ cluster }: Evidence, call: Call): RecordedFaul
   return candidates.find(fits) ?? faults.findLast(isAwaited) ?? null;
 }
 
-/** A fault is recorded just after its first effect. */
+/** Whether a fault was active between two times. It allows for a fault being recorded just after its first effect. */
 function overlaps({ startMs, endMs }: RecordedFault, fromMs: number, toMs: number): boolean {
   return startMs <= toMs + TIMES.recordingLagMs && fromMs <= (endMs ?? Infinity);
 }
@@ -91,9 +91,9 @@ export function faultNear(evidence: Evidence, timeMs: number): RecordedFault | n
 }
 
 /**
- * Returns the fault that another one has prepared or completed, or else that one. A scenario prepares a fault by
- * another that lasts until it begins, as when it discards a write and then kills the application. It completes a
- * fault on the application by one within it, as when it discards the writes of a process that has exited.
+ * Returns the main fault of the scenario to which `fault` belongs, or else `fault` itself. A helper fault may precede the
+ * main one, as when a scenario discards a write and then kills the application. It may also lie within the main one, as
+ * when the scenario discards the writes of the process that it has killed.
  */
 export function mainFaultOf(
   { cluster }: Evidence,
@@ -101,7 +101,7 @@ export function mainFaultOf(
 ): RecordedFault | null {
   if (fault === null || fault.scenario === null) return fault;
   const { scenario, startMs, endMs } = fault;
-  // A busy machine can delay a kill for any time, but no other fault comes in between.
+  // On a busy machine, a kill may come later than `PREPARATION_MS`, so also accept it if it is the very next fault.
   const next = cluster.faults.find((each) => each.startMs > startMs);
   const isNextOnApplication = (later: RecordedFault): boolean =>
     later === next && isOnApplication(later) && !isOnApplication(fault);

@@ -26,10 +26,10 @@ export interface ObservedNonDelivery extends Pick<LastEvent, "fault" | "clues"> 
 /** The time from the previous record of the partition that arrived, until the application has gone past this record. */
 type InFlightPeriod = readonly [fromMs: number, toMs: number];
 
-/** The timeline has only the first few equal calls of each second. */
+/** The timeline records only the first few identical calls of each second, so the recorded one may be this much earlier. */
 const SAMPLING_MS = 1_000;
 
-/** A record's own writes say what happened to it. If they show nothing, the events around it decide. */
+/** Explains a missing record by its own writes and calls or, if they show nothing, by the events while it was in flight. */
 export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelivery {
   const { evidence } = hops;
   const failure = failedWriteOf(evidence, hop);
@@ -74,7 +74,7 @@ function circumstanceOf(hops: LastHops, hop: LastHop): LastEvent {
   const faults = faultsTouching(evidence, hop.source?.log, ...period);
   const outage = outageAround(evidence, hop, period);
   const rebalance = rebalanceDuring(evidence, hop, period, faults);
-  // Either may be a coincidence, so the trace shows both.
+  // If both a dependency failure and a rebalance were near, either may be a coincidence, so the trace shows both.
   if (outage !== undefined)
     return { ...outage, clues: [...outage.clues, ...(rebalance?.clues ?? [])] };
   return (
@@ -84,7 +84,10 @@ function circumstanceOf(hops: LastHops, hop: LastHop): LastEvent {
   );
 }
 
-/** A rejected connection or the lookup of a schema carries no id, and the failure of one record may cost its batch. */
+/**
+ * Looks for a failed call that lacks this record's id, but happened while it was in flight. Such a call can still be the
+ * cause: a connection attempt or a schema lookup carries no id, and another record's failure may drop a whole batch.
+ */
 function outageAround(
   evidence: Evidence,
   hop: LastHop,
@@ -191,7 +194,8 @@ function wasPendingAt(exit: Exit, hops: LastHops, hop: LastHop, lastEvent: LastE
   if (isBetweenHalves(hop, exit.timeMs)) return true;
   if (event === "second-attempt" || event === "overtaken") return false;
   if (isFailure(lastEvent.facts)) return wasRetryDueAt(exit, hop, lastEvent);
-  // An exit costs a process its last records, and not the first ones after an assignment.
+  // A record that was fetched right after a rebalance was not lost at the exit if the next record was committed before that
+  // exit.
   const isFirst = event === "rebalance" && lastEvent.timeMs <= receivedMs;
   const nextCommitMs = hops.fedRecordOf(hop.next ?? -1)?.commitMs ?? Infinity;
   if (isFirst && nextCommitMs < exit.timeMs) return false;
@@ -206,7 +210,7 @@ function wasRetryDueAt(exit: Exit, hop: LastHop, { facts, timeMs }: LastEvent): 
   const isSoon = exit.timeMs <= timeMs + TIMES.likelyLossMs;
   const isPassed = hop.passedMs < exit.timeMs;
   if (releaseOf(hop) === "own-position") return false;
-  // A producer sends a record again by itself, whatever its consumer commits meanwhile.
+  // A producer retries an unanswered request in the background, so an offset commit does not show that it has given up.
   if (facts.api !== undefined && facts.event === "no-response") return isSoon;
   const isCommittedSince = timeMs <= (hop.source?.commitMs ?? 0);
   if (isCommittedSince || hasTimedOut(hop)) return false;
@@ -226,7 +230,7 @@ function isBetweenHalves({ firstHalf, source }: LastHop, timeMs: number): boolea
   return firstHalf !== undefined && timeMs < (source?.fetchesMs.at(-1) ?? 0);
 }
 
-/** A consumer that neither commits a record nor fetches it again keeps its position elsewhere. */
+/** Returns why a record was not delivered again. A consumer that has not committed it must be storing its position elsewhere. */
 function releaseOf({ source }: LastHop): NonDelivery["releasedBy"] {
   if (source === undefined) return "acceptance";
   return source.commitMs === undefined ? "own-position" : "commit";

@@ -7,7 +7,7 @@ import type { RunEvidence } from "./check.ts";
 import type { Findings } from "./findings.ts";
 import { generalFix } from "./fix.ts";
 
-/** A client that gives up may print the same error as one that retries. A line at the level INFO explains no exit. */
+/** The kinds of log message that can explain an exit. Routine client errors count, because a fatal one may look the same. */
 const ERROR_KINDS: ReadonlySet<MessageKind> = new Set([
   "error",
   "client-error",
@@ -30,7 +30,8 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
   for (const event of evidence.source.runEvents()) interruptions.read(event);
   for (const each of interruptions.underBacklog) {
     const { code, process, timeMs, isClean } = each;
-    // Some workers exit on purpose after a number of jobs, and some clients end without a code after an error.
+    // Exit code 0 counts only after a logged error. Some workers exit on purpose after some jobs, but some crashed clients
+    // exit with 0 too.
     if (isClean && !hasPrintedError(evidence, each)) continue;
     const tally = findings.tally({
       kind: "overloaded",
@@ -100,7 +101,7 @@ class Interruptions {
   }
 }
 
-/** The coordinator removes a member whose heartbeats stop, and a client leaves by itself when its poll interval has passed. */
+/** Whether a request shows an eviction: the coordinator has fenced the member, or it leaves after max.poll.interval.ms. */
 function endsMembership(
   { api, errors, timestampMs }: RequestEvent["request"],
   { joinedMs, pollIntervalMs }: Member,

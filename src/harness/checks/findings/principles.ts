@@ -1,4 +1,4 @@
-// Chooses the fix for the principle that a non-delivery shows to be broken. Without evidence, it has no changes.
+// Chooses the advice for a record that did not arrive. If the facts support no specific change, the fix is empty.
 import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import type { RecordedFault } from "../../timeline/source.ts";
 import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
@@ -15,7 +15,7 @@ export interface InvolvedClients {
   readonly fault?: RecordedFault | null;
 }
 
-/** The events that show the same mistake however they end. */
+/** The events that determine the fix by themselves, whatever the `ending` is. */
 const BY_EVENT: Partial<Record<NonDelivery["event"], GeneralChange>> = {
   "second-attempt": "repeatable-work",
   overtaken: "allow-late-rows",

@@ -29,7 +29,8 @@ export function findReordered(
   { histories, neighbors }: SuspectPass,
   findings: Findings,
 ): void {
-  // A record that seems to be sent later may be the retry of a missing event.
+  // If the ledger is incomplete, a record that seems to be sent later may be the retry of an unrecorded attempt, so report
+  // nothing.
   if (evidence.source.hasMissingEvents) return;
   const records = [
     ...histories.single.flatMap(storedRecordOf),

@@ -44,7 +44,7 @@ export interface ConsumerExplanation extends Explanation {
   readonly consumer?: string | undefined;
 }
 
-/** Explains a duplicate in a sink by the first stage on its way at which anything came between two outputs, if there is one. */
+/** Explains a duplicate in a sink by the first hop at which a failure, exit or redelivery lies between two outputs of the input. */
 export function explainRepetition(
   evidence: Evidence,
   { input, acceptedMs }: Pick<LastHop, "input" | "acceptedMs">,
@@ -54,7 +54,8 @@ export function explainRepetition(
   const redeliveries = redeliveriesOf(evidence, history, sinkTopic);
   const written = pairsInTopics(evidence, history, sinkTopic);
   const inSink = written.find(({ send }) => send?.topic === sinkTopic)?.send;
-  // Two fetches stand for outputs that nothing has seen, and for those of two members that had the record at once.
+  // Fall back to pairs of fetches, for outputs that no broker or relay has seen, and for two members that had the record at
+  // once.
   const fetched = redeliveries.map(({ fromMs, toMs }): Pair => ({
     fromMs,
     toMs,
@@ -109,7 +110,7 @@ function exitWithin({ activity }: Evidence, { send, fromMs, toMs }: Pair, reader
   );
 }
 
-/** `send` is undefined for a sink outside Kafka, which no transaction covers. */
+/** Returns the fix for a duplicate. `send` is undefined for a sink outside Kafka, where Kafka transactions do not help. */
 export function fixOfRepetition(
   evidence: Evidence,
   { between, api, isCommitted }: Repetition,
@@ -145,7 +146,10 @@ export function pairOfSends(evidence: Evidence, send: Send, { arrivalMs: toMs }:
     : pair({ event: "late-response" }, fault);
 }
 
-/** Adds the failure of another batch since `sinceMs`. A call with several batches fails as a whole, and so does one that times out behind them. */
+/**
+ * Marks a pair as `neighbour-failed` if another batch of its producer has failed since `sinceMs`. A `send()` call with
+ * several batches fails as a whole, so the application may repeat those that had succeeded.
+ */
 export function withNeighbour(evidence: Evidence, pair: Pair, sinceMs: number): Pair {
   const { send, facts, toMs } = pair;
   const failure = send && evidence.producers.lastFailureBefore(send.clientId, toMs);
@@ -156,7 +160,7 @@ export function withNeighbour(evidence: Evidence, pair: Pair, sinceMs: number): 
   return { ...pair, facts: { ...facts, event: "neighbour-failed" }, fault: fault ?? null };
 }
 
-/** A topic without a consumer, such as a changelog, is not on the way to the sink. */
+/** Returns the successive writes of an id to each topic. It skips topics that lead to no sink, such as changelogs. */
 function pairsInTopics(evidence: Evidence, history: IdHistory, sinkTopic: string | null): Pair[] {
   const sends = history.copies
     .filter(isReadable)
@@ -169,7 +173,10 @@ function pairsInTopics(evidence: Evidence, history: IdHistory, sinkTopic: string
   );
 }
 
-/** The relay cannot see a timeout after which the client stays connected, so a held call counts as late. */
+/**
+ * Returns the successive calls that wrote an input to a dependency. A call that a fault has delayed counts as
+ * `late-response`: the client may have timed out without disconnecting, which the relay cannot see.
+ */
 function pairsOfCalls(evidence: Evidence, input: number): Pair[] {
   const calls = evidence.activity
     .callsOf(input)

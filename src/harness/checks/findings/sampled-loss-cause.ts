@@ -46,7 +46,7 @@ function faultBehind(
       nodeIds.includes(nodeId) && startMs <= untilMs && timeMs <= (endMs ?? Infinity),
   );
   const fault = candidates.findLast(({ id }) => id === null) ?? null;
-  // Without a change of leader to tie it to, a later fault is only one of several.
+  // If no leader change was seen and several faults hit the node, any may be the cause, so name none.
   return successorMs === Infinity && candidates.length > 1 ? null : fault;
 }
 

@@ -48,7 +48,7 @@ export function findRepeatedArrivals(
     // Any output of an aborted input is an `aborted-read` instead.
     const inputs = [...repeats.keys()].filter((each) => variants.get(each) !== "aborted");
     for (const [index, history] of idHistoriesOf(evidence, arrivals, inputs)) {
-      // If the feed has supplied an input twice, only an idempotent application must deliver it once.
+      // An input that the feed has sent twice may arrive twice, unless the application promises to be idempotent.
       const minCount = repeated.has(index) ? 2 : 1;
       const fedCount = guarantee.includes("idempotent")
         ? 1
@@ -167,7 +167,10 @@ function replaceAtBrokers(
   return incident;
 }
 
-/** `known` explains the copy at the brokers. Only their comparison of whole records recognizes a producer's retry. */
+/**
+ * Explains a duplicate or late output. `known` is the explanation of the same record from the ledger alone. It takes
+ * precedence for a producer's retry, which only the comparison of whole records can recognize.
+ */
 function explain(
   evidence: Evidence,
   deliveries: Arrivals["deliveries"],
@@ -184,7 +187,10 @@ function explain(
   );
 }
 
-/** For a duplicate with nothing between its outputs. A consumer that counts offsets by itself goes wrong at a gap. */
+/**
+ * Explains an otherwise unexplained duplicate by an offset gap before its input, at which a consumer that counts offsets
+ * goes wrong.
+ */
 function explainByGap(
   { logs }: Evidence,
   deliveries: Arrivals["deliveries"],
@@ -213,7 +219,7 @@ function explainLate(evidence: Evidence, { attempts }: IdHistory, acceptedMs: nu
     return { fault: faultBehindFailure(evidence, failed), cause, fix };
   }
   const fault = faultNear(evidence, sends[0]?.arrivalMs ?? acceptedMs);
-  // A fault that began after a record's last request has not moved it.
+  // A fault that began after the record's last request cannot have reordered it.
   const isInTime = fault !== null && fault.startMs <= (sends.at(-1)?.arrivalMs ?? Infinity);
   return { fault: isInTime ? fault : null, cause: { code: "late-unexplained" }, fix };
 }

@@ -32,7 +32,7 @@ export function findSkipped(
   { progress, passed }: GroupCommits,
   findings: Findings,
 ): void {
-  // The missing events may include the fetch.
+  // If the ledger is incomplete, it may lack the fetch of a record that seems skipped, so report nothing.
   if (evidence.source.hasMissingEvents) return;
   const { log, group, fetched, clientId } = progress;
   // Records that are older than this cluster may have been consumed before it started.

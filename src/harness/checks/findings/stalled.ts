@@ -30,11 +30,11 @@ export function findStalled(evidence: Evidence, run: RunEvidence, findings: Find
     (byInput.get(input)?.incident.kind ?? "stalled") !== "stalled";
   for (const stall of run.stalls) {
     const { inputs = [], downNode } = stall;
-    // Skipped input looks as if it were waiting, until the consumer commits a later offset.
+    // Drop a stall whose inputs all turned out to be lost. Skipped input looks as if it were waiting until a later commit.
     if (inputs.length > 0 && inputs.every(isLost)) continue;
     const tally = tallyOfStall(evidence, run, stall, findings);
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
-    // Work that has waited for a node is no longer pending once the node is back.
+    // A failover stall adds no inputs to the count, because they were pending only until the broker came back.
     if (downNode !== undefined) continue;
     if (inputs.length === 0) tally.addCount(Math.max(0, stall.count - tally.count));
     for (const input of inputs.filter((each) => !byInput.has(each))) {
@@ -124,7 +124,7 @@ function lastEventOf(hops: LastHops, hop: LastHop, stall: Stall): LastEvent {
     ? secondAttemptOf(evidence, hop, failure)
     : undefined;
   const lastEvent = conflict ?? failure ?? lastEventOfWait(evidence, hop, stall);
-  // A consumer that a fault has stopped still finishes the records that it has.
+  // Look for the fault a little earlier too: a consumer that a fault has stopped still finishes its buffered records.
   const sinceMs = inFlightPeriodOf(hops, hop)[0] - TIMES.likelyLossMs;
   const untilMs = lastEvent.facts.event === "offset-gap" ? lastEvent.timeMs : stall.endMs;
   const faults = faultsTouching(evidence, hop.source?.log, sinceMs, untilMs);
@@ -137,7 +137,8 @@ function lastEventOfWait(evidence: Evidence, hop: LastHop, stall: Stall): LastEv
   const lastSeen = lastSeenOf(hop);
   const { facts } = lastEventOfProcess(evidence, stall);
   const timeMs = source?.fetchesMs[0] ?? acceptedMs;
-  // A transactional application leaves gaps all the time, so only one in the feed's topic stands out.
+  // Blame an offset gap only in the feed's topic. In the topics of a transactional application, markers leave gaps all the
+  // time.
   const isFed = source !== undefined && source.log.topic === stall.topic;
   if (facts.event !== "nothing" || !isFed || !source.log.hasGapBefore(source.offset))
     return { facts: { ...facts, lastSeen }, timeMs, fault: null, clues: [{ timeMs }] };
@@ -145,7 +146,10 @@ function lastEventOfWait(evidence: Evidence, hop: LastHop, stall: Stall): LastEv
   return { facts: { lastSeen, event: "offset-gap" }, timeMs, fault: null, clues };
 }
 
-/** Input waits from a restart on. If the scenario then hits the new process, that fault is the one that it has not survived. */
+/**
+ * Returns the last fault that began by `timeMs`, or else the first. If that is a fault on the process, such as a restart,
+ * and its scenario then injects another kind, returns the latter: the new process has stalled on that one.
+ */
 function closestTo(timeMs: number, faults: readonly RecordedFault[]): RecordedFault | null {
   const closest =
     faults.findLast(({ startMs }) => startMs <= timeMs + TIMES.recordingLagMs) ?? faults[0];

@@ -23,7 +23,7 @@ export function doubtUnevenOutputs(evidence: Evidence, arrivals: Arrivals): Deli
     );
 }
 
-/** The baseline misses a second output that takes longer than the baseline itself, and a command has no baseline. */
+/** Compares the numbers of outputs over the whole run. The baseline misses a slow second output, and a command has no baseline. */
 function doubtWholeRun(
   evidence: Evidence,
   arrivals: Arrivals,

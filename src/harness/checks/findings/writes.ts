@@ -35,7 +35,10 @@ export function failedWriteOf(
   return (ofCall?.timeMs ?? 0) > (ofSend?.timeMs ?? 0) ? ofCall : ofSend;
 }
 
-/** Recognizes a record that has met the traces of its own first attempt. `failure` is its failed write, if it has one. */
+/**
+ * Detects a record that was dropped on a retry because of what its first attempt had left behind, such as a row or a
+ * deduplication key. `failure` is the record's failed write, if it has one.
+ */
 export function secondAttemptOf(
   evidence: Evidence,
   { calls, source }: LastHop,
@@ -57,7 +60,10 @@ export function secondAttemptOf(
   return { facts, timeMs: lastMs, fault: restart, clues: [...failure.clues, { exit }] };
 }
 
-/** Returns a record's conflict, or else its last call, if that had taken effect before, and a failure or a redelivery has made it recur. */
+/**
+ * Detects a call that a failure or a redelivery has made the application repeat, after an earlier call for the record had
+ * taken effect. It examines the last call with a conflict (such as a unique violation), or else the last call.
+ */
 function repeatedCallOf(
   evidence: Evidence,
   calls: readonly Call[],
@@ -108,7 +114,8 @@ export function lateWriteOf(evidence: Evidence, hop: LastHop): LastEvent | undef
   const call = storingCallOf(hop);
   const written = hop.calls.findLast(({ effect }) => effect === "uncommitted");
   if (call === undefined || written === undefined) return undefined;
-  // An input is numbered when it is accepted, which may be after its commit.
+  // Check both neighbours: inputs are numbered in the order of acceptance, which may differ from the order of their
+  // commits.
   const overtaker = [hop.previous, hop.next]
     .flatMap((input) => evidence.activity.callsOf(input ?? -1))
     .find(
@@ -163,7 +170,7 @@ export function lastEventOfSend(evidence: Evidence, send: Send): LastEvent {
   };
 }
 
-/** A `COMMIT` carries the ids of its transaction, and so stands for the statements before it. */
+/** Whether a write's transaction was never committed. A `COMMIT` carries the ids of its transaction, so it would follow in `calls`. */
 function isRolledBack(call: Call, calls: readonly Call[]): boolean {
   return (
     call.effect === "uncommitted" &&

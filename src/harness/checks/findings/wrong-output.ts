@@ -60,7 +60,7 @@ function explainLateWrite(
   return undefined;
 }
 
-/** An aggregate has no ids, so only the faults since it was last right are known. */
+/** Lists the faults since the check last passed as suspects. An aggregate has no ids that could point to one of them. */
 function explainByFaults(evidence: Evidence, since: readonly RecordedFault[]): Explanation {
   const faults = [...new Set(since.flatMap((fault) => mainFaultOf(evidence, fault) ?? []))];
   const suspects = [...new Set(faults.map(({ scenario, kind }) => scenario ?? kind))];

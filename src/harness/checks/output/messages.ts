@@ -4,13 +4,13 @@ import type { OutputLine, RunEvent } from "../../timeline/run-events.ts";
 import { TIMES } from "../times.ts";
 
 export type MessageKind =
-  /** A warning or an error. A line without a level is one if it has words of trouble. */
+  /** A warning or an error. A line without a log level counts if it matches `TROUBLE`. */
   | "error"
-  /** The same from a Kafka client. */
+  /** A warning or an error from a Kafka client's logger. */
   | "client-error"
   /** A Kafka client's complaint about a connection or a rebalance, which almost every fault provokes. */
   | "client-noise"
-  /** Words of trouble at the level INFO, as in "INFO Skipping a duplicate". */
+  /** A line at the level INFO that matches `TROUBLE`, such as "INFO Skipping a duplicate". */
   | "remark"
   /** Any other line without a level on standard error. */
   | "stderr"
@@ -26,7 +26,7 @@ export interface LogMessage {
 
 /** Enough for a stack trace of Spring with several causes. */
 const MAX_MESSAGE_LINES = 400;
-/** The start of a line decides its kind. */
+/** The number of characters at the start of a line that are used to classify it. */
 const HEAD_LENGTH = 300;
 
 /** A level as a word, as a field, as a number of pino or bunyan, or in librdkafka's prefix. The first one counts. */
@@ -116,7 +116,7 @@ function continues(message: LogMessage, text: string, timeMs: number): boolean {
   return delayMs <= TIMES.recordingLagMs && isLoggedException(kind, text);
 }
 
-/** A logger prints an exception below its message. Of the Kafka clients, only Java's does. */
+/** Whether a line is the exception that a logger prints below its message. Of the Kafka clients, only Java's does that. */
 function isLoggedException(kind: MessageKind, text: string): boolean {
   if (kind === "error") return text === TRACEBACK || EXCEPTION.test(text);
   return kind !== "stderr" && /^(?:java|org)\./.test(text);

@@ -22,7 +22,7 @@ const JVM_LIBRARY = new RegExp(
 
 /** `File "/app/billing.py", line 42, in charge`. An exception group puts bars before it. */
 const PYTHON_FRAME = /^[\s|]+File "(?<file>[^"]+)", line (?<line>\d+)/;
-/** The frames of a compiled extension have no directory that would give them away. */
+/** Matches the path of a library's frame. Cython frames lack a `site-packages` directory, so `.pyx` identifies them. */
 const PYTHON_LIBRARY = /(?:site|dist)-packages\/|\/lib(?:64)?\/python\d|^<|\.pyx$/;
 
 /** `at charge (/app/billing.js:42:7)` or `at async file:///app/billing.js:42:7` */
@@ -38,7 +38,7 @@ const GO_STANDARD_FUNCTION =
 
 /** The frames below this line are those of the original error. In Go, those above it have only recovered from it. */
 const CAUSE = /^Caused by: |^\s+\[cause\]: |^panic\(/;
-/** A longer line is no frame. */
+/** The max length of a line that is parsed as a stack frame. */
 const MAX_FRAME_LENGTH = 500;
 
 /** Returns the innermost frame outside a library. That of an exception's cause comes before that of its wrapper. */

@@ -7,14 +7,14 @@ export interface MessageSummary {
   readonly frame: StackFrame | undefined;
 }
 
-/** A string or a number at any depth. A parser would reject a line that the timeline has truncated. */
+/** Matches a JSON field with a string or number, at any depth. `JSON.parse` would reject a line that the timeline has truncated. */
 const JSON_FIELD =
   /"([\w@.-]+)": ?(?:"((?:[^"\\\p{Cc}]|\\["\\/bfnrt]|\\u[\da-fA-F]{4})*)|(-?[\d.]+))/gu;
 const MESSAGE_FIELD = /^(?:msg|message|event)$/;
 /** The fields that loggers add to every line. */
 const ROUTINE_FIELD =
   /^(?:@?timestamp|time|ts|asctime|@version|v|pid|hostname|thread_name|(?:log\.)?level\w*|severity)$/;
-/** A quote has its time on the run's clock instead. */
+/** A leading timestamp. It is removed, because the report shows each message with the time since the run's start. */
 const TIMESTAMP = /^\[?(?:\d{4}[-/]\d\d[-/]\d\d[T ])?\d\d:\d\d:\d\d[\d.,:+Z-]*\]? +/;
 
 /** Reduces the lines of a message, which may be JSON, to the first one and the exception. */
@@ -35,8 +35,8 @@ export function quotableLinesOf(lines: readonly string[]): string[] {
 }
 
 /**
- * Removes the needless escapes from a line of JSON, such as Gson's `\u003d` and PHP's `\/`. A secret with one would not be
- * recognized, and the summary would decode it.
+ * Removes needless escapes from a line of JSON, such as Gson's `\u003d` and PHP's `\/`. Otherwise the redaction of secrets
+ * would miss an escaped one, and the summary would then print it decoded.
  */
 export function withPlainJson(line: string): string {
   if (!isJson(line)) return line;
