@@ -188,6 +188,12 @@ export function rowLines(
   ];
 }
 
+/** Returns the mark and the word of a result, such as "✓ passed". */
+export function labelOfResult(result: StepResult): string {
+  const { mark, word } = RESULT_WORDS[result];
+  return `${mark} ${word}`;
+}
+
 /** Whether the final result of a step contradicts the mark that it got during the run. */
 export function isCorrected(shown: Step, final: Step): boolean {
   return RESULT_WORDS[shown.result].mark !== RESULT_WORDS[final.result].mark;

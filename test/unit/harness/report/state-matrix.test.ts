@@ -1,98 +1,81 @@
 import { expect, test } from "vitest";
 import { partOf, reportOfParts } from "../../../../src/harness/engine/parts.ts";
-import { STATE_NAMES } from "../../../../src/harness/faults/combinations/table.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import type { Report, RunReport } from "../../../../src/harness/report/reporter.ts";
-import type { AuditReport } from "../../../../src/harness/report/types.ts";
-import {
-  auditReport,
-  DUPLICATED,
-  HOSTILE,
-  KILL,
-  LOST,
-  RUN,
-} from "../../../support/audit-reports.ts";
+import type { AuditReport, Step } from "../../../../src/harness/report/types.ts";
+import { auditReport, HOSTILE, KILL, LOST, RUN } from "../../../support/audit-reports.ts";
 
-const UNATTRIBUTED = { ...LOST, fault: null };
-const blaming = (scenario: string) => ({ ...LOST, fault: { ...KILL, scenario } });
-
-/** A run in which these steps have hit. `backlog` injects no fault. */
-function runOf(hit: readonly string[], changes: Partial<AuditReport> = {}): RunReport {
-  const faults = hit.flatMap((scenario) => (scenario === "backlog" ? [] : { ...KILL, scenario }));
-  const report = auditReport({
-    coverage: { hit, missed: [], untested: ["leader-move"], skipped: [] },
-    timeline: { ...auditReport().timeline, faults },
-    ...changes,
-  });
-  return { ...report, run: { ...RUN, faults: hit } };
+function stepOf(name: string, result: Step["result"] = "passed"): Step {
+  return { number: 1, name, aim: "", result, startMs: 0, durationMs: 0, title: name, note: "" };
 }
 
-/** Returns the text of a cell. Of two rows with one heading, it takes the last. */
-function cellOf(report: Report, row: string, state = "steady"): string | undefined {
-  const line = renderHtml(report)
-    .split("\n")
-    .findLast((each) => each.includes(`<th scope="row">${row}</th>`));
-  const cells = line?.split("<td>").slice(1);
-  return cells?.[STATE_NAMES.findIndex((each) => each === state)]?.replaceAll(/<.*?>/g, "");
+function runOf(steps: readonly Step[], changes: Partial<AuditReport> = {}): RunReport {
+  return { ...auditReport({ steps, ...changes }), run: RUN };
 }
 
-test("says in words what became of each fault in each state", () => {
-  const hit = ["application-crash", "retrying/sigterm", "lost-ack", "schema-registry-error"];
-  const report = runOf(hit, { findings: [blaming("retrying/sigterm"), DUPLICATED] });
-  expect(cellOf(report, "kill", "waiting")).toBe("✓ survived");
-  expect(cellOf(report, "sigterm", "retrying")).toBe("✕ failed");
-  expect(cellOf(report, "sigterm", "idle")).toBe("– not played");
-  expect(cellOf(report, "sigterm", "stopping")).toBe("");
-  expect(cellOf(report, "lost-ack")).toBe("✓ survived");
-  expect(cellOf(report, "leader-move")).toBe("– not played");
-  expect(cellOf(report, "schema-registry-error", "starting")).toBe("✓ survived");
-  expect(cellOf(report, "dependency-error", "starting")).toBe("– not played");
-  expect(renderHtml(report)).toContain('href="#finding-1">✕ failed');
-});
-
-test.for<[string, Partial<AuditReport>, string]>([
-  ["harm without a fault", { findings: [UNATTRIBUTED] }, "? unclear"],
-  ["a doubt", { doubts: [{ code: "run-broke", reason: "", remedy: "" }] }, "? unclear"],
-  [
-    "the miss of another step",
-    { doubts: [{ code: "fault-missed", reason: "", remedy: "" }] },
-    "✓ survived",
-  ],
-])("a step that hit in a run with %s", ([, changes, text]) => {
-  expect(cellOf(runOf(["lost-ack"], changes), "lost-ack")).toBe(text);
-});
-
-test("a step that no finding could name has survived only a run without errors", () => {
-  const hit = ["backlog", "lost-ack"];
-  expect(cellOf(runOf(hit), "none", "backlogged")).toBe("✓ survived");
-  expect(cellOf(runOf(hit, { findings: [blaming("lost-ack")] }), "none", "backlogged")).toBe(
-    "? unclear",
+/** Returns the texts of the table's cells, row by row. */
+function tableOf(report: Report): string[][] {
+  const table = /<div class="matrix".*?<\/table>/s.exec(renderHtml(report))![0];
+  return Array.from(table.matchAll(/<tr>.*?<\/tr>/g), ([row]) =>
+    Array.from(row.matchAll(/<t[hd].*?<\/t[hd]>/g), ([cell]) =>
+      cell.replaceAll(/(?:<.*?>)+/g, " ").trim(),
+    ),
   );
+}
+
+test("shows the result of each planned step under its state, and nothing else", () => {
+  const steps = [
+    stepOf("application-crash"),
+    stepOf("retrying/sigterm", "failed"),
+    stepOf("steady/sigterm", "undecided"),
+    stepOf("lost-ack", "missed"),
+    stepOf("schema-registry-error", "skipped"),
+  ];
+  const missed = ["lost-ack", "throttling"];
+  const coverage = { hit: [], missed, untested: ["leader-move"], skipped: ["full-disk"] };
+  expect(tableOf(runOf(steps, { coverage }))).toEqual([
+    ["Fault", "steady", "waiting", "retrying", "starting"],
+    ["kill", "", "✓ passed", "", ""],
+    ["sigterm", "✗ undecided", "", "✗ failed", ""],
+    ["Other steps"],
+    ["lost-ack", "- did not hit", "", "", ""],
+    ["schema-registry-error", "", "", "", "- had nothing to test"],
+    ["throttling", "not played", "", "", ""],
+  ]);
+});
+
+test.for<[string, Partial<AuditReport>]>([
+  ["harm without a fault", { findings: [{ ...LOST, fault: null }] }],
+  ["a doubt", { doubts: [{ code: "run-broke", reason: "", remedy: "" }] }],
+])("a step keeps its result in a run with %s", ([, changes]) => {
+  expect(tableOf(runOf([stepOf("lost-ack")], changes))[1]).toEqual(["lost-ack", "✓ passed"]);
+});
+
+test("a repeated step shows each of its results", () => {
+  const steps = [stepOf("lost-ack"), stepOf("lost-ack", "failed"), stepOf("lost-ack")];
+  expect(tableOf(runOf(steps))[1]).toEqual(["lost-ack", "✓ passed ×2 ✗ failed"]);
 });
 
 test("a plan's single fault does not count as the step of the same name", () => {
   const faults = [{ ...KILL, kind: "application-crash", scenario: null }] as const;
-  const report = runOf(["application-crash"], { timeline: { ...auditReport().timeline, faults } });
-  expect(cellOf(report, "kill", "waiting")).toBe("– not played");
-  expect(cellOf(report, "application-crash")).toBe("✓ survived");
+  const timeline = { ...auditReport().timeline, faults };
+  expect(tableOf(runOf([stepOf("application-crash")], { timeline }))).toEqual([
+    ["Fault", "steady"],
+    ["application-crash", "✓ passed"],
+  ]);
 });
 
-test("in a split run, the part that has played a step decides", () => {
-  const reports = [
-    runOf(["lost-ack"]),
-    runOf(["throttling", "backlog"], { findings: [UNATTRIBUTED] }),
-    runOf(["idle/sigterm"], { findings: [blaming("idle/sigterm")] }),
-  ];
+test("in a split run, the steps that show one mistake link to one finding", () => {
+  const reports = ["throttling", "idle/sigterm"].map((name) =>
+    runOf([stepOf(name, "failed")], { findings: [{ ...LOST, steps: [name] }] }),
+  );
   const parts = reports.map((each, index) => partOf(index + 1, each.run.faults, each));
-  const whole = reportOfParts(reports, { run: { ...RUN, faults: [] }, parts, doubts: [] });
-  expect(cellOf(whole, "lost-ack")).toBe("✓ survived");
-  expect(cellOf(whole, "throttling")).toBe("? unclear");
-  // Both parts have found the same mistake, which is one finding.
-  expect(renderHtml(whole)).toContain('href="#finding-1">✕ failed');
-  expect(renderHtml(whole)).not.toContain('id="finding-2"');
+  const html = renderHtml(reportOfParts(reports, { run: RUN, parts, doubts: [] }));
+  expect(html.match(/href="#finding-1">✗ failed/g)).toHaveLength(2);
+  expect(html).not.toContain('id="finding-2"');
 });
 
 test("escapes the name of a scenario, and an audit without a run has no table", () => {
-  expect(renderHtml(runOf([HOSTILE]))).not.toContain("<img");
+  expect(renderHtml(runOf([stepOf(HOSTILE)]))).not.toContain("<img");
   expect(renderHtml(auditReport())).not.toContain("States and faults");
 });
