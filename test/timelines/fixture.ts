@@ -1,8 +1,8 @@
 // A saved run as a small file, so that the checks can be tested on what real applications did. See README.md.
 import { statSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import { runChecks } from "../../src/harness/checks/audit.ts";
 import type { AuditOptions, Verdict } from "../../src/harness/checks/types.ts";
+import type { AuditReport } from "../../src/harness/report/types.ts";
 import type { LedgerEvent } from "../../src/harness/timeline/events.ts";
 import { TIMELINE_VERSION } from "../../src/harness/timeline/files.ts";
 import type { RunEvent } from "../../src/harness/timeline/run-events.ts";
@@ -39,13 +39,12 @@ export function isSampled(path: string): boolean {
   return IS_FULL || statSync(path).size <= MAX_SAMPLED_BYTES;
 }
 
-export async function outcomeOf({ source, request }: Timeline): Promise<Outcome> {
-  const { verdict, findings, doubts } = await runChecks(source, request);
+export function outcomeOf({ verdict, findings, doubts }: AuditReport): Outcome {
   const distinct = (codes: readonly string[]): string[] => [...new Set(codes)].sort();
   return {
     verdict,
-    findings: distinct(findings.map((each) => `${each.severity} ${each.kind} ${each.cause.code}`)),
-    doubts: distinct(doubts.map(({ code }) => code)),
+    findings: distinct(findings.map((each) => `${each.severity} ${each.kind} ${each.causeCode}`)),
+    doubts: distinct(doubts.flatMap(({ code }) => code ?? [])),
   };
 }
 

@@ -3,6 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { homedir, hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { format } from "oxfmt";
+import { auditCluster } from "../../src/harness/report/audit.ts";
 import { openSavedEvidence } from "../../src/harness/engine/saved-run.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "./fixture.ts";
 
@@ -22,8 +23,13 @@ export async function saveFixture(
     saved,
     local.filter(({ length }) => length >= MIN_HIDDEN_LENGTH),
   );
-  const outcome = await outcomeOf(saved);
-  deepStrictEqual(await outcomeOf(unpack(fixture)), outcome, "Packing has changed the outcome.");
+  const outcome = outcomeOf(await auditCluster(saved.source, saved.request));
+  const { source, request } = unpack(fixture);
+  deepStrictEqual(
+    outcomeOf(await auditCluster(source, request)),
+    outcome,
+    "Packing has changed the outcome.",
+  );
   if (fixture.length > MAX_BYTES) {
     throw new Error(
       `The fixture would have ${fixture.length} bytes, and the limit is ${MAX_BYTES}. Record a run with fewer --faults or a lower --rate.`,

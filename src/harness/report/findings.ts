@@ -22,25 +22,35 @@ interface KindWords {
 
 type Facts = TalliedFinding["tally"]["incident"] & { readonly count: number };
 
-/** Returns what some findings of one kind count. The input of a dual write was not accepted. */
-export function nounOf(
-  kind: FindingKind,
-  findings: readonly Pick<Finding, "isUnaccepted">[],
-): string {
-  return findings.some(({ isUnaccepted }) => isUnaccepted === true)
-    ? "record"
-    : FINDING_WORDS[kind].noun;
+/** Returns the words of a finding's title. An input that the sum does not count as accepted is not called so here. */
+export function titleWordsOf({
+  kind,
+  causeCode,
+  isUnaccepted,
+}: Pick<Finding, "kind" | "causeCode" | "isUnaccepted">): Pick<KindWords, "noun" | "condition"> {
+  if (causeCode === "unusual-passed-over") return DROPPED_UNUSUAL;
+  return isUnaccepted === true ? MISSING_UNACCEPTED : FINDING_WORDS[kind];
 }
 
+const DROPPED_UNUSUAL = { noun: "unusual record", condition: "dropped" };
+const MISSING_UNACCEPTED = { noun: "unaccepted record", condition: "missing" };
+
 /** The words for each kind of finding. A kind without them does not compile. */
-export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
+const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   missing: {
     noun: "accepted record",
     condition: "missing",
-    message: ({ count, missingFrom = [], isPartial, unnamedTopic, isUnaccepted }) =>
+    message: ({
+      count,
+      missingFrom = [],
+      isPartial,
+      unnamedTopic,
+      isUnaccepted,
+      explanation: { cause },
+    }) =>
       (isUnaccepted === true
         ? `${records(count, "unaccepted")} reached a sink, but`
-        : records(count, "accepted")) +
+        : records(count, cause.code === "unusual-passed-over" ? "unusual" : "accepted")) +
       ` ${isPartial === true ? "had too few outputs" : "never arrived"} in ${list(missingFrom)}.` +
       (unnamedTopic === undefined
         ? ""
@@ -55,7 +65,7 @@ export const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   },
   stalled: {
     noun: "record",
-    condition: "pending in a stalled application",
+    condition: "stalled",
     message: (facts) => describeStall(facts) + describeShortenedTimeout(facts),
   },
   blocked: {
@@ -193,7 +203,7 @@ function describeStall({ count, explanation: { cause } }: Facts): string {
       : `node ${downNode} down, although other nodes had taken over from it`;
   return (
     `${subject} made no progress for ${duration}, with ` +
-    `${count === 0 ? "work" : records(count)} pending${topic === null ? "" : ` for ${topic}`} and ${cluster}.` +
+    `${count === 0 ? "work" : records(count)} outstanding${topic === null ? "" : ` for ${topic}`} and ${cluster}.` +
     describeLateArrival(count, stalls[0])
   );
 }
@@ -217,7 +227,7 @@ function describeLateArrival(
   if (lateCount === 0) return "";
   const subject =
     lateCount < Math.max(count, timedOutCount)
-      ? `Of the ${records(timedOutCount)} pending at the timeout, ${lateCount}`
+      ? `Of the ${records(timedOutCount)} outstanding at the timeout, ${lateCount}`
       : agree(count, "It", "They");
   return ` ${subject} arrived only after ${isRestarted ? "the run had restarted the application" : "the wait had run out"}.`;
 }

@@ -134,10 +134,11 @@ export function titleOfStep(name: string): string {
 
 /** Puts a step into words. */
 export function describeStep({ findings, absentCount, skipReason, ...step }: CodedStep): Step {
+  const blamed = findings.map((finding) => ({ causeCode: finding.cause.code, ...finding }));
   const notes: Record<StepResult, string> = {
     passed: "",
-    failed: titlesOf(findings.filter(({ severity }) => severity === "error")),
-    known: `known: ${titlesOf(findings)}`,
+    failed: titlesOf(blamed.filter(({ severity }) => severity === "error")),
+    known: `known: ${titlesOf(blamed)}`,
     undecided:
       absentCount > 0
         ? `${records(absentCount)} not there yet`

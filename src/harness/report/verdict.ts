@@ -10,7 +10,7 @@ import {
 } from "../checks/types.ts";
 import type { AuditReport, Finding } from "./types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "./assumptions.ts";
-import { nounOf, FINDING_WORDS } from "./findings.ts";
+import { titleWordsOf } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
@@ -249,11 +249,13 @@ export function withoutZeros(counts: Readonly<Record<string, number>>): Record<s
  * another finding too are counted once, as missing.
  */
 export function titlesOf(
-  findings: readonly Pick<Finding, "kind" | "count" | "sameRecordsAs" | "isUnaccepted">[],
+  findings: readonly Pick<
+    Finding,
+    "kind" | "causeCode" | "count" | "sameRecordsAs" | "isUnaccepted"
+  >[],
 ): string {
-  const titles = [...groupBy(findings, ({ kind }) => kind)].flatMap(([kind, group]) => {
-    const { condition } = FINDING_WORDS[kind];
-    const noun = nounOf(kind, group);
+  const titles = [...groupBy(findings, titleWordsOf)].flatMap(([{ noun, condition }, group]) => {
+    const [{ kind }] = group;
     const counted = totalOf(findings.filter(({ sameRecordsAs }) => sameRecordsAs === kind));
     const rest = totalOf(group) - counted;
     if (rest > 0) return `${countOf(rest, counted > 0 ? `more ${noun}` : noun)} ${condition}`;
@@ -270,13 +272,10 @@ export function totalOf(findings: readonly Pick<Finding, "count">[]): number {
 function passingHeadline({ findings, warnings, totals, scope }: AuditReport): string {
   const known = knownIn({ findings });
   if (known.length > 0) return `No error other than the known findings: ${titlesOf(known)}`;
-  // Only the loss of an unusual input is a `missing` that lets a run pass.
-  const dropped = findings.filter(({ kind }) => kind === "missing");
   const committedCount = warnings.find(({ code }) => code === "committed-without-output")?.count;
   const titles = [
     committedCount && `${countOf(committedCount, "record")} committed without an output`,
-    dropped.length > 0 ? `${countOf(totalOf(dropped), "unusual record")} dropped` : "",
-    titlesOf(findings.filter(({ kind }) => kind !== "missing")),
+    titlesOf(findings),
   ].filter(Boolean);
   const but = titles.length > 0 ? `, but with ${titles.join(", ")}` : "";
   if (committedCount !== undefined) return `No error found (end to end)${but}`;
@@ -287,9 +286,11 @@ function passingHeadline({ findings, warnings, totals, scope }: AuditReport): st
   return `${fact} (at the brokers only)${but}`;
 }
 
-function describeArrivals({ absent }: AuditTotals, findings: readonly Finding[]): string {
+function describeArrivals(
+  { accepted, arrived }: AuditTotals,
+  findings: readonly Finding[],
+): string {
   if (findings.some(({ kind }) => kind === "missing" || kind === "blocked"))
     return "No ordinary record is missing";
-  const haveAllArrived = Object.values(absent ?? {}).every((count) => count === 0);
-  return haveAllArrived ? "Every accepted record arrived" : "No accepted record is missing";
+  return arrived === accepted ? "Every accepted record arrived" : "No accepted record is missing";
 }

@@ -36,7 +36,9 @@ export function findStalled(evidence: Evidence, run: RunEvidence, findings: Find
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
     // A failover stall adds no inputs to the count, because they were pending only until the broker came back.
     if (downNode !== undefined) continue;
-    if (inputs.length === 0) tally.addCount(Math.max(0, stall.count - tally.count));
+    // With a sink, the finding counts only inputs, as the sum does. A failed write or a lag may concern other records.
+    if (inputs.length === 0 && run.arrivals === null)
+      tally.addCount(Math.max(0, stall.count - tally.count));
     for (const input of inputs.filter((each) => !byInput.has(each))) {
       byInput.set(input, tally);
       tally.addCount(1);

@@ -318,7 +318,7 @@ describe("stalled", () => {
       delivered([0, 1, 2], { input: { isTopic: true }, runEvents: run.events }),
     );
     expect(findings.find(({ kind }) => kind === "stalled")?.message).toMatch(
-      /with 2 records pending.* Of the 2 records pending at the timeout, 1 arrived only after/,
+      /with 2 records outstanding.* Of the 2 records outstanding at the timeout, 1 arrived only after/,
     );
   });
 
@@ -337,7 +337,7 @@ describe("stalled", () => {
     run.wait("end", () => run.deliver());
     const report = await pipeline().audit(delivered([0, 1, 2, 3], { runEvents: run.events }));
     expect(conclusionOf(report).headline).toBe("application stalled");
-    expect(report.findings[0]!.message).toContain("with work pending");
+    expect(report.findings[0]!.message).toContain("with work outstanding");
   });
 
   test.for<[string, number[], string[]]>([

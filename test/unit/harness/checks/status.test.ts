@@ -117,7 +117,7 @@ describe("an input that was not accepted", () => {
     expect(report.findings[0]!.message).toContain(
       "1 unaccepted record reached a sink, but never arrived in file:events",
     );
-    expect(conclusionOf(report).headline).toBe("1 record missing");
+    expect(conclusionOf(report).headline).toBe("1 unaccepted record missing");
   });
 });
 

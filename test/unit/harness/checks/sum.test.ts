@@ -316,6 +316,7 @@ test("invalid, aborted and unusual input is counted apart", async () => {
   const report = await run.audit();
   expect(sumIn(report)).toBe("passed: 2 accepted = 2 arrived");
   expect(report.totals.apart).toEqual({ invalid: 1, aborted: 1, unusual: 1 });
+  expect(formatSummary(report)).toContain("warning [missing]: 1 unusual record dropped");
   expect(headlineOf(report)).toBe(
     "No ordinary record is missing (end to end), but with 1 unusual record dropped",
   );

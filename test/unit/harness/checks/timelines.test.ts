@@ -1,9 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { getOrCreate } from "../../../../src/harness/checks/evidence/collections.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { formatLines } from "../../../../src/harness/report/layout.ts";
 import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { errorsIn, groupFindings } from "../../../../src/harness/report/verdict.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
 import {
@@ -13,9 +15,19 @@ import {
   pack,
   unpack,
 } from "../../../timelines/fixture.ts";
+import { expectFormatsToAgree } from "./support/formats.ts";
 import { Script } from "./support/script.ts";
 
 const names = new Set(readdirSync(FIXTURE_DIRECTORY).map((file) => file.replace(/\.\w+$/, "")));
+const reports = new Map<string, Promise<AuditReport>>();
+
+/** Audits a saved timeline once for all tests of this file. */
+function reportOf(name: string): Promise<AuditReport> {
+  return getOrCreate(reports, name, () => {
+    const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
+    return auditCluster(source, request);
+  });
+}
 
 for (const name of names) {
   const path = join(FIXTURE_DIRECTORY, name);
@@ -25,13 +37,16 @@ for (const name of names) {
   };
   const claim = knownWrong === undefined ? "gets its verdict" : "keeps its known wrong outcome";
   test(`the saved timeline ${name} ${claim}`, async () => {
-    expect(await outcomeOf(unpack(readFileSync(`${path}.br`))), knownWrong).toEqual(expected);
+    expect(outcomeOf(await reportOf(name)), knownWrong).toEqual(expected);
+  });
+
+  test(`all formats show the same results for the saved timeline ${name}`, async () => {
+    await expectFormatsToAgree(await reportOf(name));
   });
 }
 
 test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async (name) => {
-  const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `pitfall-${name}.br`)));
-  expectPitfall(await auditCluster(source, request), name);
+  expectPitfall(await reportOf(`pitfall-${name}`), name);
 });
 
 const DECIDING_STEPS = [
@@ -50,8 +65,7 @@ const DECIDING_STEPS = [
 test.for(DECIDING_STEPS.filter(([name]) => isSampled(join(FIXTURE_DIRECTORY, `${name}.br`))))(
   "%s has one error, the fix %s, and its deciding step in the trace",
   async ([name, change, step]) => {
-    const { source, request } = unpack(readFileSync(join(FIXTURE_DIRECTORY, `${name}.br`)));
-    const report = await auditCluster(source, request);
+    const report = await reportOf(name);
     expect(groupFindings(errorsIn(report)).map(({ fix }) => fix.changes)).toEqual([[change]]);
     expect(formatLines(summaryOf(report).reasons[0]!)).toContain(step);
   },
