@@ -72,7 +72,7 @@ export async function runChecks(
     scope,
     doubts: verdict === "failed" ? doubts.filter((doubt) => !isSettledByFailure(doubt)) : doubts,
     ...(run && resultsOfRun(run, { verdict, findings, byInput: collected.byInput })),
-    findings,
+    findings: findings.map((finding) => run?.steps.withSteps(finding) ?? finding),
     warnings: [
       ...(run ? [...run.known.warnings(findings), ...run.warnings] : []),
       ...findWarnings(evidence, results),

@@ -158,7 +158,6 @@ export class KnownEntries implements EventReader {
   ): TalliedFinding {
     if (finding.severity !== "error") return finding;
     const periods = this.#periodsOf(finding);
-    const steps = [...new Set(periods.flatMap(({ names }) => finding.fault?.scenario ?? names))];
     const kinds = canBeKnown(finding)
       ? new Set([
           ...periods.map((period) => this.#kindsOfFaultIn(period, finding.fault)),
@@ -171,7 +170,7 @@ export class KnownEntries implements EventReader {
     const reasons = signatures.map(
       (signature) => this.#entries.find((entry) => matches(entry, signature))?.reason,
     );
-    const signed = { ...finding, steps, signatures, mayPrecedeStep: earlier.length > 0 };
+    const signed = { ...finding, signatures, mayPrecedeStep: earlier.length > 0 };
     if (reasons.includes(undefined)) return signed;
     const knownReason = [...new Set(reasons)].join("; ");
     return { ...signed, severity: "known", knownReason };

@@ -112,7 +112,9 @@ export class Steps implements EventReader {
       this.#hasRecovered = false;
     } else if (isStopping) {
       this.#end();
-      [this.#playing, this.#stopMs] = [[], event.timeMs];
+      // A step that the stop has cancelled gets no result. Its harm must not count for the step before it.
+      this.#stopMs = this.#playing.length > 0 ? this.#startMs : event.timeMs;
+      this.#playing = [];
     }
     if (this.#liveness.deliveries.justArrived.some((input) => input < this.#firstUnpassed))
       this.#lateArrivalMs = event.timeMs;
@@ -136,6 +138,13 @@ export class Steps implements EventReader {
         blamed.get(step)?.map(({ finding }) => finding),
       ),
     );
+  }
+
+  /** Gives an error or a known finding the names of the steps on which `results` blames it. */
+  withSteps(finding: TalliedFinding): TalliedFinding {
+    if (finding.severity === "warning") return finding;
+    const names = this.#blame(finding).flatMap(({ step }) => step?.name ?? []);
+    return { ...finding, steps: [...new Set(names)] };
   }
 
   /** Returns the share of each step in a finding. Harm before the first step, or at the last stop, belongs to none. */

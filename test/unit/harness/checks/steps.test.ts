@@ -10,6 +10,7 @@ import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import type { StepOutcome } from "../../../../src/harness/timeline/run-events.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
+import { PipelineRun } from "./support/pipeline-run.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
 
 interface StepOptions {
@@ -127,6 +128,24 @@ describe("a step", () => {
     expect(live).toMatchObject([{ result: "undecided", absentCount: 1 }, { result: "passed" }]);
     expect(resultsOf([...run.held])).toEqual(["undecided", "passed"]);
     expect(resultsOf([])).toEqual(["passed", "passed"]);
+  });
+
+  test("is not blamed for a loss in a later step that was cancelled", async () => {
+    const run = new PipelineRun();
+    run.write(run.feed(0));
+    run.endBaseline();
+    run.append({ kind: "step-begin", names: ["lost-ack"] });
+    run.tick();
+    run.write(run.feed(0));
+    run.append({ kind: "step-end", name: "lost-ack", steps: [], outcome: "hit" });
+    run.tick();
+    run.append({ kind: "step-begin", names: ["throttling"] });
+    run.tick();
+    run.feed(0);
+    expect(await run.audit()).toMatchObject({
+      steps: [{ name: "lost-ack", result: "passed" }],
+      findings: [{ kind: "missing", steps: [] }],
+    });
   });
 
   test("is undecided if the application has stalled after it", () => {
