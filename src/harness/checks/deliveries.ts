@@ -43,7 +43,7 @@ export type DeliveryDoubt = Coded<{
   "uneven-outputs": { sink: string; minCount: number; maxCount: number };
   "sink-unreadable": { error: string };
   "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
-  /** The run ended before the last wait did. The count is 0 if only the option `check` was awaited. */
+  /** The run ended before it had finished waiting for its input. The count is 0 if only the option `check` was awaited. */
   "ended-early": { pendingCount: number };
   /**
    * Absent inputs that are neither known to be lost nor to be safe. They are `unawaited` if the run had failed and has
@@ -107,15 +107,15 @@ export class Deliveries implements InputFacts {
   readonly #newestByPartition = new Map<number, number>();
   /** No input before this one is pending. */
   #firstPending = 0;
-  readonly #firstAfterLastWait: () => number;
+  readonly #firstTailInput: () => number;
 
-  /** `firstAfterLastWait` returns the current value of `Liveness.firstAfterLastWait`. */
-  constructor(firstAfterLastWait = () => Infinity) {
-    this.#firstAfterLastWait = firstAfterLastWait;
+  /** `firstTailInput` returns the current value of `Liveness.firstTailInput`. */
+  constructor(firstTailInput = () => Infinity) {
+    this.#firstTailInput = firstTailInput;
   }
 
-  get firstAfterLastWait(): number {
-    return this.#firstAfterLastWait();
+  get firstTailInput(): number {
+    return this.#firstTailInput();
   }
 
   /** The number of records and lines with the id of an input in all sinks, including duplicates. */
@@ -220,7 +220,7 @@ export class Deliveries implements InputFacts {
     return source?.isFed === true && source.topic === null ? 0 : (this.partitions[input] ?? 0);
   }
 
-  /** Returns how a report counts an input. Only an ordinary one is in its sum. */
+  /** Returns the category of an input. Only `ordinary` inputs count as accepted in the report's line `Ids:`. */
   kindOf(input: number): "ordinary" | "unaccepted" | "invalid" | "aborted" | "unusual" {
     const variant = this.variants.get(input);
     if (this.unaccepted.has(input)) return "unaccepted";

@@ -4,7 +4,7 @@ import type { Coded } from "./cause.ts";
 import type { DeliveryDoubt } from "./deliveries.ts";
 import type { LivenessDoubt } from "./liveness/types.ts";
 
-/** A reason why neither a pass nor harm is shown. report/doubts.ts has the words for each code. */
+/** A question that the checks could not decide, and that prevents a pass. report/doubts.ts has the message for each code. */
 export type CodedDoubt =
   | LivenessDoubt
   | DeliveryDoubt

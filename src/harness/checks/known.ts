@@ -28,7 +28,7 @@ interface Period {
 
 const START: Period = { startMs: -Infinity, names: [], otherwise: "start" };
 
-/** The faults that make the application drop the work that it holds in memory. */
+/** The faults that can interrupt work in flight, each with its name in the `after` list of a `known` entry. */
 const INTERRUPTIONS: Readonly<Record<string, FaultClass>> = {
   "application-crash": "sigkill",
   "application-restart": "sigterm",
@@ -37,7 +37,7 @@ const INTERRUPTIONS: Readonly<Record<string, FaultClass>> = {
   rebalance: "rebalance",
 };
 
-/** The faults with which a step keeps an output in flight, so that an interruption meets it. */
+/** The faults with which a step delays an output, so that it is still in flight at the kill or rebalance that follows. */
 const HOLDS = new Set(["stall", "drop-request", "drop-response", "blackhole", "dependency-hang"]);
 
 /** The steps whose errors no client retries. An application may give up at those, and survive every other fault of Kafka. */

@@ -1,6 +1,6 @@
 import { TIMES } from "./times.ts";
 
-/** Requests of one API are steady once there have been this many, over `TIMES.steadySpanMs`. */
+/** The min number of occurrences, spread over at least `TIMES.steadySpanMs`, that count as steady traffic rather than one burst. */
 const STEADY_COUNT = 5;
 
 /** How often something has happened. Times are in ms since the epoch. */
@@ -8,7 +8,7 @@ export class Occurrences {
   count = 0;
   firstMs = Infinity;
   lastMs = -Infinity;
-  /** The longest time between two occurrences, on the `WorkClock`. */
+  /** The longest time between two occurrences. It excludes outages if `add` is given `workMs`. */
   maxGapMs = 0;
   #lastWorkMs = -Infinity;
 
@@ -16,7 +16,10 @@ export class Occurrences {
     return this.count >= STEADY_COUNT && this.lastMs - this.firstMs >= TIMES.steadySpanMs;
   }
 
-  /** `workMs` is the same time on the `WorkClock`. */
+  /**
+   * Records one occurrence. `workMs` is `timeMs` on the `WorkClock`, which pauses during an outage, so that a fault does
+   * not inflate `maxGapMs`.
+   */
   add(timeMs: number, workMs = timeMs): void {
     if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, workMs - this.#lastWorkMs);
     this.#lastWorkMs = Math.max(this.#lastWorkMs, workMs);

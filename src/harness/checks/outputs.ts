@@ -34,7 +34,10 @@ export class SinkOutputs implements SinkDescription {
   /** The names of the kinds of output, if `idAt` has any. Each input needs one output of each. */
   readonly kinds: readonly string[];
   readonly outputsPerInput: SinkDescription["outputsPerInput"];
-  /** The number of different outputs of each input, as described or as in the baseline. Null if it varies, or is not known. */
+  /**
+   * The number of different outputs per input, from the options or else as seen in the baseline. Null if it varies, or is
+   * not known.
+   */
   shape: number | null = null;
   /** The min and max number of different outputs of an input in the baseline, if they differ and the user has described neither. */
   unevenCounts: { readonly minCount: number; readonly maxCount: number } | null = null;
@@ -68,7 +71,7 @@ export class SinkOutputs implements SinkDescription {
     return this.isAlternative ? 1 : (this.shape ?? 1);
   }
 
-  /** The inputs from which the shape can be learned: the sink has been read well after their first output. */
+  /** The inputs whose outputs are probably all there, because the sink has been read well after the first of them. */
   get settledInputs(): number[] {
     return [...(this.#firstSeenMs ?? [])]
       .filter(([, timeMs]) => timeMs + TIMES.outputSpreadMs <= this.#lastReadMs)
@@ -115,7 +118,10 @@ export class SinkOutputs implements SinkDescription {
     }
   }
 
-  /** Ends the baseline. An input that has not settled may have fewer outputs than the others, but not more. */
+  /**
+   * Sets `shape` at the end of the baseline if all inputs have the same number of outputs, and otherwise `unevenCounts`. A
+   * recent input may have fewer, because the rest may be in flight.
+   */
   learnShape(): void {
     const counts = new Set(this.settledInputs.map((input) => this.seenCount(input)));
     this.#firstSeenMs = null;

@@ -1,5 +1,5 @@
-// The cause of a duplicate is the facts about the time between its two outputs. findings/repetition.ts reads them and
-// chooses the fix, and report/repetition.ts has the words.
+// The cause of a duplicate: how its first write ended, and what happened before the second. findings/repetition.ts
+// determines that and chooses the fix, and report/repetition.ts has the messages.
 import type { NonDelivery } from "./non-delivery.ts";
 
 /** `call` or `api` is where the first output was written. Both are absent if no relay or broker has seen it. */

@@ -18,7 +18,7 @@ type OptionalReason =
   | "given-up"
   | "not-accepted"
   | "removed"
-  | "after-last-wait";
+  | "tail";
 
 /** A sink, or the output without ids that the option `check` reads. */
 export type Destination = SinkOutputs | "check";
@@ -29,7 +29,7 @@ export interface InputFacts {
   readonly variants: ReadonlyMap<number, InputVariant>;
   readonly unaccepted: ReadonlyMap<number, unknown>;
   readonly removed: ReadonlySet<number>;
-  readonly firstAfterLastWait: number;
+  readonly firstTailInput: number;
   readonly irregular: { isHeldUp(input: number): boolean };
   isProbe(input: number): boolean;
 }
@@ -57,7 +57,7 @@ export function statusOf(
   if (isOnItsWay && facts.isProbe(input)) return optional("probe");
   if (isOnItsWay && facts.removed.has(input)) return optional("removed");
   if (isHeldUp) return optional("given-up");
-  if (isOnItsWay && input >= facts.firstAfterLastWait) return optional("after-last-wait");
+  if (isOnItsWay && input >= facts.firstTailInput) return optional("tail");
   return ACCEPTED;
 }
 

@@ -1,4 +1,5 @@
-// Rule `required-arrives`: each accepted input is in exactly one term of a sum, so that none can drop out of a report.
+// Computes the report's line "Ids: 100 accepted = 97 arrived + 3 missing". Each accepted input is in exactly one term of
+// that sum, so that none can drop out of a report (rule `required-arrives`).
 import type { Arrivals } from "./evidence/arrivals.ts";
 import type { TalliedFinding, Tally } from "./findings/findings.ts";
 import { ABSENCE_TERMS, type AbsenceTerm, type AuditTotals } from "./types.ts";

@@ -11,7 +11,7 @@ import { Traffic } from "./traffic.ts";
  */
 export class RunViews implements EventReader {
   readonly traffic = new Traffic();
-  readonly deliveries: Deliveries = new Deliveries(() => this.liveness.firstAfterLastWait);
+  readonly deliveries: Deliveries = new Deliveries(() => this.liveness.firstTailInput);
   readonly liveness = new Liveness(this.traffic, this.deliveries, ({ known = [] }) =>
     mayBeKnown(known, "missing", "lost", "stalled"),
   );

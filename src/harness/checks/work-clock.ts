@@ -8,7 +8,7 @@ import type { RunEvent } from "../timeline/run-events.ts";
 export class WorkClock {
   /** The total time for which it has paused before `#silentSinceMs`. */
   #pausedMs = 0;
-  /** The last output or the end of the last wait, or else the first request. */
+  /** When the current gap in the output began: at the latest output or end of a wait, or else at the first request. */
   #silentSinceMs: number | null = null;
   #usualSilenceMs = 0;
   #hasOutput = false;

@@ -106,7 +106,7 @@ export interface PhaseEvent {
  * The run has begun to wait for the application:
  *
  * - `recovery`: for new input to come through, after a step or a restart. `input` is the same after irregular input.
- * - `catch-up`: for all input so far, at the end of a stage. The one that no step follows is the last wait.
+ * - `catch-up`: for all input so far, at the end of a stage. The one that no step follows is the final catch-up.
  * - `end`: for the remaining input, after the feed has stopped for good.
  * - `idle`: for all input so far, while the feed is silent during a step.
  * - `check`: for the option `check` to pass, while no input flows.

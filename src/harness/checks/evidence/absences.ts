@@ -12,8 +12,9 @@ import { type IdSearch, idHistoriesOf } from "./id-histories.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /**
- * Why an accepted input is absent, if it is not known to be missing. The first four are terms of `AuditTotals.absent`. The
- * others are undecided: the input may wait behind an invalid one, or may have been sent before the application read its feed.
+ * The reason why an accepted input is absent without counting as missing. The first four allow a pass (see ../README.md).
+ * The others leave the input undecided: `held-up` input may be waiting behind an invalid or unusual one, and an `unread`
+ * line may have been fed before the application began to read.
  */
 export type Absence = "pending" | "unchecked" | "beforeStart" | "removed" | "held-up" | "unread";
 
@@ -26,7 +27,10 @@ interface Outputs extends IdSearch {
   sinksLacking(input: number): readonly SinkOutputs[];
 }
 
-/** Explains the absence of accepted inputs that no wait has required. An input that the result lacks is missing. */
+/**
+ * Returns the reason why each of `inputs` may be absent from the sinks. They are accepted inputs that the run did not have
+ * to wait for, such as probes. An input without a valid reason gets no entry, and the caller then treats it as required.
+ */
 export function explainAbsences(
   evidence: Evidence,
   arrivals: Outputs,
@@ -55,14 +59,14 @@ export function explainAbsences(
     const isOvertaken = ({ log, offset }: Copy): boolean =>
       arrivals.sinksLacking(input).some((sink) => offset < arrived.in(sink, log).last);
     const pending = copies.filter((copy) => positions.isPending(copy));
-    if (reason !== "after-last-wait") {
+    if (reason !== "tail") {
       // One group's lag does not prove that the record is safe if another group has committed past it and delivered later
       // ones.
       const mayBeDropped = (copy: Copy): boolean => positions.isPassed(copy) && isOvertaken(copy);
       return pending.every(mayBeDropped) ? "held-up" : "pending";
     }
     if (pending.length > 0) return "pending";
-    // The application had the only copy of a piped line, and had to flush it when it was stopped.
+    // A line from stdin or a socket cannot be read again, so the application had to flush it when it was stopped.
     if (deliveries.isPiped) return undefined;
     // An overtaken input is missing only if it was overtaken in every topic that has it. After a repartition, it may wait
     // in an open window of one partition while later input arrives through another.
@@ -133,8 +137,8 @@ class Positions {
   }
 
   /**
-   * Whether a group commits the record's topic, and has not passed the record. A consumer that never commits proves
-   * nothing: it may have saved a later position elsewhere.
+   * Whether a consumer group would still read this record after a restart: it has committed offsets for the topic, but none
+   * past the record. A consumer that never commits does not count, because it may have saved a later position elsewhere.
    */
   isPending({ log, offset }: Copy): boolean {
     const passed = this.#progressOn(log).filter((each) => commitPast(each, offset) !== undefined);
@@ -146,7 +150,7 @@ class Positions {
     return this.#progressOn(log).some((each) => commitPast(each, offset) !== undefined);
   }
 
-  /** Returns the offsets that a new consumer may have asked for first. */
+  /** Returns the offsets at which the consumers of a partition may have started to read. */
   startsOf(log: LogIndex): number[] {
     return getOrCreate(this.#starts, log, () => [
       this.#evidence.consumers.firstOffsetOf(log),

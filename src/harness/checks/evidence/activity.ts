@@ -10,7 +10,10 @@ export interface Exit {
   readonly timeMs: number;
   /** The exit code if the process exited by itself. Undefined if the run stopped or killed it. */
   readonly ownCode?: number | undefined;
-  /** The start of the step that caused the exit, which may have held the process's output since then. Outside a step, `timeMs`. */
+  /**
+   * The start of the step during which the process exited, or `timeMs` outside a step. A step may delay a process's writes
+   * before it kills the process.
+   */
   readonly aimedMs: number;
 }
 
@@ -21,7 +24,10 @@ interface Use {
   readonly partition: number;
 }
 
-/** The activity of the application's processes, from one pass over the run's events. Only explanations need it. */
+/**
+ * An index of the exits, dependency calls and requests of the application's processes, for finding the cause of a loss or
+ * duplicate.
+ */
 export class Activity {
   readonly exits: Exit[] = [];
   /** The calls that a dependency or a fault has made fail, oldest first. */
@@ -46,7 +52,7 @@ export class Activity {
     return this.#calls.get(input) ?? [];
   }
 
-  /** Returns the next exit of a process, or of any if that is not known. */
+  /** Returns the first exit of `process` from `timeMs` on. Without `process`, the exit of any process counts. */
   exitAfter(timeMs: number, process?: string): Exit | undefined {
     return this.exits.find(
       (exit) => exit.timeMs >= timeMs && exit.process === (process ?? exit.process),

@@ -19,7 +19,7 @@ import { InputOrder, type OrderedOutputs } from "./order.ts";
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
 
-/** The final contents of a sink, as far as the application has written them. */
+/** The outputs that the final read has found in a sink, without those of invalid inputs and of ids that are not unique. */
 export type SinkArrivals = OrderedOutputs &
   Pick<SinkOutputs, "name" | "topic" | "requiredCount"> &
   Pick<SinkContentsEvent, "offsets">;
@@ -28,18 +28,27 @@ export type SinkArrivals = OrderedOutputs &
 type Waits = Pick<LivenessResult, "hasRecoveryEnded" | "timedOutInputs" | "unawaitedInputs"> &
   Pick<AuditRequest, "presumedMissing">;
 
-/** The deliveries of a run that has ended, compared with the ledger and the final logs. */
+/**
+ * Decides, after a run, which inputs have arrived in the sinks and which are absent, from the final reads, the ledger and
+ * the final logs.
+ */
 export class Arrivals implements IdSearch {
   readonly deliveries: Deliveries;
   /** The sinks that could be read. */
   readonly sinks: readonly SinkArrivals[];
   /** The inputs whose outputs are in the sinks, or were there until compaction replaced them. */
   readonly arrived: ReadonlySet<number>;
-  /** The required inputs whose outputs were not found, ascending, without those that compaction has removed. */
+  /**
+   * The inputs that have not arrived, ascending: the required ones, and the ordinary optional ones for which
+   * `explainAbsences` has found no reason.
+   */
   readonly absent: readonly number[];
-  /** The other accepted inputs that have not arrived, with the reason. Invalid, aborted and unusual ones are in neither. */
+  /**
+   * The accepted inputs that have a reason not to have arrived. Invalid, aborted and unusual inputs are neither here nor in
+   * `absent`.
+   */
   readonly absences: ReadonlyMap<number, Absence>;
-  /** The known gaps in the reads of the sinks. An absent input may have arrived unseen in one of them. */
+  /** The reasons why the final read of a sink may be wrong about some input, such as a rotated file or rows from before the run. */
   readonly gaps: { readonly sink: string; readonly gap: SinkGap }[] = [];
   /** The absent inputs that may have arrived unseen in one of `gaps`. */
   readonly uncertain = new Set<number>();
@@ -53,14 +62,17 @@ export class Arrivals implements IdSearch {
   readonly unawaited: ReadonlySet<number>;
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
-  /** The inputs whose ids are not unique and new. An output with such an id may be that of another input. */
+  /**
+   * The inputs whose id was used twice, or may have been in a sink before the run. An output with such an id does not prove
+   * an arrival.
+   */
   readonly shared: Set<number>;
   readonly #evidence: Evidence;
   readonly #decoder: Decoder;
   #order: InputOrder | undefined;
   #matcher: IdMatcher | undefined;
   readonly #finders = new Map<string, IdFinder>();
-  /** For each record of the ledger that a pass has read, its only id, `NO_ID` or `SEVERAL_IDS`. */
+  /** The cache of `beginPass`: for each produced record in ledger order, the input whose id it has, or `NO_ID` or `SEVERAL_IDS`. */
   readonly #ledgerIds: number[] = [];
 
   constructor(evidence: Evidence, deliveries: Deliveries, decoder: Decoder, waits: Waits) {
@@ -107,7 +119,10 @@ export class Arrivals implements IdSearch {
     );
   }
 
-  /** Returns the strictest status of an input in the sinks that lack it or, if none does, in all. */
+  /**
+   * Returns an input's status in the sinks that lack it, or in all sinks if none does. It is `required` if any of them
+   * requires it.
+   */
   statusOf(input: number): InputStatus {
     const lacking = this.sinksLacking(input);
     return (lacking.length > 0 ? lacking : this.deliveries.sinks)
@@ -125,21 +140,27 @@ export class Arrivals implements IdSearch {
     return (this.#order ??= new InputOrder(this.#evidence, this.deliveries, this));
   }
 
-  /** Returns the accepted ids in the key, value and headers of a record. */
+  /** Returns the inputs whose ids are in the key, value or headers of a record. */
   idsIn(topic: string, records: IdentifiedBatch, index: number): readonly number[] {
     return getOrCreate(this.#finders, topic, () =>
       finderOf(this.deliveries, this.matcher, topic),
     ).find(records.fieldsAt(index));
   }
 
-  /** Returns the accepted ids in a line of the application's log, except short numeric ones from a response, which match by chance. */
+  /**
+   * Returns the inputs whose ids are in a line of the application's log. If the ids come from its HTTP responses, short
+   * numbers are ignored, because they match by chance.
+   */
   idsInLog(line: string): readonly number[] {
     const { ids, source } = this.deliveries;
     const found = this.matcher.find(line);
     return source?.idPointer === undefined ? found : found.filter((input) => !isSerial(ids[input]));
   }
 
-  /** Later passes reuse the results of the first, because the search takes most of the time of a pass. */
+  /**
+   * Returns a cached `idsIn` for one read of the ledger, because the search for ids takes most of a read's time. The caller
+   * must pass it every record in order.
+   */
   beginPass(): Arrivals["idsIn"] {
     let position = -1;
     return (topic, records, index) => {
@@ -185,7 +206,11 @@ export class Arrivals implements IdSearch {
     return found;
   }
 
-  /** Returns, for each input, how many of the sink's kinds of output (see the option `idAt`) its topic has stored. */
+  /**
+   * The option `idAt` can name several kinds of output that each input needs in one sink, such as an invoice and a receipt.
+   * Returns, for each input, how many of those kinds were written to `sink.topic` outside a transaction, according to the
+   * ledger.
+   */
   #countStoredKinds(sink: SinkOutputs, inputs: readonly number[]): Map<number, number> {
     const counts = new Map<number, number>();
     for (const idAt of locationsOf(sink.idAt)) {
@@ -228,8 +253,9 @@ export class Arrivals implements IdSearch {
 }
 
 /**
- * Returns the search for ids in the records of any topic. The description does not say where a topic on the way to the sinks
- * has a serial id, so that search tries the locations of the response and the sinks.
+ * Returns the search for ids in a topic's records. A short numeric id counts only in a known field, and the options name
+ * none for an intermediate topic. There, the search tries the fields that hold the id in the HTTP response and in the
+ * sinks.
  */
 export function finderOf(
   { sinks, source, ids }: Deliveries,
@@ -286,8 +312,8 @@ function isAnyLost({ logs }: Evidence, { topic }: SinkOutputs, { attempts }: IdH
 }
 
 /**
- * Finds the duplicates in a sink: the identical outputs of an input, and those beyond the number that each input had in
- * the baseline.
+ * Finds the duplicates in a sink: each output that equals an earlier one of its input, or exceeds the expected number per
+ * input (`shape`).
  */
 function sinkArrivalsOf(
   { name, topic, shape, requiredCount }: SinkOutputs,

@@ -5,7 +5,10 @@ import { getOrCreate } from "./collections.ts";
 
 type Patterns = readonly (readonly [RegExp, Library])[];
 
-/** By software name and version, with a space between them. Some wrappers name librdkafka only in the version. */
+/**
+ * The patterns for "NAME VERSION" of the client software in an ApiVersions request. Some wrappers name librdkafka only in
+ * the version.
+ */
 const SOFTWARE: Patterns = [
   [/^apache-kafka-java /, "java"],
   [/rdkafka|^confluent-kafka-/, "librdkafka"],
@@ -54,8 +57,8 @@ export class Clients {
   }
 
   /**
-   * Returns the major and minor version of a client's library. A wrapper names that of librdkafka after its own.
-   * aiokafka names it only in its default client id.
+   * Returns the major and minor version of a client's library. For a wrapper that reports both its own version and
+   * librdkafka's, it is librdkafka's. aiokafka has its version only in its default client id.
    */
   versionOf(clientId: string): readonly number[] | undefined {
     const version =
@@ -66,7 +69,7 @@ export class Clients {
   }
 }
 
-/** Returns each use once. */
+/** Removes the duplicates from a list of client libraries and their roles. */
 export function distinctUses(uses: readonly ClientUse[]): ClientUse[] {
   return [...new Map(uses.map((use) => [JSON.stringify(use), use])).values()];
 }
@@ -77,7 +80,7 @@ function identify(event: ApiVersionsEvent): Library | undefined {
     match(SOFTWARE, `${softwareName} ${softwareVersion}`) ?? match(DEFAULT_IDS, clientId);
   if (library === "java") return match(FRAMEWORK_IDS, clientId) ?? library;
   if (library !== undefined) return library;
-  // Of the maintained clients, only kafkajs stops at version 2, the last without a software name.
+  // Of the maintained clients, only kafkajs sends ApiVersions v2, the last version without a software name.
   if (apiVersion === 2) return "kafkajs";
   // kafka-go's Writer has no default client id.
   return apiVersion === 0 && clientId === "" ? "kafka-go" : undefined;

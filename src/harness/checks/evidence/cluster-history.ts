@@ -9,7 +9,7 @@ import { traitsOf } from "../../timeline/target-traits.ts";
 import { TIMES } from "../times.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 
-/** A partition of one incarnation of a topic. */
+/** A partition, by topic id, so that a deleted topic differs from a new one with the same name. */
 export interface PartitionId {
   readonly topicId: string | null;
   readonly partition: number;
@@ -39,7 +39,10 @@ export function destroysData({ kind }: RecordedFault): boolean {
 /** Looks up the leaders, configs and faults that were in force at a given time. */
 export class ClusterHistory {
   readonly faults: readonly RecordedFault[];
-  /** Whether the states and configs are a proxy's samples, which `AuditSource` describes. */
+  /**
+   * Whether the partition states and configs were only polled, as for Apache Kafka behind a proxy. A change may then be
+   * seen late, or not at all.
+   */
   readonly isSampled: boolean;
   readonly #source: AuditSource;
   readonly #states = new Map<string | null, PartitionState[][]>();
@@ -136,8 +139,8 @@ export class ClusterHistory {
   }
 
   /**
-   * Returns the fault that best explains why a node failed at `timeMs`: one that is in force before
-   * one that has ended, one on that node before one on another, and then the most recent.
+   * Returns the fault that best explains why a node failed at `timeMs`. It prefers a fault that is still in force, then one
+   * on that node, and then the most recent.
    */
   faultBehind(nodeId: number | null, timeMs: number): RecordedFault | null {
     const recent = this.faults.filter(

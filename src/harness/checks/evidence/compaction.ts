@@ -21,7 +21,10 @@ interface Facts {
 interface LastOffsets {
   /** The last offsets among the records of the final log. */
   readonly stored: ReadonlyMap<number, number>;
-  /** Among the records that the final log may lack: tombstones, and writes during the audit. Infinity is an unknown offset. */
+  /**
+   * The last offsets among the writes that can replace a record without being in the final log: tombstones, and writes in
+   * flight at the audit. Infinity is an unknown offset.
+   */
   readonly unseen: Map<number, number>;
 }
 
@@ -36,7 +39,10 @@ export class Compaction {
     this.#facts = facts;
   }
 
-  /** Finds the lost records, and returns their identities. If a log has gaps, it reads the ledger twice. */
+  /**
+   * Returns the identities of the acknowledged records that a compacted log lacks although no later record has replaced
+   * their key. If such a log has gaps, it reads the ledger twice.
+   */
   findLost(): number[] {
     const { source, logs } = this.#facts;
     const cleaned = logs.all.filter((log) => log.isCompacted && log.hasGaps());

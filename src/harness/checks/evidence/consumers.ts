@@ -26,10 +26,10 @@ export interface VanishedDeliveries extends Deliveries {
   readonly isTransactional: boolean;
 }
 
-/** The reads of one client id from one partition. A Fetch request names no group. */
+/** The reads of one client id from one partition. They are kept by client id, because a Fetch request names no group. */
 export interface Reader {
   readonly clientId: string;
-  /** The delivered offsets, except the vanished ones. */
+  /** The offsets that were delivered to the client, except those in `vanished`. */
   readonly fetched: OffsetSet;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
@@ -46,7 +46,7 @@ export interface Reader {
 /** An offset commit for one partition that the coordinator has accepted. */
 export interface Commit {
   readonly timeMs: number;
-  /** When the group last repeated it, or else `timeMs`. */
+  /** When the group last committed the same offset again, as auto-commit does on an idle partition, or else `timeMs`. */
   repeatedMs: number;
   readonly offset: number;
   /** The lowest offset of this commit and all later ones. It ascends even if the group rewinds. */
@@ -84,7 +84,7 @@ interface GroupPartition {
   readonly commits: Commit[];
   /** By offset, the commits since the last accepted one that may have taken effect without a response. */
   readonly unconfirmed: Map<number, Commit>;
-  /** The highest offset that has been delivered to a client of this group alone, or -1. */
+  /** The highest offset that has been delivered to a member, or -1. It ignores client ids that another group uses too. */
   lastDeliveredOffset: number;
 }
 
@@ -192,7 +192,8 @@ export class Consumers {
   }
 
   /**
-   * Returns a member of a group without a commit at or below `offset` that looked up a higher end offset.
+   * Returns a group member that may have skipped `offset` through auto.offset.reset=latest: it has looked up a log end
+   * offset above it, and its group's first commit, if any, is above it too.
    */
   memberThatJumpedPast(
     log: LogIndex,
@@ -374,7 +375,7 @@ export function commitPast({ commits }: GroupProgress, offset: number): Commit |
   return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];
 }
 
-/** Returns the offset from which on a group was reading. */
+/** Returns the offset at which a group started to read a partition. */
 export function firstPositionOf(progress: GroupProgress): number {
   const { commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
   const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;

@@ -18,7 +18,10 @@ import { SuspectCollector } from "./suspects.ts";
 import { TrafficMeter } from "./timeline.ts";
 import { Transactions } from "./transactions.ts";
 
-/** Everything that one pass over the final logs and one over the ledger yields. */
+/**
+ * The indexes that the checks query. They are built from the partitions' final logs and from the ledger, the brokers'
+ * record of all client requests.
+ */
 export class Evidence {
   readonly source: AuditSource;
   readonly cluster: ClusterHistory;
@@ -33,13 +36,22 @@ export class Evidence {
   readonly compaction = new Compaction(this);
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
-  /** The lowest offset of each log that was acknowledged. Lower ones may be older than the cluster. */
+  /**
+   * The lowest offset of each log that the ledger shows as acknowledged. Lower ones may have been written before the
+   * recording began.
+   */
   readonly firstAcknowledgedOffsets = new Map<LogIndex, number>();
-  /** For each log and producer id, the send that began its most recent transaction there, or a later one. */
+  /**
+   * For each log and producer id, the first acknowledged send of the transaction that is still open, or else its latest
+   * transactional send.
+   */
   readonly transactionalSends = new Map<LogIndex, Map<number, Send>>();
   /** The offsets at which the final logs have records of the run's feed. */
   readonly #fedOffsets = new Map<LogIndex, OffsetSet>();
-  /** For a sampled history, the arrival of the first stored send of each leader epoch. */
+  /**
+   * When the first stored batch of each leader epoch reached the broker. It stands in for the epoch's start if leaders were
+   * only polled.
+   */
   readonly #firstWritesMs = new Map<LogIndex, Map<number | null, number>>();
   readonly #sends: SendReader;
   #activity: Activity | undefined;
@@ -57,7 +69,7 @@ export class Evidence {
     for (const identity of this.compaction.findLost()) this.suspects.add(identity);
   }
 
-  /** The exits and calls of the application's processes. Built lazily, because only the explanation of a finding needs them. */
+  /** The exits and calls of the application's processes. Built lazily, because it costs a pass over the run's events. */
   get activity(): Activity {
     return (this.#activity ??= new Activity(this.source.runEvents()));
   }
@@ -87,7 +99,10 @@ export class Evidence {
     return timeMs ?? -Infinity;
   }
 
-  /** Whether the final log lacks a record that was acknowledged, for no reason that excuses it. */
+  /**
+   * Whether an acknowledged record is aborted, overwritten or gone in the final log. Removal by retention, DeleteRecords or
+   * compaction does not count.
+   */
   isMissing(send: Send, index: number, identity: number): boolean {
     const log = this.logs.of(send);
     const offset = send.baseOffset + index;

@@ -4,9 +4,9 @@
 const MIN_ID = 3e13;
 const MAX_ID = 1e14;
 const DIGIT_COUNT = 14;
-/** The digits that hold an id, or the id as Java and Go print a double. */
+/** Matches a run of digits that is long enough to contain an id, or an id as Java and Go print a double, such as `3.14E13`. */
 const DECIMAL = /\d{14,}|(?<!\d)[3-9]\.\d{1,13}[eE]\+?13(?!\d)/g;
-/** The end of a `{uuid}`, which is the id in hexadecimal. */
+/** Matches the end of a UUID that the feed has made for the placeholder `{uuid}`. Its last 12 digits are the id in hexadecimal. */
 const UUID_END = /8000-?(?=([\da-f]{12}))/gi;
 /** The size of an id as an integer without leading zeros, and as a varint. */
 const INTEGER_BYTES = 6;

@@ -9,7 +9,10 @@ interface Signs {
   readonly pattern: RegExp;
 }
 
-/** Most frameworks leave the client id and the software name to their library, but each names itself in its log. */
+/**
+ * How to recognize each framework. Most keep their library's client id and software name, so only their log output reveals
+ * them.
+ */
 const SIGNS: ReadonlyMap<Framework, Signs> = new Map([
   [
     "spring",

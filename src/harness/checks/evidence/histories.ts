@@ -14,13 +14,13 @@ export interface Attempt {
   readonly isMissing: boolean;
 }
 
-/** A place in a final log that holds a record. */
+/** The partition and offset at which a record was stored. */
 export interface Copy {
   readonly log: LogIndex;
   readonly offset: number;
 }
 
-/** Everything that happened to the records with one identity. */
+/** The sends and stored copies of the records with one identity, that is, with equal topic, key, value and headers. */
 export interface RecordHistory {
   readonly topic: string;
   readonly key: string | null;
@@ -35,7 +35,10 @@ export interface RecordHistory {
   isTruncated: boolean;
 }
 
-/** The histories of some of the suspect records. */
+/**
+ * The result of one read of the ledger: the histories of a part of the suspects (the records that failed, are missing or
+ * are stored twice).
+ */
 export interface HistoryPass {
   readonly histories: readonly RecordHistory[];
   /** The sends without a suspect record that came right before or after one on its connection. */
@@ -83,7 +86,7 @@ export function attemptBehind(
   return acknowledged ?? toLog.find(({ send }) => send.outcome !== "acknowledged");
 }
 
-/** One pass over the ledger, for the suspects from `lowest` to `highest`. */
+/** Reads the ledger once, for the suspects whose identity hashes lie between `lowest` and `highest`. */
 class HistoryReader {
   readonly #evidence: Evidence;
   readonly #suspects: Float64Array;
@@ -94,7 +97,7 @@ class HistoryReader {
   /** For each connection and partition, its last send, or null if that had a suspect record. */
   readonly #previous = new Map<string, Send | null>();
   readonly #nextFreshSendsMs = new Map<Send, number>();
-  /** For each connection, its sends with an attempt that no fresh send has followed yet. */
+  /** For each connection, the sends of suspects that have no entry in `#nextFreshSendsMs` yet. */
   readonly #unfollowed = new Map<string, Send[]>();
 
   constructor(evidence: Evidence, suspects: Float64Array, lowest: number, highest: number) {
@@ -158,7 +161,7 @@ class HistoryReader {
     this.#previous.set(pipeline, hasAttempt ? null : send);
   }
 
-  /** Adds an attempt to its record's history. Returns false if the history has no use for it. */
+  /** Adds an attempt to its record's history. Returns false if it was left out because the history is truncated. */
   #addAttempt(send: Send, records: IdentifiedBatch, index: number, identity: number): boolean {
     const history = getOrCreate(this.#histories, identity, () => ({
       topic: send.topic,

@@ -18,7 +18,10 @@ export interface IdHistory {
   attempts: IdentifiedAttempt[];
   /** The number of attempts beyond `MAX_ATTEMPTS`. */
   omittedCount: number;
-  /** The positions at which the attempts have stored it, even in a transaction that has not committed, or before retention. */
+  /**
+   * The offsets at which the id was stored, including those in open or aborted transactions, and those that retention has
+   * since deleted.
+   */
   copies: Copy[];
 }
 
@@ -36,21 +39,24 @@ export function emptyIdHistory(): IdHistory {
   return { attempts: [], omittedCount: 0, copies: [] };
 }
 
-/** Yields the history of each of these accepted ids, with one pass over the ledger for many of them. */
+/** Yields each of these inputs with the history of its id. It reads the ledger once for every `IDS_PER_PASS` inputs. */
 export function* idHistoriesOf(
   evidence: Evidence,
   search: IdSearch,
-  indexes: readonly number[],
-): Generator<readonly [index: number, history: IdHistory]> {
-  for (let start = 0; start < indexes.length; start += IDS_PER_PASS) {
-    const share = indexes.slice(start, start + IDS_PER_PASS);
-    const byId = new Map(share.map((index) => [index, emptyIdHistory()]));
+  inputs: readonly number[],
+): Generator<readonly [input: number, history: IdHistory]> {
+  for (let start = 0; start < inputs.length; start += IDS_PER_PASS) {
+    const share = inputs.slice(start, start + IDS_PER_PASS);
+    const byId = new Map(share.map((input) => [input, emptyIdHistory()]));
     fillIdHistories(evidence, search, byId, new Map());
     yield* byId;
   }
 }
 
-/** Fills empty histories from the records that contain an id, and from those that have an identity. */
+/**
+ * Reads the ledger once to fill the given empty histories. `byId` selects records by the input whose id they contain, and
+ * `byIdentity` by the hash of their content.
+ */
 export function fillIdHistories(
   evidence: Evidence,
   search: IdSearch | null,

@@ -1,4 +1,5 @@
-// The option `idAt`. An id may be in an error message, and one such as 17 may be a quantity, so it counts only where the user says.
+// Parses the option `idAt`, which says where an output has its id. A match elsewhere may be no output: an error message can
+// quote an id, and 17 can be a quantity.
 import { pointerSegments } from "@hyperjump/json-pointer";
 import { parseJson } from "../../codecs/json.ts";
 import type { IdAt } from "../../timeline/run-events.ts";
@@ -6,7 +7,7 @@ import type { IdAt } from "../../timeline/run-events.ts";
 /** Returns the texts at one location of an output, which is a text or a decoded value. */
 export type IdLocation = (output: unknown) => string[];
 
-/** Returns the locations in a sink's value of the option. */
+/** Returns the locations that a sink's `idAt` lists: none, one, or one for each kind of output. */
 export function locationsOf(idAt: IdAt | undefined): string[] {
   return typeof idAt === "string" ? [idAt] : Object.values(idAt ?? {});
 }
@@ -46,7 +47,10 @@ export function parsePattern(source: string): RegExp {
   return pattern;
 }
 
-/** Takes one step of a pointer, also into JSON in a string, as an outbox has it. `*` stands for every member. */
+/**
+ * Applies one segment of a JSON Pointer. `*` selects every member. A string is parsed as JSON first, because outbox records
+ * nest their payload that way.
+ */
 function membersOf(parents: unknown[], segment: string): unknown[] {
   return parents.flatMap((parent) => {
     const value = typeof parent === "string" ? parseJson(parent) : parent;
@@ -60,7 +64,7 @@ function textOf(value: unknown): string {
   return ["string", "number", "bigint"].includes(typeof value) ? String(value) : "";
 }
 
-/** Returns a decoded record as JSON, so that a pattern can tell its kind by another field. */
+/** Returns a decoded record as JSON text, so that a `pattern:` can match several fields, such as an event type and the id. */
 function jsonOf(value: unknown): string {
   return JSON.stringify(value ?? null, (_, each: unknown) =>
     typeof each === "bigint" ? String(each) : each,

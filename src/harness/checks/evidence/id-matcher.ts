@@ -3,7 +3,7 @@ import type { IdAt } from "../../timeline/run-events.ts";
 import { fedIdsIn } from "./fed-ids.ts";
 import { locationsOf, parseIdLocation } from "./id-location.ts";
 
-/** The control characters but white space, and the replacement for a byte that is not UTF-8. */
+/** Matches a sign of binary data: a control character other than a tab or line break, or U+FFFD, which replaces invalid UTF-8. */
 const BINARY = /[^\P{Cc}\t\n\r]|\uFFFD/u;
 
 /** A line, or the fields of a record or request, such as its key, its value and the values of its headers. */
@@ -24,8 +24,8 @@ export function isSerial(id = ""): boolean {
 }
 
 /**
- * The search for accepted ids in a line or record. A run uses it on the sinks and the audit on the ledger, so they agree. In a
- * binary format any byte can be next to an id, also a digit or a letter.
+ * Finds the ids of inputs in a line or record. The run uses it on the sinks and the audit on the ledger, so that both
+ * agree. An id is `fed` if Holdfast has generated it, and `reported` if the application has.
  */
 export class IdMatcher {
   readonly #areFed: boolean;
@@ -51,7 +51,7 @@ export class IdMatcher {
     return matcher;
   }
 
-  /** Gives an id the next index, and returns that. */
+  /** Registers the id of the next input, and returns that input's number. */
   add(id: string): number {
     this.#indexes.set(id, this.#ids.length);
     const lengths = (this.#lengths[id.charCodeAt(0) & 0xff] ??= []);
@@ -66,7 +66,10 @@ export class IdMatcher {
     return this.#indexes.get(id);
   }
 
-  /** Returns the distinct indexes of the ids in a content, field by field. Adds those that it may hold to `ambiguous`. */
+  /**
+   * Returns the inputs whose ids are in `content`, each once. If binary data does not show where an id ends, as with
+   * order-3 and order-36, it adds the candidates to `ambiguous`.
+   */
   find(content: Content, ambiguous?: Set<number>): readonly number[] {
     const found = fieldsOf(content).flatMap((field) =>
       this.#areFed
@@ -91,8 +94,8 @@ export class IdMatcher {
   };
 
   /**
-   * Returns an output with a placeholder for each key or header that is an id. Such a field only names an input, so the same
-   * value under another input's id is a duplicate, and no further output.
+   * Replaces each key or header that is just an id with a placeholder. Two outputs that differ only in such a field then
+   * compare as duplicates.
    */
   withoutIdFields(content: Content): Content {
     if (typeof content === "string") return content;
@@ -115,8 +118,8 @@ export class IdMatcher {
   }
 
   /**
-   * Returns a search that looks only at these values of the option `idAt`. Of a record it reads only the value, because
-   * the key may be the number of a customer.
+   * Returns a search that looks only at these locations (see the option `idAt`). In a topic it ignores the key and headers,
+   * where a customer's number could be mistaken for an id.
    */
   at(idAt: readonly string[], { isTopic }: { readonly isTopic: boolean }): IdFinder {
     const locations = idAt.map(parseIdLocation);

@@ -128,7 +128,7 @@ function seedOf(topic: string): number {
   return seed;
 }
 
-/** Two coupled 32-bit lanes with the rounds of MurmurHash3 and XXH32. */
+/** Returns a positive 53-bit hash of a byte range. It combines two 32-bit states, with rounds based on MurmurHash3 and XXH32. */
 function hash(seed: number, view: DataView, start: number, end: number): number {
   let low = seed;
   let high = end - start;

@@ -9,11 +9,11 @@ import { attemptBehind, type Copy } from "./histories.ts";
 import { type IdentifiedAttempt, isReadable, type IdHistory } from "./id-histories.ts";
 import type { LogIndex } from "./log-index.ts";
 
-/** A readable record, and what its consumer has done with it. */
+/** A record that a read_committed consumer can see, with the times at which it was fetched and committed. */
 export interface Consumption extends Copy {
   readonly clientId: string | null;
   readonly progress: GroupProgress | undefined;
-  /** Its fetches up to the commit. */
+  /** The times at which the record was fetched, up to `commitMs`. */
   readonly fetchesMs: readonly number[];
   /** When the group committed past it, even without a fetch. */
   readonly commitMs: number | undefined;
@@ -32,7 +32,10 @@ export interface LastHop {
   readonly source: Consumption | undefined;
   /** In a join, the record with the same id that the hop has committed before `source`. */
   readonly firstHalf: Consumption | undefined;
-  /** The hop's last attempt to write it to a topic. No consumer can read that record. */
+  /**
+   * The last attempt to write the input to the next topic. It is set only if that topic has no committed copy, as after an
+   * error, an abort or a loss.
+   */
   readonly write: IdentifiedAttempt | undefined;
   readonly calls: readonly Call[];
   /** The closest earlier and later input of the same partition that have arrived. */
@@ -125,7 +128,10 @@ export class LastHops {
     return copies.filter((copy) => this.#inputTopics.has(copy.log.topic) && isReadable(copy));
   }
 
-  /** Returns the furthest topic toward a sink to which the id was sent. A topic without a consumer, such as a changelog, comes last. */
+  /**
+   * Returns the furthest topic to which the id was sent. It prefers a sink, then a topic that the application reads, and
+   * then any other, such as a changelog.
+   */
   #lastTopicOf({ attempts }: IdHistory): string | undefined {
     const topics = [...new Set(attempts.map(({ send }) => send.topic))];
     return (

@@ -98,8 +98,8 @@ export class LogIndex {
   }
 
   /**
-   * Notes that DeleteRecords or retention has given up the records below `offset`. The final log may
-   * start lower even so, if its leader was behind.
+   * Notes that DeleteRecords or retention has deleted the records below `offset`. The final log may still start lower, if
+   * its leader had not applied the deletion.
    */
   noteDeletion(offset: number): void {
     this.#deletedEndOffset = Math.max(this.#deletedEndOffset, offset);
@@ -115,7 +115,7 @@ export class LogIndex {
     return Math.max(this.#log.logStartOffset, this.#deletedEndOffset);
   }
 
-  /** Whether the log still has every record of the run that was committed to it and not lost. */
+  /** Whether neither retention, DeleteRecords nor compaction can have removed a record from this log. */
   isWhole(): boolean {
     return this.retainedFrom() === 0 && !this.isCompacted;
   }
@@ -133,7 +133,10 @@ export class LogIndex {
     return SLOTS[this.#slots[offset - this.startOffset] ?? 0] ?? "absent";
   }
 
-  /** Whether the log has a record at an offset, and a consumer skips the offset before it. */
+  /**
+   * Whether `offset` has a committed record and the offset before it has none, because of a transaction marker, an abort or
+   * compaction, for example.
+   */
   hasGapBefore(offset: number): boolean {
     return (
       offset > 0 && this.slotAt(offset) === "committed" && this.slotAt(offset - 1) !== "committed"

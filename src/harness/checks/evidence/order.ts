@@ -11,7 +11,10 @@ interface FirstRecord {
   readonly key: number;
 }
 
-/** The outputs in a sink. A position is an index into the lists. */
+/**
+ * The outputs in a sink, in the order in which they were read. An output's position is its index into `inputs` and
+ * `partitions`.
+ */
 export interface OrderedOutputs extends Pick<SinkContentsEvent, "inputs" | "partitions"> {
   /** By input, the positions of its duplicates. */
   readonly repeats: ReadonlyMap<number, readonly number[]>;
@@ -45,13 +48,16 @@ export class InputOrder {
       ) && new Set(keys).size === keys.length;
     this.#sequences = partitions.map((origin, input) => {
       const { topic, partition, key } = (ignoresKeys ? null : records[input]) ?? {};
-      // Special inputs have no order. A transactional one, for example, is accepted at its commit, after later records of
-      // its partition.
+      // Invalid, unusual and transactional inputs have no order. A transactional one, for example, is accepted at its
+      // commit, after later records of its partition.
       return origin < 0 || variants.has(input) ? null : [origin, topic, partition, key].join();
     });
   }
 
-  /** Finds the inputs that a sink has out of order. To arrive after one of `unranked`, whose own order is unknown, is not late. */
+  /**
+   * Finds the inputs that a sink has out of order. The true order of the `unranked` inputs is unknown, so they never count
+   * as overtaking another.
+   */
   compare(sink: OrderedOutputs, unranked: ReadonlySet<number> = new Set()): SinkOrder {
     const latePositions = new Map<number, number>();
     let hasOrderedPair = false;

@@ -1,7 +1,7 @@
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import type { Send } from "./sends.ts";
 
-/** The writes of one client id to one incarnation of a topic. */
+/** The writes of one client id to one topic. A topic that was deleted and created again counts as another. */
 export interface ProducerActivity {
   readonly clientId: string;
   readonly topic: string;
@@ -38,8 +38,8 @@ export class Producers {
   /** For each producer epoch and partition, the sequence number of its first acknowledged batch. */
   readonly #firstSequences = new Map<string, number>();
   /**
-   * For each producer epoch and partition, the last batch with an error other than OUT_OF_ORDER_SEQUENCE_NUMBER, until one
-   * has none.
+   * For each producer epoch and partition, the last batch with an error other than OUT_OF_ORDER_SEQUENCE_NUMBER. A batch
+   * without an error clears the entry.
    */
   readonly #rejections = new Map<string, Send>();
   /** For each send that got OUT_OF_ORDER_SEQUENCE_NUMBER because an earlier batch was rejected, the error of that batch. */
@@ -127,7 +127,7 @@ export class Producers {
     }));
   }
 
-  /** Whether the first batch that a partition accepted from the producer of `send` was a later one. */
+  /** Whether the first batch that the partition acknowledged to this producer had a higher sequence number than `send`. */
   isBeforeFirstAccepted(send: Send): boolean {
     return send.baseSequence < (this.#firstSequences.get(sequenceKeyOf(send)) ?? -1);
   }

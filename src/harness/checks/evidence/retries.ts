@@ -25,7 +25,7 @@ const MIN_UNIQUE_RECORDS = 20;
 /** With more than one deliberate repeat for this many unique records, any repeat may be deliberate. */
 const UNIQUE_RECORDS_PER_REPEAT = 10;
 
-/** The histories of a pass, divided by whether each is about one record of the application. */
+/** The histories of equal payloads, divided by whether retries explain all their sends. */
 export interface SortedHistories {
   /** Each is one record that was sent once, or more often by retries. */
   readonly single: readonly RecordHistory[];
@@ -38,7 +38,10 @@ export interface SortedHistories {
   readonly resent: ReadonlyMap<RecordHistory, "replay" | "unexplained">;
 }
 
-/** Tells retries from equal payloads. `uniqueCounts` has the records of each topic that are stored once. */
+/**
+ * Distinguishes a producer's retries from separate records with equal content. `uniqueCounts` has each topic's number of
+ * records that are stored once.
+ */
 export function sortHistories(
   evidence: Evidence,
   { histories, nextFreshSendsMs, share }: HistoryPass,
@@ -111,7 +114,10 @@ export function wasHeldByPause(
   );
 }
 
-/** Whether a reason proves a retry, given how often the topic's other records repeat. */
+/**
+ * Whether to treat a repeated send as a retry. That needs a topic in which the application rarely sends equal payloads on
+ * purpose.
+ */
 function isCredible(
   reason: Reason,
   counts: Readonly<Record<Reason, number>>,

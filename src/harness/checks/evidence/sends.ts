@@ -71,7 +71,7 @@ export class SendReader {
 
   read(event: ProduceEvent | ProduceResultEvent): void {
     if (event.kind === "produce") {
-      // An event's batches share memory with other events.
+      // Copy the batches, which are kept until the result arrives: their buffer is shared with other events.
       const partitions = event.partitions.map((each) => ({
         ...each,
         batch: Buffer.from(each.batch),

@@ -7,7 +7,7 @@ import type { LogIndex } from "./log-index.ts";
  */
 export const MAX_RETRIED_COPIES = 32;
 
-/** The records whose whole history the audit needs. */
+/** The records that failed, are missing, or are stored more than once. The audit looks up every attempt to send them. */
 export interface Suspects {
   /** Their identities in ascending order. Each appears once for every reason to suspect it. */
   readonly identities: Float64Array;

@@ -6,7 +6,7 @@ import type { FaultEvent, Timeline } from "../types.ts";
 const MAX_BUCKETS = 1000;
 const MIN_BUCKET_MS = 100;
 
-/** Traffic this close to a fault counts as having met it. */
+/** Traffic this long before or after a fault still counts as traffic during the fault. */
 const NEARBY_MS = 1000;
 
 /** When the application was active, and how many of its records were acknowledged. */

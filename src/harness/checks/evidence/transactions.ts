@@ -42,8 +42,8 @@ export class Transactions {
   }
 
   /**
-   * Returns when the commit of a write's transaction was acknowledged, or null if it never was. The
-   * write was in flight between the two times, and belongs to no commit that overtook it.
+   * Returns when the commit of a write's transaction was acknowledged, or null if it never was. It is also null if the
+   * transaction ended while the write was in flight, between `arrivalMs` and `resultMs`.
    */
   commitTimeOf(write: TransactionalWrite, arrivalMs: number, resultMs: number): number | null {
     const ending = this.#endingOf(write, arrivalMs, resultMs);

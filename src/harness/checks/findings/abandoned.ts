@@ -25,14 +25,17 @@ import { traitsOf } from "../../timeline/target-traits.ts";
 const MAX_LIMITED_ATTEMPTS = 11;
 /** The longest that most producers wait before a retry. */
 const USUAL_BACKOFF_MS = 1000;
-/** The libraries that limit only the number of attempts. */
+/** The libraries that limit the number of attempts, but have no equivalent of `delivery.timeout.ms`. */
 const WITHOUT_DEADLINE: ReadonlySet<Library> = new Set([
   "kafkajs",
   "platformatic",
   "sarama",
 ] as const);
 
-/** Finds the records that failed, were never stored, and were not sent again although others were. */
+/**
+ * Reports the records that a producer gave up: every write failed, no log has them, and the producer has finished or moved
+ * on to other records.
+ */
 export function findAbandoned(
   evidence: Evidence,
   { histories, haveProducersFinished }: SuspectPass,
@@ -48,7 +51,7 @@ export function findAbandoned(
       group: null,
       ...assess(evidence, last, sends, maxAttempts),
     });
-    tally.addMissing(null, key, last.arrivalMs);
+    tally.addOne(null, key, last.arrivalMs);
   }
 }
 
@@ -217,7 +220,10 @@ function interruptionOf(
   );
 }
 
-/** Whether a record has waited for longer than a backoff, during its attempts or for a node after them, in a library with a deadline. */
+/**
+ * Whether a delivery timeout can explain why the retries ended: the library has one, and more than a retry backoff passed
+ * between the first attempt and the end of the last attempt or of the fault.
+ */
 function mayHaveTimedOut(
   { clients }: Evidence,
   sends: readonly Send[],

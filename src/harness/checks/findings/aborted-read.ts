@@ -27,7 +27,7 @@ export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Fi
   }
 }
 
-/** Finds the ids that have arrived although a consumer has read them only from aborted records (rule `required-arrives`). */
+/** Reports the inputs that have reached a sink although their transaction was aborted (rule `required-arrives`). */
 export function findAbortedOutputs(
   evidence: Evidence,
   { deliveries, arrivals, failingKinds }: RunEvidence,
@@ -42,7 +42,7 @@ export function findAbortedOutputs(
   const isAbortedIn = (log: LogIndex, input: number): boolean =>
     isAborted(input) && log === evidence.logs.ofInput(deliveries, input);
   const mayBeAborted = evidence.logs.all.some(hasAbortedRead);
-  // An output that a read has seen counts even if the sink no longer has it (rule `harm-stays`).
+  // An output that the run has once seen in a sink counts even if it is gone by the end (rule `harm-stays`).
   const forbidden = [...variants.keys()].filter((input) =>
     deliveries.sinks.some(
       (sink) =>
@@ -54,18 +54,18 @@ export function findAbortedOutputs(
     inputs.filter((input) => mayBeAborted && !isAborted(input)),
   );
   const arrived = new Set([...forbidden, ...others]);
-  for (const [index, { copies }] of idHistoriesOf(evidence, arrivals, [...arrived])) {
+  for (const [input, { copies }] of idHistoriesOf(evidence, arrivals, [...arrived])) {
     for (const { log, offset } of copies) {
       const read = findings.tallyAt(log, "aborted-read", offset);
       const isCommittedToo = copies.some(
         (copy) => copy.log.topic === log.topic && isReadable(copy),
       );
       // The feed knows what it has aborted, even if the log no longer has the record.
-      if (!isAbortedIn(log, index) && (isCommittedToo || read === undefined)) continue;
+      if (!isAbortedIn(log, input) && (isCommittedToo || read === undefined)) continue;
       read?.replaced.add(offset);
       findings
         .tally({ ...(read?.incident ?? unfilteredIn(evidence, log)), isEndToEnd: true })
-        .addId(ids[index], offset, acceptedMs[index] ?? 0);
+        .addId(ids[input], offset, acceptedMs[input] ?? 0);
     }
   }
 }

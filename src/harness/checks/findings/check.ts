@@ -12,17 +12,17 @@ import type { Send } from "../evidence/sends.ts";
 import type { Findings } from "./findings.ts";
 
 /**
- * The search for one kind of finding. It has a function for each subject that it looks at, and adds what it
- * finds with `findings.tally`. Every call of `onSuspects` precedes the first of the others.
+ * The check for one kind of finding. It implements the hooks that it needs, and reports through `findings.tally`. All calls
+ * of `onSuspects` precede those of the other hooks.
  */
 export interface Check {
-  /** Called once for each pass over the ledger, with that pass's share of the suspects. */
+  /** Called with the records that failed, are missing or are stored twice. If there are many, each call gets a part of them. */
   readonly onSuspects?: (evidence: Evidence, suspects: SuspectPass, findings: Findings) => void;
   /** Called once for each partition's final log. */
   readonly onPartition?: (evidence: Evidence, log: LogIndex, findings: Findings) => void;
-  /** Called once for each partition and each group that has certainly kept its last commit there. */
+  /** Called for each partition and each group that has committed it, unless a fault may have destroyed the group's last commit. */
   readonly onGroup?: (evidence: Evidence, group: GroupCommits, findings: Findings) => void;
-  /** Called once if the audit belongs to a run, after all findings at the brokers have been made. */
+  /** Called once, after all other hooks, if the audit belongs to a run. */
   readonly onRun?: (evidence: Evidence, run: RunEvidence, findings: Findings) => void;
 }
 
@@ -44,11 +44,14 @@ export interface RunEvidence {
 /** Records that failed, are missing or are stored twice, each with every attempt to send it. */
 export interface SuspectPass {
   readonly histories: SortedHistories;
-  /** `histories.resent` if duplicates fail the audit and no ids show them end to end. Otherwise empty. */
+  /**
+   * The repeated payloads to report as duplicates: `histories.resent` if duplicates are errors and there is neither a sink
+   * nor `--check`. Otherwise empty.
+   */
   readonly resent: SortedHistories["resent"];
   /** See `HistoryPass.neighbors`. */
   readonly neighbors: readonly Send[];
-  /** Whether the producers have exited as if all was well, and so will retry nothing. */
+  /** Whether no retry can follow: the application has exited with code 0, or the test has set the option `failedWrites`. */
   readonly haveProducersFinished: boolean;
 }
 

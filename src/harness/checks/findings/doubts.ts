@@ -39,7 +39,7 @@ export function failingKindsOf({ failOn = [], guarantee = [] }: AuditOptions): F
   return [...kinds];
 }
 
-/** Returns the reasons why the absence of an error is not a pass. */
+/** Returns the doubts: the gaps in the evidence that prevent a pass even if no finding is an error. */
 export function findDoubts(
   evidence: Evidence,
   options: AuditOptions,
@@ -129,7 +129,7 @@ function doubtTraffic(
     : [];
 }
 
-/** A pass needs a record that was checked, in each topic that the options name. */
+/** Returns a doubt if the audit has checked no record at all, or none in one of the topics of the option `topics`. */
 function doubtUnchecked(
   evidence: Evidence,
   { topics: named = [] }: AuditOptions,
@@ -187,7 +187,10 @@ function doubtArrivals(
   return isOrderUnchecked ? [{ code: "no-ordered-pair" }] : [];
 }
 
-/** Returns why the final reads may have missed ids. If none has ever come through, `Deliveries.doubts` says why. */
+/**
+ * Returns the doubts about sinks or accepted ids that could not be read in full. If no input has ever reached the sinks,
+ * `Deliveries.doubts` reports the read errors instead.
+ */
 function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts"]): CodedDoubt[] {
   const { source, inputError, hasComeThrough, sinks } = deliveries;
   const doubts = gaps.map(({ sink, gap }): CodedDoubt => ({
@@ -212,7 +215,10 @@ function doubtReusedIds({ reused, ids }: Deliveries): CodedDoubt[] {
     : [{ code: "reused-id", id: ids[first] ?? "", count: reused.size }];
 }
 
-/** The brokers cannot see whether the application has reported a failed write. Only the option `failedWrites` says so. */
+/**
+ * Returns a doubt about `abandoned` writes unless the option `failedWrites` states their number. The brokers cannot see
+ * whether the application has handled the error.
+ */
 function doubtAbandoned(
   { failedWrites }: AuditOptions,
   findings: readonly CodedFinding[],

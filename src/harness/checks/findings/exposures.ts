@@ -29,7 +29,7 @@ const RULES = {
     configs.some((config) => config.isUncleanElectionEnabled) && generalFix("no-unclean-election"),
 } satisfies Record<string, (usage: Usage, evidence: Evidence) => Fix | false>;
 
-/** Returns what could lose or duplicate records, whether or not it did in this run. */
+/** Returns warnings about configs and redeliveries that could lose or duplicate records, whether or not they did in this run. */
 export function findExposures(evidence: Evidence, areSinksUnique: boolean): CodedWarning[] {
   const usages = usagesOf(evidence);
   // The cast is safe, because `RULES` is an object literal and has no other keys.

@@ -30,7 +30,7 @@ export function faultBehindFailure(
   return isRetriable(send) ? cluster.faultBehind(send.nodeId, send.resultMs) : null;
 }
 
-/** Explains the loss of a record whose last send a fault has made too large. Returns null for any other send. */
+/** Explains a send that got MESSAGE_TOO_LARGE because a fault had lowered `max.message.bytes`. Returns null for any other send. */
 export function explainTooLarge(evidence: Evidence, send: Send): Explanation | null {
   if (send.error !== "MESSAGE_TOO_LARGE") return null;
   const { fault } =
@@ -49,8 +49,8 @@ export function isRetriable({ error }: Send): boolean {
 }
 
 /**
- * Whether none of the sends of a record that no final log has can have stored it for good. After
- * retention or compaction, the absence of a record does not show that.
+ * Whether a record's absence from the final logs proves that these sends did not store it. In a log with retention or
+ * compaction, that holds only for a send that was rejected before the append.
  */
 export function wasNeverStored({ logs, cluster }: Evidence, sends: readonly Send[]): boolean {
   return sends.every((send) => {

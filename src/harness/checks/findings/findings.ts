@@ -66,7 +66,7 @@ export interface Explanation {
   readonly fault: RecordedFault | null;
   readonly cause: Cause;
   readonly fix: Fix;
-  /** The input from whose last hop the cause was read. The finding's trace follows it, and always shows the clues. */
+  /** The input that the report's trace follows as an example, and the events in that trace that show the cause. */
   readonly proof?: { readonly input: number; readonly clues: readonly Clue[] };
 }
 
@@ -92,7 +92,7 @@ export interface Loss {
   readonly clientId?: string;
 }
 
-/** Something that happened to records. Incidents that differ only in their records form one finding. */
+/** The harm that a check has found for a record, and its cause. The records with equal incidents form one finding. */
 export interface Incident extends Pick<
   CodedFinding,
   "lastSeen" | "isUnaccepted" | "sameRecordsAs"
@@ -112,7 +112,7 @@ export interface Incident extends Pick<
   readonly missingFrom?: readonly string[];
   /** For `missing`, whether one of those sinks has some of the outputs that each input must have there. */
   readonly isPartial?: boolean;
-  /** For `missing`, a topic that has the records, and that the application's description does not name. */
+  /** For `missing`, a topic that has the records but is no sink and has no consumer, such as an undeclared dead letter topic. */
   readonly unnamedTopic?: string | undefined;
   /** For `lost`, the producer's `acks`. */
   readonly acks?: number;
@@ -128,17 +128,20 @@ export interface TalliedFinding extends CodedFinding {
 }
 
 const SAMPLE_KEYS = 5;
-/** The kinds of finding that need no records. */
+/** The kinds of finding that are reported even with a count of 0. */
 const UNCOUNTED: ReadonlySet<FindingKind> = new Set(["stalled", "wrong-output"] as const);
 
-/** The records of one finding. */
+/** A finding in the making: it collects the number, offsets and times of the records that share an incident. */
 export class Tally {
   readonly incident: Incident;
   readonly sampleKeyCount: number;
   offsets = new OffsetSet();
-  /** The offsets that an end-to-end finding has taken over. `Findings.finish` removes them. */
+  /**
+   * The offsets that `Findings.finish` removes from this tally: a finding about the sinks counts those records instead, or
+   * a later check has found them harmless.
+   */
   readonly replaced = new OffsetSet();
-  /** The first accepted ids. */
+  /** The ids of the first few inputs, which become the finding's `sampleIds`. */
   readonly ids: string[] = [];
   /** The first keys of records that the final log does not have. */
   readonly missingKeys: { readonly offset: number | null; readonly key: string }[] = [];
@@ -155,22 +158,25 @@ export class Tally {
     this.sampleKeyCount = sampleKeyCount;
   }
 
-  /** Adds records that the final log has. */
+  /** Counts records by their offsets. `Findings.finish` reads their sample keys from the final log, which must have them. */
   addStored(ranges: readonly OffsetRange[], startMs: number, endMs = startMs): void {
     this.isStored = true;
     this.addRanges(ranges, startMs, endMs);
   }
 
-  /** Adds a record that the final log lacks. Its offset is null if it never had one. */
-  addMissing(offset: number | null, key: string | null, timeMs: number): void {
+  /**
+   * Counts one record or, for `overloaded`, one exit or eviction. `offset` and `key` are null if it has none, or if they
+   * are not known.
+   */
+  addOne(offset: number | null, key: string | null, timeMs: number): void {
     if (offset === null) this.count += 1;
     this.addRanges(offset === null ? [] : [{ first: offset, last: offset }], timeMs, timeMs);
     if (key !== null) this.addKey(offset, key);
   }
 
-  /** Adds the record with an accepted id. */
+  /** Counts one record of an input, and keeps the input's id if it is among the first few. */
   addId(id: string | undefined, offset: number | null, timeMs: number): void {
-    this.addMissing(offset, null, timeMs);
+    this.addOne(offset, null, timeMs);
     const isWanted = id !== undefined && this.ids.length < this.sampleKeyCount;
     if (isWanted && !this.ids.includes(id)) this.ids.push(id);
   }
@@ -212,7 +218,7 @@ export class Findings {
   /** For each input of a run that is missing, lost or stalled, the one tally that counts it. */
   readonly byInput = new Map<number, Tally>();
   readonly #tallies = new Map<LogIndex | null, Map<string, Tally>>();
-  /** The tallies of `#tallies` that are not end to end. */
+  /** The tallies that follow from the brokers' ledger alone, by partition. */
   readonly #atBrokers = new Map<LogIndex | null, Tally[]>();
   /** The most recent tally. Neighboring records mostly share theirs, which saves building its key. */
   #last: { readonly parts: readonly unknown[]; readonly tally: Tally } | undefined;
@@ -265,7 +271,7 @@ export class Findings {
     return (this.#atBrokers.get(log) ?? []).filter(({ incident }) => incident.kind === kind);
   }
 
-  /** Returns the one of `talliesOf` that has an offset. */
+  /** Returns the tally among `talliesOf(log, kind)` that counts the record at `offset`. */
   tallyAt(log: LogIndex, kind: FindingKind, offset: number): Tally | undefined {
     const range = { first: offset, last: offset };
     return this.talliesOf(log, kind).find(({ offsets }) => offsets.within(range).length > 0);

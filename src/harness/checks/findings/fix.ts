@@ -32,7 +32,7 @@ export function generalFix(...changes: GeneralChange[]): Fix {
   return { changes, library: null };
 }
 
-/** Returns a fix for one client. It leaves out each change that the client's requests show to be made already. */
+/** Returns a fix for one client, without the configs that its requests show it to have already, such as acks=all. */
 export function clientFix(
   evidence: Evidence,
   clientId: string | null,

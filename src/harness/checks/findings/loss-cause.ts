@@ -240,7 +240,7 @@ function isReplicated(context: LossContext): boolean {
   return context.acks === -1 && replicationFixes(context).length === 0;
 }
 
-/** Returns the topic configs with which every record that is acknowledged under acks=all is on at least two replicas. */
+/** Returns the change that the topic needs, if any, for acks=all to put each record on at least two replicas. */
 function replicationFixes({ state, config }: LossContext): GeneralChange[] {
   return state.replicas.length === 1 || config.minInsyncReplicas < 2 ? ["min-isr-2"] : [];
 }

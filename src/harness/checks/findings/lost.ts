@@ -29,7 +29,7 @@ export function findLost(evidence: Evidence, { histories }: SuspectPass, finding
         acks: send.acks,
       }),
     );
-    tally.addMissing(offset, key, send.arrivalMs);
+    tally.addOne(offset, key, send.arrivalMs);
   };
   for (const history of histories.single) {
     const attempt = hasSurvived(history) ? undefined : lostAttemptOf(evidence, history);
@@ -70,7 +70,7 @@ function lostAttemptOf(evidence: Evidence, history: RecordHistory): Attempt | un
 /** Whether the producer could rely on this send being stored. In a transaction, it can only after an acknowledged commit. */
 function isPromised({ source, transactions }: Evidence, send: Send): boolean {
   if (send.transactionalId === null) return true;
-  // If the abort is among the missing events, the next transaction's commit looks like this one's.
+  // An incomplete ledger may lack this transaction's abort, and the next transaction's commit would then look like its own.
   if (source.hasMissingEvents) return false;
   return transactions.commitTimeOf(send, send.arrivalMs, send.resultMs) !== null;
 }
@@ -100,7 +100,10 @@ function isOverwritten({ cluster }: Evidence, log: LogIndex, send: Send, offset:
   return writer === undefined || writer.timeMs > send.resultMs;
 }
 
-/** Whether the rightful leader acknowledged an offset at which it already had another record. */
+/**
+ * Whether the leader took a new batch for an idempotent retry: it acknowledged an offset at which it already had another
+ * record.
+ */
 function isMistakenForDuplicate(
   evidence: Evidence,
   log: LogIndex,

@@ -1,4 +1,4 @@
-// Explains each missing record by what happened at its own last hop.
+// Explains each missing record by what happened in the last part of the application that it reached (its `LastHop`).
 import { partitionPoint } from "../evidence/collections.ts";
 import { idHistoriesOf } from "../evidence/id-histories.ts";
 import type { LastHop, LastHops } from "../evidence/last-hops.ts";
@@ -14,7 +14,10 @@ import { explainAddedPartition } from "./skipped.ts";
 /** An input that has not arrived. */
 export interface MissingInput extends ObservedNonDelivery {
   readonly hop: LastHop;
-  /** The finding at the brokers that has the same record. */
+  /**
+   * The `lost`, `abandoned` or `skipped` finding that already counts the same record. It has nothing to do with the option
+   * `known`.
+   */
   readonly known: Tally | undefined;
 }
 
@@ -67,7 +70,7 @@ function asReplaced(missing: MissingInput): MissingInput {
   return { ...missing, facts, clues, fault: null, known: undefined };
 }
 
-/** An oversized record may be dropped on purpose, so it has its own finding, which the option `known` can name. */
+/** Explains a record that was rejected as too large. An application may drop those on purpose, so they get a separate finding. */
 function explainByItself(
   { evidence }: LastHops,
   { hop: { write } }: MissingInput,
@@ -112,7 +115,10 @@ function explainLateStart(
   return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
 }
 
-/** Returns the explanation of a record whose last hop is uncertain or is not the cause, and otherwise undefined. */
+/**
+ * Explains two special cases: an input that was not accepted but is in some sink, and a run whose ids cannot be found in
+ * any request or call. Otherwise returns undefined.
+ */
 function explainWithoutLastHop(
   { arrivals }: LastHops,
   { hop: { input }, facts, fault, known }: MissingInput,

@@ -26,7 +26,7 @@ import { tallyOfStall } from "./stalled.ts";
 /** The number of arrived ids that are looked up to learn whether the ids can be found in records. */
 const SAMPLE_COUNT = 20;
 
-/** A missing input, and the location at which it was lost in the terms of a finding. */
+/** A missing input, with the partition, offset and client that its finding names. */
 interface LocatedInput
   extends MissingInput, Pick<Incident, "log" | "clientId" | "group" | "unnamedTopic"> {
   readonly offset: number | null;
@@ -34,8 +34,8 @@ interface LocatedInput
 }
 
 /**
- * Accounts for each required id that has not arrived, exactly once: as `missing`, as pending in a `stalled`
- * application, or as an input that the cluster has `lost`.
+ * Counts each input that is known never to have arrived in one finding: `missing`, `stalled` if it was waiting in a stalled
+ * application, or `lost` if the cluster lost the feed's write.
  */
 export function findMissing(evidence: Evidence, run: RunEvidence, findings: Findings): void {
   const { arrivals, failOn } = run;
@@ -49,8 +49,8 @@ export function findMissing(evidence: Evidence, run: RunEvidence, findings: Find
 }
 
 /**
- * Returns the findings that a longer wait would probably have given: for the undecided inputs that the application has
- * long gone past, and that no topic will deliver to it again. It leaves `findings`, which are the run's own, as they are.
+ * Predicts the `missing` findings for the inputs that a failed run did not wait for: those that much later input has
+ * overtaken, and that no topic will deliver again. It does not change `findings`.
  */
 export function findLikelyLosses(
   evidence: Evidence,
@@ -84,8 +84,8 @@ function excuseSkippedProbes(
 ): void {
   for (const log of logs.all.filter(({ topic }) => topic === deliveries.source?.topic)) {
     for (const { replaced } of findings.talliesOf(log, "skipped")) {
-      for (const [index, offset] of deliveries.offsets.entries()) {
-        if (deliveries.partitions[index] === log.partition && !deliveries.isRequired(index))
+      for (const [input, offset] of deliveries.offsets.entries()) {
+        if (deliveries.partitions[input] === log.partition && !deliveries.isRequired(input))
           replaced.add(offset);
       }
     }

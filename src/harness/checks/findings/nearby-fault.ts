@@ -20,7 +20,7 @@ const LOCAL_FAULTS: ReadonlySet<string> = new Set([
   "configure-topic",
 ]);
 
-/** Whether a fault makes the application drop the work that it holds in memory. */
+/** Whether a fault can interrupt work in flight: it stops or freezes a process, causes a rebalance, or expires a transaction. */
 export function isInterruption(fault: RecordedFault): boolean {
   const { kind } = fault;
   return (
@@ -32,8 +32,8 @@ export function isInterruption(fault: RecordedFault): boolean {
 }
 
 /**
- * Returns the faults that were in force between two times, except those on other partitions than `log`. The others hit
- * the application's process, its requests, or a server to which it is connected.
+ * Returns the faults that were in force between two times. If `log` is given, one of `LOCAL_FAULTS` counts only if that
+ * partition's state, such as its leader or ISR, changed in that period.
  */
 export function faultsTouching(
   { cluster }: Evidence,
@@ -77,7 +77,7 @@ function overlaps({ startMs, endMs }: RecordedFault, fromMs: number, toMs: numbe
   return startMs <= toMs + TIMES.recordingLagMs && fromMs <= (endMs ?? Infinity);
 }
 
-/** Returns the main fault of the scenario that was playing at `timeMs`, or else of the closest one within reach. */
+/** Finds the fault closest to `timeMs`, at most `TIMES.faultReachMs` away, and returns the main fault of its scenario. */
 export function faultNear(evidence: Evidence, timeMs: number): RecordedFault | null {
   let closest: RecordedFault | null = null;
   let minDistanceMs: number = TIMES.faultReachMs;

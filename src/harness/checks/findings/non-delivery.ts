@@ -1,4 +1,4 @@
-// Reads the three facts about a missing record from its last hop.
+// Determines where a missing record was last seen, what happened to it there, and how its handling ended (`NonDelivery`).
 import type { RecordedFault } from "../../timeline/source.ts";
 import { nameOf } from "../calls.ts";
 import type { Exit } from "../evidence/activity.ts";
@@ -23,7 +23,10 @@ export interface ObservedNonDelivery extends Pick<LastEvent, "fault" | "clues"> 
   readonly facts: NonDelivery;
 }
 
-/** The time from the previous record of the partition that arrived, until the application has gone past this record. */
+/**
+ * The period in which an event can have affected a missing record: from the receipt of the last earlier input that arrived,
+ * until the application had moved past the missing one.
+ */
 type InFlightPeriod = readonly [fromMs: number, toMs: number];
 
 /** The timeline records only the first few identical calls of each second, so the recorded one may be this much earlier. */
@@ -52,7 +55,7 @@ export function readNonDelivery(hops: LastHops, hop: LastHop): ObservedNonDelive
   };
 }
 
-/** Returns the facts about a record that a running process has gone past. */
+/** Returns the facts about a record that the application dropped while it kept running, rather than at an exit. */
 function factsOfPassed(hop: LastHop, { facts, timeMs }: LastEvent): NonDelivery {
   const commitMs = hop.source?.commitMs;
   if (commitMs === undefined) return { ...facts, ending: "dropped", releasedBy: releaseOf(hop) };
@@ -172,7 +175,10 @@ export function inFlightPeriodOf(hops: LastHops, hop: LastHop): InFlightPeriod {
   return [Math.min(previousMs, receivedMs), Math.max(receivedMs, source?.commitMs ?? 0, nextMs)];
 }
 
-/** Returns the end of the last process that has received the record, or the first half of a join. */
+/**
+ * Returns the next exit of the process that last held the record. In a join, that is the process that fetched the earlier
+ * of the two records.
+ */
 function exitOf({ evidence: { activity } }: LastHops, hop: LastHop): Exit | undefined {
   const held = hop.firstHalf ?? hop.source;
   const send = hop.write?.send;

@@ -24,7 +24,7 @@ interface Interruption {
   readonly isClean: boolean;
 }
 
-/** Reports the exits and evictions under a backlog. */
+/** Reports each time that a process exited, or was evicted from its consumer group, under the load of the scenario `backlog`. */
 export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: Findings): void {
   const interruptions = new Interruptions();
   for (const event of evidence.source.runEvents()) interruptions.read(event);
@@ -42,7 +42,7 @@ export function findOverloaded(evidence: Evidence, _run: RunEvidence, findings: 
       group: null,
       explanation: { fault: null, cause: { code, process }, fix: generalFix() },
     });
-    tally.addMissing(null, null, timeMs);
+    tally.addOne(null, null, timeMs);
   }
 }
 
@@ -63,7 +63,10 @@ interface Member {
   evictedMs: number | null;
 }
 
-/** Collects the interruptions from the begin of a backlog to the next step, unless another fault overlaps with it. */
+/**
+ * Collects the exits and evictions from the start of a `backlog` step until the next step. It ignores a `backlog` step that
+ * is played together with others.
+ */
 class Interruptions {
   readonly underBacklog: Interruption[] = [];
   readonly #members = new Map<string, Member>();

@@ -23,7 +23,7 @@ const BY_EVENT: Partial<Record<NonDelivery["event"], GeneralChange>> = {
   "offset-gap": "allow-offset-gaps",
 };
 
-/** The config that has ended a producer's attempts. */
+/** For each reason why a producer stopped retrying, the config to raise. */
 const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientChange>> = {
   none: "retries",
   "used-up": "retries",

@@ -34,7 +34,10 @@ export function findReadThenLost(evidence: Evidence, log: LogIndex, findings: Fi
   }
 }
 
-/** Returns the vanished offsets that neither retention nor an aborted transaction can explain. */
+/**
+ * Returns the offsets of the records that were fetched and are gone from the log, unless retention or an aborted
+ * transaction can explain that.
+ */
 function unexcused(
   log: LogIndex,
   deliveries: VanishedDeliveries,

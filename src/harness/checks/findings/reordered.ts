@@ -133,8 +133,8 @@ function overtakenIn(evidence: Evidence, pipeline: StoredRecord[]): StoredRecord
 }
 
 /**
- * Whether `later`, which arrived after `retried`, was also sent after it and is stored before it. It
- * may have been sent first, in an attempt that never reached a broker.
+ * Whether `later` was sent after `retried`, but is stored before it. Its later arrival alone does not prove that: an
+ * earlier attempt to send it may never have reached a broker.
  */
 function overtakes({ cluster }: Evidence, later: StoredRecord, retried: StoredRecord): boolean {
   if (later.offset >= retried.offset || later.stored === retried.stored) return false;

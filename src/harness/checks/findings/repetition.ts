@@ -1,4 +1,4 @@
-// Reads the facts about a duplicate from the time between its two outputs.
+// Explains a duplicate by the events between its two writes, such as an error, a process exit or a rebalance.
 import { groupBy } from "../../../base/group-by.ts";
 import { FEED_CLIENT_ID } from "../../timeline/run-events.ts";
 import { type Call, hasFailed, isDelayed, nameOf } from "../calls.ts";
@@ -28,7 +28,7 @@ interface Pair extends Pick<Explanation, "fault"> {
   readonly fromMs: number;
   readonly toMs: number;
   readonly clues: readonly Clue[];
-  /** The send of the first, if they are records. */
+  /** The send of the first output, if the outputs went to a topic. */
   readonly send?: Send;
 }
 
@@ -44,7 +44,10 @@ export interface ConsumerExplanation extends Explanation {
   readonly consumer?: string | undefined;
 }
 
-/** Explains a duplicate in a sink by the first hop at which a failure, exit or redelivery lies between two outputs of the input. */
+/**
+ * Explains a duplicate in a sink. It looks for two writes or fetches of the input with a failure, exit or redelivery
+ * between them, starting with the first topic that the application wrote. Returns undefined if there are none.
+ */
 export function explainRepetition(
   evidence: Evidence,
   { input, acceptedMs }: Pick<LastHop, "input" | "acceptedMs">,
@@ -102,7 +105,7 @@ export function readBetween(evidence: Evidence, pair: Pair, redelivery: Redelive
     : reading("rebalance", fault, { rebalanceMs });
 }
 
-/** Returns the end of the process behind the first output or, if that is not known, of any. */
+/** Returns an exit between the two outputs: of the process that wrote the first or, if that is not known, of any process. */
 function exitWithin({ activity }: Evidence, { send, fromMs, toMs }: Pair, reader?: string) {
   const writer = send ? activity.processOf("Produce", send, send.resultMs) : reader;
   return activity.exits.find(

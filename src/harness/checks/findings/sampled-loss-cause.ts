@@ -6,8 +6,8 @@ import type { TopicChange } from "../cause.ts";
 import type { Explanation, Loss } from "./findings.ts";
 
 /**
- * Explains a loss behind a proxy. A sample shows that a state existed at some time before it. It does not show when
- * the state began, which states came in between, or the ISR at the time of a write.
+ * Explains a loss in a cluster that the run observes through a proxy, such as Apache Kafka. Its partition states are only
+ * polled, so it is unknown when a state began, which states came in between, and what the ISR was at a write.
  */
 export function explainSampledLoss(evidence: Evidence, loss: Loss): Explanation {
   const { log, nodeId, timeMs, acks, clientId = null } = loss;
@@ -50,7 +50,7 @@ function faultBehind(
   return successorMs === Infinity && candidates.length > 1 ? null : fault;
 }
 
-/** Returns the changes to those configs that are known, and unsafe. */
+/** Returns the fixes for the topic's unsafe configs. A config that could not be read gets none. */
 function unsafeConfigs({ cluster }: Evidence, { log, timeMs }: Loss): TopicChange[] {
   const config = cluster.configAt(log.topicId, timeMs);
   const isSingleReplica = cluster.stateAt(log, timeMs)?.replicas.length === 1;

@@ -11,8 +11,8 @@ import type { Explanation, Findings, Incident } from "./findings.ts";
 import { faultNear } from "./nearby-fault.ts";
 import { type ConsumerExplanation, explainRepetition } from "./repetition.ts";
 
-// `duplicated` and `reordered` end to end. They replace the findings at the brokers about the same records,
-// and take over their causes.
+// Finds duplicate and reordered outputs in the sinks, by their ids. If the checks of the brokers' ledger have reported the
+// same record, the finding from here replaces theirs.
 
 const REPEATED: Explanation = {
   fault: null,
@@ -26,16 +26,22 @@ const UNEXPLAINED: Explanation = {
   fix: generalFix(),
 };
 
-/** An id that is in a sink at a position where it should not be. */
+/**
+ * The duplicate outputs of one input in one sink, or its output that is out of order. `positions` are their indexes into
+ * `sink.inputs`, `sink.partitions` and `sink.offsets`.
+ */
 interface Arrival {
   readonly kind: "duplicated" | "reordered";
   readonly sink: SinkArrivals;
-  readonly index: number;
+  readonly input: number;
   readonly positions: readonly number[];
   readonly history: IdHistory;
 }
 
-/** Finds the outputs that an input has beyond those that are required. */
+/**
+ * Reports the duplicates in each sink, except those of an input that the feed itself has duplicated, unless the guarantee
+ * is `idempotent`.
+ */
 export function findRepeatedArrivals(
   evidence: Evidence,
   { arrivals, guarantee }: RunEvidence,
@@ -47,20 +53,23 @@ export function findRepeatedArrivals(
     const { repeats } = sink;
     // Any output of an aborted input is an `aborted-read` instead.
     const inputs = [...repeats.keys()].filter((each) => variants.get(each) !== "aborted");
-    for (const [index, history] of idHistoriesOf(evidence, arrivals, inputs)) {
+    for (const [input, history] of idHistoriesOf(evidence, arrivals, inputs)) {
       // An input that the feed has sent twice may arrive twice, unless the application promises to be idempotent.
-      const minCount = repeated.has(index) ? 2 : 1;
+      const minCount = repeated.has(input) ? 2 : 1;
       const fedCount = guarantee.includes("idempotent")
         ? 1
         : Math.max(minCount, countFedCopies(history));
       const excusedCount = (fedCount - 1) * sink.requiredCount;
-      const positions = repeats.get(index)?.slice(excusedCount) ?? [];
-      report(evidence, arrivals, { kind: "duplicated", sink, index, positions, history }, findings);
+      const positions = repeats.get(input)?.slice(excusedCount) ?? [];
+      report(evidence, arrivals, { kind: "duplicated", sink, input, positions, history }, findings);
     }
   }
 }
 
-/** Finds the ids that first arrived behind a later one with their key, if the run asks for order. */
+/**
+ * Reports each input whose first output follows that of a later input with the same key. Unless the options make reordering
+ * an error, it instead discards all `reordered` findings.
+ */
 export function findLateArrivals(
   evidence: Evidence,
   { arrivals, failingKinds }: RunEvidence,
@@ -73,17 +82,17 @@ export function findLateArrivals(
       sink,
       acceptedAfterRetry(evidence, arrivals, sink),
     );
-    for (const [index, history] of idHistoriesOf(evidence, arrivals, [...latePositions.keys()])) {
-      const positions = [latePositions.get(index) ?? 0];
-      report(evidence, arrivals, { kind: "reordered", sink, index, positions, history }, findings);
+    for (const [input, history] of idHistoriesOf(evidence, arrivals, [...latePositions.keys()])) {
+      const positions = [latePositions.get(input) ?? 0];
+      report(evidence, arrivals, { kind: "reordered", sink, input, positions, history }, findings);
     }
   }
 }
 
 /**
- * Of the ids that are ahead of a late one, returns those that were accepted only after a retry. Their application
- * accepts a record when its client confirms it, and a client may confirm a retried batch after a later one that is
- * stored behind it. Their place in the order of acceptance therefore says nothing about the order of sending.
+ * Returns the inputs that seem to have overtaken another in a sink, but were accepted only after a producer's retry. A
+ * client may report the success of a retried batch after that of a later batch. The order of acceptance then differs from
+ * the order of sending, although the log is in order.
  */
 function acceptedAfterRetry(
   evidence: Evidence,
@@ -92,19 +101,19 @@ function acceptedAfterRetry(
 ): Set<number> {
   const { latePositions } = arrivals.order.compare(sink);
   const ahead: number[] = [];
-  let minLateIndex = Infinity;
-  for (const index of sink.topic === null ? [] : sink.inputs.toReversed()) {
-    if (index > minLateIndex) ahead.push(index);
-    else if (latePositions.has(index)) minLateIndex = index;
+  let minLateInput = Infinity;
+  for (const input of sink.topic === null ? [] : sink.inputs.toReversed()) {
+    if (input > minLateInput) ahead.push(input);
+    else if (latePositions.has(input)) minLateInput = input;
   }
   const found = new Set<number>();
-  for (const [index, { attempts }] of idHistoriesOf(evidence, arrivals, ahead)) {
+  for (const [input, { attempts }] of idHistoriesOf(evidence, arrivals, ahead)) {
     const retry = attempts
       .filter(({ send }) => send.topic === sink.topic)
       .slice(1)
       .at(-1);
-    const acceptedMs = arrivals.deliveries.acceptedMs[index] ?? 0;
-    if (retry !== undefined && retry.send.arrivalMs <= acceptedMs) found.add(index);
+    const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
+    if (retry !== undefined && retry.send.arrivalMs <= acceptedMs) found.add(input);
   }
   return found;
 }
@@ -122,7 +131,7 @@ function report(
   arrival: Arrival,
   findings: Findings,
 ): void {
-  const { kind, sink, index, positions, history } = arrival;
+  const { kind, sink, input, positions, history } = arrival;
   const sender = senderOf(deliveries, arrival);
   for (const position of positions) {
     const log = evidence.logs.all.find(
@@ -142,17 +151,23 @@ function report(
       group: null,
       explanation,
     });
-    tally.addId(deliveries.ids[index], offset, sender.arrivalMs);
+    tally.addId(deliveries.ids[input], offset, sender.arrivalMs);
   }
 }
 
-/** Returns the last send to the sink. For a sink outside Kafka, the time is that of the input. */
-function senderOf({ acceptedMs }: Arrivals["deliveries"], { sink, index, history }: Arrival) {
+/**
+ * Returns the client id and time of the input's last write to the sink's topic. Without one, the time is that of the
+ * input's acceptance.
+ */
+function senderOf({ acceptedMs }: Arrivals["deliveries"], { sink, input, history }: Arrival) {
   const last = history.attempts.findLast(({ send }) => send.topic === sink.topic);
-  return last?.send ?? { arrivalMs: acceptedMs[index] ?? 0, clientId: null };
+  return last?.send ?? { arrivalMs: acceptedMs[input] ?? 0, clientId: null };
 }
 
-/** Takes these copies out of the findings at the brokers, and returns the incident of the last. */
+/**
+ * Removes these records from the findings that the ledger alone has given, so that none counts twice. Returns the incident
+ * of the last record that was in one.
+ */
 function replaceAtBrokers(
   findings: Findings,
   kind: Arrival["kind"],
@@ -174,7 +189,7 @@ function replaceAtBrokers(
 function explain(
   evidence: Evidence,
   deliveries: Arrivals["deliveries"],
-  { kind, index: input, history, sink }: Arrival,
+  { kind, input, history, sink }: Arrival,
   known: Explanation | undefined,
 ): ConsumerExplanation {
   const acceptedMs = deliveries.acceptedMs[input] ?? 0;

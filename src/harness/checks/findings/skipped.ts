@@ -26,7 +26,7 @@ const REPOSITIONING_FAULTS: readonly FaultKind[] = [
   "power-off",
 ];
 
-/** Finds the records among `passed` that no member of the group fetched. */
+/** Reports the records that a group has committed past although none of its members fetched them. */
 export function findSkipped(
   evidence: Evidence,
   { progress, passed }: GroupCommits,
@@ -83,7 +83,10 @@ export function explainAddedPartition(
   };
 }
 
-/** Whether a partition was added to its topic after `timeMs`. The first sample of a whole topic may be late. */
+/**
+ * Whether a partition was added to its topic after `timeMs`. If the metadata is only polled, the topic must have been seen
+ * by then, or all its partitions would look new.
+ */
 function wasAddedAfter({ cluster, source }: Evidence, log: LogIndex, timeMs: number): boolean {
   if (timeMs >= (cluster.statesOf(log)[0]?.timeMs ?? -Infinity)) return false;
   return (

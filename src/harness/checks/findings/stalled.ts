@@ -36,7 +36,7 @@ export function findStalled(evidence: Evidence, run: RunEvidence, findings: Find
     tally.addRanges([], stall.lastProgressMs, stall.endMs);
     // A failover stall adds no inputs to the count, because they were pending only until the broker came back.
     if (downNode !== undefined) continue;
-    // With a sink, the finding counts only inputs, as the sum does. A failed write or a lag may concern other records.
+    // With a sink, count only inputs, to match the report's line `Ids:`. A failed write or a lag may concern other records.
     if (inputs.length === 0 && run.arrivals === null)
       tally.addCount(Math.max(0, stall.count - tally.count));
     for (const input of inputs.filter((each) => !byInput.has(each))) {
@@ -46,7 +46,10 @@ export function findStalled(evidence: Evidence, run: RunEvidence, findings: Find
   }
 }
 
-/** Returns the finding of a stall. Processes that wait with the same work share one, so that it is counted once. */
+/**
+ * Returns the tally of a stall. Stalls of one wait with the same pending work, topic and group share it, so that the work
+ * counts once.
+ */
 export function tallyOfStall(
   evidence: Evidence,
   run: RunEvidence,
@@ -73,7 +76,7 @@ export function tallyOfStall(
   });
 }
 
-/** The cause of a stall is that of the first record that waits in it. */
+/** Explains a stall by what happened to its first waiting input or, without one, by the process's last request. */
 function explain(
   evidence: Evidence,
   arrivals: Arrivals | null,
@@ -161,7 +164,7 @@ function closestTo(timeMs: number, faults: readonly RecordedFault[]): RecordedFa
   return isFollowed && isOnApplication(closest) && !isOnApplication(next) ? next : closest;
 }
 
-/** Without ids, only the last request of the process shows what has happened. */
+/** Describes a stall by the error, if any, of the process's last request, and by the fault closest to its last progress. */
 function lastEventOfProcess(evidence: Evidence, stall: Stall): LastEvent {
   const { lastRequest, pending, lastProgressMs: timeMs } = stall;
   const lastSeen = pending === "write" ? "write" : "topic";

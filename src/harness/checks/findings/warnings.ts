@@ -5,7 +5,7 @@ import type { CodedWarning } from "../warning.ts";
 import type { CheckResults } from "./doubts.ts";
 import { findExposures } from "./exposures.ts";
 
-/** Returns what the checks had to leave out, and then what could lose or duplicate records. */
+/** Returns the warnings: first those about records that could not be checked, then those about risky configs and redeliveries. */
 export function findWarnings(
   evidence: Evidence,
   { arrivals, uncheckedGroups, topicsWithEqualPayloads }: CheckResults,

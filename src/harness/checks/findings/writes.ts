@@ -1,4 +1,4 @@
-// What happened to a record in its own calls and Produce requests.
+// Looks for the cause of a missing or stalled record in the Produce requests and dependency calls that carry its id.
 import type { RecordedFault } from "../../timeline/source.ts";
 import { type Call, endOf, hasFailed, nameOf } from "../calls.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -85,7 +85,7 @@ function repeatedCallOf(
   };
 }
 
-/** Returns the call that has stored a record, if that was its last. The relay cannot tell that for TCP. */
+/** Returns a record's last write to a dependency, if it succeeded. Plain TCP never counts, because its responses are not parsed. */
 export function storingCallOf({ calls }: Pick<LastHop, "calls">): Call | undefined {
   const call = calls.findLast(({ operation }) => !READS.has(operation));
   return call?.effect === "applied" && call.protocol !== "tcp" && !hasFailed(call)

@@ -11,7 +11,7 @@ import { tallyOfLostInput } from "./missing.ts";
 import { faultBehindCall, mainFaultOf } from "./nearby-fault.ts";
 import { storingCallOf } from "./writes.ts";
 
-/** Reports that the option `check` no longer passes, or else the inputs whose loss by the cluster explains that. */
+/** Reports that the `--check` command no longer passes. If the cluster has lost fed input, it reports that as `lost` instead. */
 export function findWrongOutput(
   evidence: Evidence,
   { wrongOutput, deliveries }: RunEvidence,
@@ -60,7 +60,10 @@ function explainLateWrite(
   return undefined;
 }
 
-/** Lists the faults since the check last passed as suspects. An aggregate has no ids that could point to one of them. */
+/**
+ * Names every scenario since `--check` last passed as a possible cause. An output without ids cannot show which one did the
+ * harm.
+ */
 function explainByFaults(evidence: Evidence, since: readonly RecordedFault[]): Explanation {
   const faults = [...new Set(since.flatMap((fault) => mainFaultOf(evidence, fault) ?? []))];
   const suspects = [...new Set(faults.map(({ scenario, kind }) => scenario ?? kind))];
@@ -78,7 +81,7 @@ function explainByFaults(evidence: Evidence, since: readonly RecordedFault[]): E
       };
 }
 
-/** Returns whether the cluster has lost an input that it had acknowledged. */
+/** Reports the feed's acknowledged, non-transactional records that the cluster has lost. Returns whether there are any. */
 function addLostInputs(evidence: Evidence, findings: Findings): boolean {
   let hasFound = false;
   readSends(evidence.source, (send, records) => {
@@ -89,7 +92,7 @@ function addLostInputs(evidence: Evidence, findings: Findings): boolean {
       if (!evidence.isMissing(send, index, identity)) continue;
       const offset = send.baseOffset + index;
       const tally = tallyOfLostInput(evidence, findings, { log, send, offset });
-      tally.addMissing(offset, records.keyAt(index), send.arrivalMs);
+      tally.addOne(offset, records.keyAt(index), send.arrivalMs);
       hasFound = true;
     }
   });

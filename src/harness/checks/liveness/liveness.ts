@@ -80,7 +80,7 @@ export class Liveness {
    * The first input that was fed after the final `catch-up` wait began. It is Infinity until the `end` wait has finished,
    * and stays so if the application had stalled, or if the run has no sink or cannot stop the input.
    */
-  firstAfterLastWait = Infinity;
+  firstTailInput = Infinity;
   readonly #work: Work;
   readonly #completion: Completion;
   readonly #blocks: Blocks;
@@ -143,7 +143,10 @@ export class Liveness {
     return this.#expiredWaits.hasHarm && work.run.isService && !this.#mayHarmBeKnown(work.run);
   }
 
-  /** Whether the run has ended a wait early, and the application has not recovered. All further waits then end at once. */
+  /**
+   * Whether a run that had already failed has cut a wait short, and the application has not recovered. All further waits
+   * then end at once.
+   */
   get #isAbandoned(): boolean {
     return !this.hasRecovered && this.#unawaitedInputs !== null;
   }
@@ -283,7 +286,7 @@ export class Liveness {
 
   #callOffEnd(goal: Goal, silence: Silence): void {
     this.#unawaitedInputs = goal.awaited?.().filter((input) => !this.#isDueAtStop(input)) ?? [];
-    if (this.#hasTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
+    if (this.#hasTail) this.firstTailInput = this.#firstAfterCatchUp;
     this.#endRun(this.lastStatus, silence);
   }
 
@@ -292,7 +295,7 @@ export class Liveness {
     // The last inputs may produce output only when more input follows, as in a window that is still open. The feed has
     // stopped, so a timeout is no stall here. The audit decides whether those inputs are missing.
     const isTail = name === "end" && this.#hasTail;
-    if (isTail) this.firstAfterLastWait = this.#firstAfterCatchUp;
+    if (isTail) this.firstTailInput = this.#firstAfterCatchUp;
     const status: WaitStatus =
       goal.isMet || isTail ? { state: "recovered" } : this.#label(goal, silence);
     this.lastStatus = status;

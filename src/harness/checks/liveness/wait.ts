@@ -12,7 +12,10 @@ export interface Goal {
   readonly observedMs?: number;
   /** Returns the inputs that have yet to arrive. Only a goal that waits for a fixed set of inputs has this method. */
   awaited?(): readonly number[];
-  /** Returns whether the event is progress, which restarts the timeout. A goal must count only finitely many, so that it ends. */
+  /**
+   * Returns whether the event is progress, which restarts the timeout. Only finitely many events may count, or the wait
+   * might never end.
+   */
   read(event: RunEvent): boolean;
   /** Returns the status of a wait that has timed out without meeting this goal. */
   label(silence: Silence): WaitStatus;

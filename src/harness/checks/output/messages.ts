@@ -24,21 +24,21 @@ export interface LogMessage {
   readonly lines: string[];
 }
 
-/** Enough for a stack trace of Spring with several causes. */
+/** The max number of lines in one message. It is enough for a Spring stack trace with several causes. */
 const MAX_MESSAGE_LINES = 400;
 /** The number of characters at the start of a line that are used to classify it. */
 const HEAD_LENGTH = 300;
 
-/** A level as a word, as a field, as a number of pino or bunyan, or in librdkafka's prefix. The first one counts. */
+/** Matches a log level: `WARN`, `level=warn`, the `"level":40` of pino and bunyan, or librdkafka's prefix `%4|`. */
 const LEVEL =
   /\b(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR|SEVERE|CRITICAL|FATAL)\b|level"?[=:] ?"?(?:[a-zA-Z]+|[1-6]0\b)|^%\d\|/;
 const HIGH_LEVEL = /warn|err|severe|crit|fatal|panic|[4-6]0|%[0-4]/i;
 const INFO_LEVEL = /info|30/i;
 const TROUBLE =
   /error|exception|traceback|fail|fatal|panic|warn|invalid|cannot|could not|unable|refused|reject|exceeded|expired|timed? ?out|out of memory|drop|discard|skip|ignor|duplicate|giving up/i;
-/** A field such as `dropped=0` or `"error":null`, whose name reports no trouble. */
+/** Matches a field such as `dropped=0` or `"error":null`. Its name looks like an error, but its value says that there was none. */
 const EMPTY_FIELD = /\b\w+(?:=|": ?)(?:0|null|false|<nil>|"")(?![\w.])/g;
-/** The logger of a Kafka client. */
+/** Matches a line that a Kafka client library has logged, by its logger name or its wording. */
 const CLIENT =
   /^%\d\||"logger":"kafkajs"|\[(?:Consumer|Producer|AdminClient) clientId=|apache\.kafka\.clients\.|\[[Ss]arama\]|kafka\.(?:conn|client|cluster|coordinator|consumer\.(?:fetcher|group_coordinator))\b|\baiokafka[: ]|KafkaConnectionError|^Heartbeat failed|^Unable connect to node|kafka: error while consuming/;
 const NOISE =
@@ -46,7 +46,10 @@ const NOISE =
 /** The lines that a runtime prints at its start, or around an uncaught exception. */
 const BOILERPLATE = /^(?:Picked up \w+_OPTIONS|Node\.js v\d|(?:\/|file:|node:)\S+:\d+$)/;
 
-/** An indented or empty line, or one that Java, Python, Node or Go puts at the margin within a stack trace. */
+/**
+ * Matches a line that continues a message: an indented or empty one, or an unindented line of a Java, Python, Node or Go
+ * stack trace.
+ */
 const CONTINUATION =
   /^(?:\s|[}\]]?$|Caused by: |During handling of |The above exception |goroutine \d|\[signal |created by |panic\(|[\w./-]+\.(?:\(\*\w+\)\.)?[a-zA-Z][\w.[\]]*(?:\(.*\))?$)/;
 const TRACEBACK = "Traceback (most recent call last):";
@@ -77,22 +80,25 @@ export function isContinuation(text: string): boolean {
   return CONTINUATION.test(text.slice(0, HEAD_LENGTH));
 }
 
-/** Yields the messages of a run, in order for each stream of a process. It keeps only the unfinished ones in memory. */
+/**
+ * Groups the lines that the application has printed into log messages. A message is yielded once the next one begins on the
+ * same stdout or stderr, so the messages of different streams may be out of order.
+ */
 export function* messagesIn(events: Iterable<RunEvent>): Generator<LogMessage> {
-  const unfinished = new Map<string, LogMessage>();
+  const lastByStream = new Map<string, LogMessage>();
   for (const event of events) {
     if (event.kind !== "output") continue;
     const { process, stream, printedMs: timeMs = event.timeMs } = event;
     const key = `${stream} ${process}`;
     const text = stripVTControlCharacters(event.text);
-    const last = unfinished.get(key);
+    const last = lastByStream.get(key);
     if (last !== undefined && continues(last, text, timeMs)) last.lines.push(text);
     else if (text.trim() !== "") {
       if (last !== undefined) yield last;
-      unfinished.set(key, { timeMs, process, kind: kindOf({ text, stream }), lines: [text] });
+      lastByStream.set(key, { timeMs, process, kind: kindOf({ text, stream }), lines: [text] });
     }
   }
-  yield* unfinished.values();
+  yield* lastByStream.values();
 }
 
 /** Returns the last line that names an exception. */

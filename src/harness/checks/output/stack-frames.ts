@@ -36,12 +36,15 @@ const GO_MODULE = /@v\d|(?:^|\/)vendor\//;
 const GO_STANDARD_FUNCTION =
   /^(?:created by )?(?:panic|runtime|internal|bufio|bytes|compress|container|context|crypto|database|encoding|fmt|io|log|maps|math|net|os|reflect|regexp|slices|sort|strconv|strings|sync|syscall|testing|text|time)[./(]/;
 
-/** The frames below this line are those of the original error. In Go, those above it have only recovered from it. */
+/**
+ * Matches the line of a stack trace after which the frames of the original error begin. In Go, the frames before it are
+ * those of the panic's handler.
+ */
 const CAUSE = /^Caused by: |^\s+\[cause\]: |^panic\(/;
 /** The max length of a line that is parsed as a stack frame. */
 const MAX_FRAME_LENGTH = 500;
 
-/** Returns the innermost frame outside a library. That of an exception's cause comes before that of its wrapper. */
+/** Returns the innermost frame in the application's own code. In a chain of exceptions, it prefers the root cause. */
 export function ownFrameIn(lines: readonly string[]): StackFrame | undefined {
   let innermost: StackFrame | undefined;
   let isDeeper = true;

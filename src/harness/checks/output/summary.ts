@@ -29,7 +29,7 @@ export function summarizeMessage(printed: readonly string[]): MessageSummary {
   return { text: parts.filter(Boolean).join(" | ") || first, frame: ownFrameIn(lines) };
 }
 
-/** Returns the lines of a message from which its summary can take text. */
+/** Returns the lines that `summarizeMessage` may quote: the first two, and the one that names the exception. */
 export function quotableLinesOf(lines: readonly string[]): string[] {
   return [...lines.slice(0, 2), exceptionIn(lines) ?? ""];
 }

@@ -157,7 +157,7 @@ export class FaultPhase {
    * Plays until the strategy has no more points and the duration is over, or until `signal` aborts, or until the application
    * does not work even after a restart. Rejects if a step fails. A later call goes on with the next point.
    *
-   * A service that works then gets the last wait, for all input so far while the feed still runs. Once the feed has stopped,
+   * A service that works then gets the final catch-up, for all input so far while the feed still runs. Once the feed has stopped,
    * stranded input looks the same as a window that only later input would close.
    */
   async play(signal: AbortSignal): Promise<void> {
