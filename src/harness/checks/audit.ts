@@ -74,7 +74,7 @@ export async function runChecks(
     ...(run && resultsOfRun(run, { verdict, findings, byInput: collected.byInput })),
     findings: findings.map((finding) => run?.steps.withSteps(finding) ?? finding),
     warnings: [
-      ...(run ? [...run.known.warnings(findings), ...run.warnings] : []),
+      ...(run ? [...run.known.warnings(findings, run.coverage.result), ...run.warnings] : []),
       ...findWarnings(evidence, results),
     ],
     assumptions: findAssumptions(evidence),

@@ -15,6 +15,8 @@ export interface FaultCoverage {
   readonly untested: readonly string[];
   /** The scenarios that the option `skip` has left out. */
   readonly skipped: readonly string[];
+  /** The default steps that the set `quick` has left out, such as "write-outage to invoices". Absent for any other run. */
+  readonly leftOutByQuick?: readonly string[] | undefined;
   /** Of several processes, those of which an instance was stopped or killed. Absent if there is only one process. */
   readonly stoppedProcesses?: readonly string[] | undefined;
   /** The processes of which no instance was stopped or killed, although another process was. Absent if there are none. */
@@ -26,6 +28,7 @@ export class Coverage implements EventReader {
   #named: readonly string[] = [];
   #fromSets: readonly string[] = [];
   #skipped: readonly string[] = [];
+  #leftOutByQuick: readonly string[] | undefined;
   #isLastFailed = false;
   /** Whether an input has arrived in a sink since the latest step ended. */
   #hasOutputSinceStep = false;
@@ -45,6 +48,8 @@ export class Coverage implements EventReader {
       this.#fromSets = event.fromSets;
       this.#skipped = event.skipped;
       this.#isLastFailed = event.isLastFailed === true;
+    } else if (event.kind === "quick-set") {
+      this.#leftOutByQuick = event.leftOut;
     } else if (event.kind === "step-planned") {
       this.#planned.set(event.id, event.name);
     } else if (event.kind === "step-withdrawn") {
@@ -78,6 +83,7 @@ export class Coverage implements EventReader {
         (name) => !hit.has(name) && !missed.has(name),
       ),
       skipped: this.#skipped,
+      ...(this.#leftOutByQuick && { leftOutByQuick: this.#leftOutByQuick }),
       ...(running.size > 1 && { stoppedProcesses: [...stopped] }),
       ...(spared.length > 0 && { sparedProcesses: spared }),
     };

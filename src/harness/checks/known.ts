@@ -11,6 +11,7 @@ import { programOf, type RunEvent } from "../timeline/run-events.ts";
 import type { RecordedFault } from "../timeline/source.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import { stallsOf } from "./cause.ts";
+import type { FaultCoverage } from "./coverage.ts";
 import type { Deliveries } from "./deliveries.ts";
 import { getOrCreate } from "./evidence/collections.ts";
 import { compareFindings, exitMsOf, type TalliedFinding, type Tally } from "./findings/findings.ts";
@@ -111,8 +112,12 @@ export class KnownEntries implements EventReader {
       .sort(compareFindings);
   }
 
-  /** Returns a warning for each entry that matches none of the findings that `apply` has returned. */
-  warnings(findings: readonly TalliedFinding[]): CodedWarning[] {
+  /**
+   * Returns a warning for each entry that matches none of the findings that `apply` has returned. A quick run gets none,
+   * because the entry's bug may need a step that it has left out.
+   */
+  warnings(findings: readonly TalliedFinding[], coverage: FaultCoverage): CodedWarning[] {
+    if (coverage.leftOutByQuick !== undefined) return [];
     const all = findings.flatMap(({ signatures = [] }) => signatures);
     return this.#entries.flatMap((entry, index) =>
       all.some((signature) => matches(entry, signature))

@@ -13,6 +13,7 @@ export const SCENARIO_SETS: ReadonlyMap<
   string,
   (scenario: AnyScenario, situation: Situation) => boolean
 > = new Map([
+  ["quick", isQuickIn],
   ["default", isDefaultIn],
   ["all", () => true],
   ["none", () => false],
@@ -95,11 +96,22 @@ export interface Selected {
   readonly isNamed: boolean;
   /** If present, the scenario is planned only for writes to the topics that pass it. */
   readonly topicFilter?: TopicFilter;
+  /** Whether a fault on calls gets only one step for each dependency, and none for each SQL keyword or HTTP method. */
+  readonly isOncePerDependency?: boolean;
 }
 
 /** Whether `--faults default` includes a scenario. */
 export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situation): boolean {
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
+}
+
+function isQuickIn(scenario: AnyScenario, situation: Situation): boolean {
+  return scenario.isQuick === true && isDefaultIn(scenario, situation);
+}
+
+/** Whether the names in `--faults` have the set `quick`, and no larger set. */
+export function isQuickRun(names: readonly string[]): boolean {
+  return names.includes("quick") && !names.includes("default") && !names.includes("all");
 }
 
 /** Returns the typical duration of a scenario, or of a step that is none, in milliseconds. */
@@ -164,10 +176,11 @@ export function selectScenarios(
       ? { name, isNamed: false, topicFilter }
       : [],
   );
-  return [
-    ...Array.from(new Set(selected), (name) => ({ name, isNamed: names.includes(name) })),
-    ...forTopics,
-  ];
+  const distinct = Array.from(new Set(selected), (name) => {
+    const isNamed = names.includes(name);
+    return { name, isNamed, isOncePerDependency: !isNamed && isQuickRun(names) };
+  });
+  return [...distinct, ...forTopics];
 }
 
 /** Returns the error for a name that is no scenario. `origin` is such as "--skip", and `others` are further choices there. */
@@ -189,13 +202,15 @@ export function unknownScenario(
 
 /** Returns the aims of a scenario, each of which gets a step. It has none if the application sends nothing that it could hit. */
 export function aimsOf(
-  { name, topicFilter }: Omit<Selected, "isNamed">,
+  { name, topicFilter, isOncePerDependency }: Omit<Selected, "isNamed">,
   scenario: AnyScenario,
   traffic: TrafficView,
   { sinkTopics }: Situation,
 ): Aim[] {
   if ("state" in scenario && scenario.fault.outcomes !== undefined)
-    return callsFor(scenario, traffic);
+    return callsFor(scenario, traffic).filter(
+      ({ operation }) => operation === undefined || isOncePerDependency !== true,
+    );
   if (traffic.intervalOf(scenario.apis) === null) return [];
   if (!("state" in scenario)) return writersFor(scenario, traffic, topicFilter);
   const { state, fault } = scenario;

@@ -81,11 +81,13 @@ function combineCoverage(reports: readonly AuditReport[]): FaultCoverage | undef
   const missed = namesIn(all, "missed");
   const stoppedProcesses = namesIn(all, "stoppedProcesses");
   const sparedProcesses = namesIn(all, "sparedProcesses", stoppedProcesses);
+  const isQuick = all.some(({ leftOutByQuick }) => leftOutByQuick !== undefined);
   return {
     hit,
     missed,
     untested: namesIn(all, "untested", [...hit, ...missed]),
     skipped: namesIn(all, "skipped"),
+    ...(isQuick && { leftOutByQuick: namesIn(all, "leftOutByQuick") }),
     ...(stoppedProcesses.length > 0 && { stoppedProcesses }),
     ...(sparedProcesses.length > 0 && { sparedProcesses }),
   };

@@ -82,8 +82,7 @@ export function conclusionOf(report: Report): Conclusion {
   if (verdict === "passed")
     return {
       ...common,
-      headline:
-        (report.run?.isLastFailed ? "(last failed steps only) " : "") + passingHeadline(report),
+      headline: partialRunPrefixOf(report) + passingHeadline(report),
       notes: [
         ...notes,
         ...describeScope(report),
@@ -100,6 +99,13 @@ export function conclusionOf(report: Report): Conclusion {
   return breakdown === undefined
     ? { ...common, headline: `${subject} is neither shown nor ruled out` }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
+}
+
+/** Returns the words that keep the pass of a partial run from being read as that of a whole one, or "". */
+function partialRunPrefixOf({ run, coverage }: Report): string {
+  if (run?.isLastFailed) return "(last failed steps only) ";
+  const leftOut = coverage?.leftOutByQuick;
+  return leftOut ? `(quick set, ${countOf(leftOut.length, "step")} left out) ` : "";
 }
 
 function notesOf(report: Report): string[] {

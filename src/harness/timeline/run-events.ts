@@ -29,6 +29,7 @@ export type RunFact =
   | FaultsChosenEvent
   | StepPlannedEvent
   | StepWithdrawnEvent
+  | QuickSetEvent
   | StepBeginEvent
   | StepEndEvent
   | CrashEvent
@@ -273,6 +274,13 @@ export interface StepPlannedEvent extends StepIdentity {
 /** A step is no longer planned, because the application has worked without the requests at which it aims. */
 export interface StepWithdrawnEvent extends StepIdentity {
   readonly kind: "step-withdrawn";
+}
+
+/** The run plays the set `quick`. The steps of a set depend on the traffic so far, so each such event replaces the previous one. */
+export interface QuickSetEvent {
+  readonly kind: "quick-set";
+  /** The steps that the set `default` would add, each with its aim, such as "write-outage to invoices". */
+  readonly leftOut: readonly string[];
 }
 
 /** Steps of the plan have begun. They follow each other without a pause. */

@@ -176,7 +176,10 @@ export class FaultPhase {
 
   /** Records how the plan has changed since the last call. Call it after the application's last request too. */
   recordPlan(): void {
-    this.#log.plan(this.#dependencies.strategy.planned());
+    const { strategy, timeline } = this.#dependencies;
+    this.#log.plan(strategy.planned());
+    const leftOut = strategy.leftOutByQuick?.();
+    if (leftOut) timeline.append({ kind: "quick-set", leftOut });
   }
 
   async #playAll(signal: AbortSignal): Promise<void> {

@@ -9,6 +9,7 @@ import {
   intervalOf,
   isForSchemaRegistry,
   isForWrites,
+  isQuickRun,
   type Selected,
   selectScenarios,
   STAGES,
@@ -55,6 +56,8 @@ export class Rounds implements Strategy {
   /** The ids of the planned points that have missed, and have got a second try. */
   readonly #retried = new Set<string>();
   readonly #config: RunConfig;
+  /** The scenarios and sets of the whole run, of which this may be a part. */
+  readonly #names: readonly string[];
   #selected: Selected[];
   readonly #random: SeededRandom;
   readonly #traffic: Traffic;
@@ -89,6 +92,7 @@ export class Rounds implements Strategy {
     );
     this.#traffic = traffic;
     this.#config = config;
+    this.#names = names;
     this.#last = selected.filter(
       ({ name, isNamed }) => !isNamed && this.#scenarioOf(name).stage === "irreversible",
     );
@@ -133,6 +137,16 @@ export class Rounds implements Strategy {
         (point) => point.steps[0].operation === undefined && (selected.isNamed || isOwed(point)),
       ),
     );
+  }
+
+  leftOutByQuick(): readonly string[] | null {
+    if (!isQuickRun(this.#names)) return null;
+    const idsOf = (names: readonly string[]): string[] =>
+      scenariosOf(names, this.#config)
+        .flatMap((selected) => this.#pointsOf(selected))
+        .map(({ id }) => id);
+    const chosen = new Set(idsOf(this.#names));
+    return idsOf(["default"]).filter((id) => !chosen.has(id));
   }
 
   /** A command that runs once may be short, so brief scenarios follow each other without a pause. */

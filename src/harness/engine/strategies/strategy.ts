@@ -28,6 +28,8 @@ export interface Strategy extends EventReader {
   readonly fromSets: readonly string[];
   /** Returns the points that must hit, as far as they are known (rule `stated-scope`). */
   planned(): readonly Point[];
+  /** Returns the ids of the points that the set `default` has for the traffic so far, and a quick run lacks. Null for any other run. */
+  leftOutByQuick?(): readonly string[] | null;
   /**
    * Returns the points to play next, or none if it has none for now. It is called before the application starts, and
    * whenever it has recovered. A step waits at most `stepTimeoutMs` for a request to aim at.

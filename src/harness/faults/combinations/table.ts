@@ -21,7 +21,9 @@ const REGISTRY_MS = 8_000;
 const RECOVERY_MS = 2_000;
 
 /** The properties that set a combination apart from the others. With a `name`, reports show that instead of `STATE/FAULT`. */
-type Choice = Partial<Pick<Combination, "isDefault" | "durationMs" | "isForSchemaRegistry">> & {
+type Choice = Partial<
+  Pick<Combination, "isDefault" | "isQuick" | "durationMs" | "isForSchemaRegistry">
+> & {
   readonly name?: string;
   readonly clause?: string;
 };
@@ -34,13 +36,20 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "steady/write-rejection": {
     name: "write-rejection",
     isDefault: writesOutput,
+    isQuick: true,
     durationMs: BRIEF_MS,
   },
   "steady/dependency-error": { name: "dependency-error", isDefault: true },
-  "steady/dependency-flaky": { name: "dependency-flaky", isDefault: true, durationMs: BRIEF_MS },
+  "steady/dependency-flaky": {
+    name: "dependency-flaky",
+    isDefault: true,
+    isQuick: true,
+    durationMs: BRIEF_MS,
+  },
   "steady/dependency-lost-response": {
     name: "dependency-lost-response",
     isDefault: true,
+    isQuick: true,
     durationMs: 0,
   },
   "steady/dependency-down": { name: "dependency-down", isDefault: true, durationMs: "outage" },
@@ -49,8 +58,18 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "steady/http-429": { name: "http-429" },
   "steady/http-500": { name: "http-500" },
 
-  "waiting/kill": { name: "application-crash", isDefault: isKillable, durationMs: HOLD_MS },
-  "waiting/sigterm": { name: "application-restart", isDefault: forServices, durationMs: HOLD_MS },
+  "waiting/kill": {
+    name: "application-crash",
+    isDefault: isKillable,
+    isQuick: true,
+    durationMs: HOLD_MS,
+  },
+  "waiting/sigterm": {
+    name: "application-restart",
+    isDefault: forServices,
+    isQuick: true,
+    durationMs: HOLD_MS,
+  },
   "waiting/none": { isDefault: callsDependency, durationMs: LONG_MS },
 
   "retrying/sigterm": { isDefault: callsDependency, durationMs: BRIEF_MS },
@@ -58,7 +77,7 @@ const CHOICES: Partial<Record<`${StateName}/${FaultName}`, Choice>> = {
   "retrying/rebalance": { isDefault: callsDependency },
   "retrying/eviction": { isDefault: (each) => callsDependency(each) && hasReplicas(each) },
 
-  "starting/slow-metadata": { isDefault: isKillable, durationMs: BRIEF_MS },
+  "starting/slow-metadata": { isDefault: isKillable, isQuick: true, durationMs: BRIEF_MS },
   "starting/dependency-down": { isDefault: isKillable },
 
   "stopping/write-error": { isDefault: (each) => isKillable(each) && each.sinkTopics.length > 0 },
@@ -152,6 +171,7 @@ function combine(state: State, fault: Fault, choice: Choice = {}): Combination {
     isFatal: fault.isFatal,
     isOnInput: state.isOnInput,
     isDefault,
+    isQuick: choice.isQuick,
     isExplored: !needsRedelivery || isKillable,
     appliesTo: (situation) =>
       state.appliesTo?.(situation) !== false &&

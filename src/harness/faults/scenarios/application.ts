@@ -25,6 +25,7 @@ export const APPLICATION_CRASH_BEFORE_COMMIT: Scenario = {
   needs: ["requests", "application"],
   stage: "restarting",
   isDefault: isKillable,
+  isQuick: true,
   isExplored: isKillable,
   appliesTo: forServices,
   async play(run, first) {

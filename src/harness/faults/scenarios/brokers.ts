@@ -17,6 +17,7 @@ export const UNREPLICATED_TAIL: Scenario = {
   apis: WRITES,
   needs: ["network", "processes"],
   isDefault: true,
+  isQuick: true,
   async play(run, first) {
     const write = await awayFromCoordinators(run, first);
     if (write === null) return;

@@ -51,6 +51,7 @@ export const ADDED_INPUT_PARTITION: Scenario = {
   apis: FETCHES,
   needs: ["requests", "admin"],
   isDefault: ({ hasTopicFeed }) => hasTopicFeed,
+  isQuick: true,
   stage: "irreversible",
   async play(run, first) {
     const { topic } = (await fetchOfInput(run, first)) ?? first;

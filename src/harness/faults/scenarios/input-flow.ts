@@ -24,6 +24,7 @@ export const ABORTED_INPUT: Scenario = {
   estimatedMs: 4_000,
   needs: ["application"],
   isDefault: isFedByTopic,
+  isQuick: true,
   appliesTo: isFedByTopic,
   play: withFeed(async (run, feed) => {
     if (!(await sendTransactions(run, feed, ["committed", ...spread("aborted")]))) return;

@@ -37,6 +37,7 @@ const OF_ANY_FEED = new Set(["empty", "truncated", "wrong-type", "unknown-schema
 export const INVALID_INPUT: Scenario = {
   ...scenarioOf("each kind of invalid input", INVALID_VARIANTS),
   isDefault: true,
+  isQuick: true,
 };
 
 export const UNUSUAL_INPUT: Scenario = scenarioOf(

@@ -24,6 +24,7 @@ export const LEADER_MOVE: Scenario = {
   needs: ["admin"],
   isBrief: true,
   isDefault: true,
+  isQuick: true,
   async play(run, write) {
     if (!canMove(run, write)) return;
     const { topic, partition, leader } = write;

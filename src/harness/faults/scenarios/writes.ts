@@ -27,6 +27,7 @@ export const LOST_ACK: Scenario = {
   needs: ["requests"],
   isBrief: true,
   isDefault: true,
+  isQuick: true,
   // An exploration has this as the outcome lost-response of each write.
   isExplored: false,
   async play(run, write) {
@@ -65,6 +66,7 @@ export const BELOW_MIN_ISR: Scenario = {
   apis: WRITES,
   needs: ["requests"],
   isDefault: true,
+  isQuick: true,
   async play(run, first) {
     if (!waitsForIsr(run, first)) return;
     await run.failRequest(first, {

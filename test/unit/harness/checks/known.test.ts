@@ -71,6 +71,21 @@ test("the printed entries turn a failure into a pass that shows the loss in ever
   expect(renderHtml(report)).toMatch(/class="card known".*TICKET-1/s);
 });
 
+test("a quick run applies the entries, warns of no unmatched one, and names its set, also in parts", async () => {
+  const other = read("- { principle: acks-all, after: [kafka], reason: TICKET-2 }");
+  const known = [...(await pastedFrom(LOSS)), ...other];
+  expect(unmatchedIn(await audit(LOSS, { known }))).toHaveLength(1);
+
+  const leftOut = ["backlog", "idle/sigterm"];
+  const part = await audit(LOSS, { known }, (event) =>
+    event.kind === "faults-chosen" ? { kind: "quick-set", leftOut, timeMs: event.timeMs } : event,
+  );
+  for (const report of [part, combine([part, part])]) {
+    expect(unmatchedIn(report)).toEqual([]);
+    expect(formatSummary(report)).toContain("PASSED: (quick set, 2 steps left out) No error other");
+  }
+});
+
 test("a loss without a fault cannot be known, because it would hide other losses", async () => {
   const known = read("- { principle: output-first, after: [start, input, kafka], reason: x }");
   const report = await audit("too-few-outputs-for-every-input", { known });

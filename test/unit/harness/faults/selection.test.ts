@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import { selectScenarios } from "../../../../src/harness/faults/selection.ts";
@@ -65,6 +66,32 @@ describe("selectScenarios", () => {
       "default",
     );
     expect(names.filter((name) => /rebalance|revocation|early/.test(name))).toEqual(expected);
+  });
+
+  test("leaves the quick scenarios out that do not apply", () => {
+    expect(namesOf({}, "quick")).toEqual([
+      "lost-ack",
+      "leader-move",
+      "unreplicated-tail",
+      "below-min-isr",
+    ]);
+    expect(namesOf({ isService: true }, "quick")).not.toContain("application-crash");
+  });
+
+  test("gives a pipeline the quick scenarios that the reference lists, in the default order", () => {
+    const pipeline: Partial<Situation> = {
+      isService: true,
+      survivesKill: true,
+      hasFeed: true,
+      hasTopicFeed: true,
+      hasDependencies: true,
+      sink: "topic",
+      sinkTopics: ["out"],
+    };
+    const page = readFileSync("docs/reference/scenarios.md", "utf8");
+    const table = /## The quick set.*?\n(\|.*?)\n\n/s.exec(page)![1]!;
+    const listed = namesOf(pipeline, "default").filter((name) => table.includes(`\`${name}\``));
+    expect(namesOf(pipeline, "quick")).toEqual(listed);
   });
 
   test("rejects an unknown name", () => {

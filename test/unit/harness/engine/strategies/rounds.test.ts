@@ -278,6 +278,10 @@ test("the option skip leaves a scenario out of a set", () => {
   expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
 });
 
+test.for(["default", "quick,default", "all,quick", "lost-ack"])("%s is no quick run", (faults) => {
+  expect(setUp(faults).rounds.leftOutByQuick()).toBeNull();
+});
+
 test("a set has only the scenarios that the target can do", () => {
   const { fromSets } = setUp("all", { target: "kafka", service: true }).rounds;
   expect(fromSets).toContain("lost-ack");
@@ -340,6 +344,18 @@ describe("a dependency", () => {
     expect(expected.map(() => next()[0]!.operation)).toEqual(expected);
     expect(next()).toEqual([]);
     expect(rounds.planned().map(({ id }) => id)).toEqual([`${name} at db`]);
+  });
+
+  test.for([
+    ["quick", 1],
+    ["quick,default", 2],
+    ["quick,dependency-lost-response", 2],
+  ] as const)("with INSERT and COMMIT, under %s, loses %i responses", ([faults, count]) => {
+    const { append, rounds } = setUp(faults, options);
+    for (const name of ["INSERT", "COMMIT"]) statements(name, 8).forEach(append);
+    expect(rounds.upcoming.filter((name) => name === "dependency-lost-response")).toHaveLength(
+      count,
+    );
   });
 
   test("is waited for only once at a write that only follows faults", () => {
@@ -422,6 +438,17 @@ describe("a dependency", () => {
       .map(({ id }) => id);
     expect(ids).toEqual(labels.map((label) => name + label));
   });
+
+  test.for(["quick", "quick,write-outage"])(
+    "among other outputs has each default step either played or left out by %s",
+    (faults) => {
+      const { rounds } = withOutputs(faults);
+      const leftOut = rounds.leftOutByQuick()!;
+      expect(leftOut).toContain("dependency-down at db");
+      const names = [...rounds.upcoming, ...leftOut.map((id) => id.split(" ")[0]!)];
+      expect(names.toSorted()).toEqual(withOutputs("default").rounds.upcoming.toSorted());
+    },
+  );
 
   test("among other outputs gets each kind of step before any repetition, and no restart after the other steps", () => {
     const names = withOutputs("default")
