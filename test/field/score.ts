@@ -29,12 +29,15 @@ const { values, positionals } = parseArgs({
     shard: { type: "string", default: "1/1" },
     unplayed: { type: "boolean", default: false },
     bail: { type: "boolean", default: false },
+    quick: { type: "boolean", default: false },
     resume: { type: "boolean", default: false },
     collect: { type: "boolean", default: false },
     timelines: { type: "boolean", default: false },
     record: { type: "boolean", default: false },
   },
 });
+if (values.quick && (values.record || values.timelines))
+  throw new Error("Only whole runs are recorded. Use --quick without --record and --timelines.");
 const recorded = readScores();
 const words = positionals.length > 0 ? positionals : [values.unplayed ? "all" : "core"];
 const shard = queueOf(words.flatMap(variantsOf), values.shard, recorded.latest);
@@ -43,7 +46,8 @@ const workerCount = countOption("parallel", values.parallel);
 const variants = queue.toSorted((a, b) => a.name.localeCompare(b.name));
 const describe = ["describe", "--always", "--dirty", "--abbrev=8", "--exclude=*"];
 const commit = (await outputOf("git", ["-C", BUILD, ...describe])).trim();
-const study = new Study(resolve(values.out));
+// Quick results have a folder of their own, so that a later --collect or --resume cannot take them for those of whole runs.
+const study = new Study(resolve(values.out, values.quick ? "quick" : ""));
 
 if (!values.collect) {
   // An interrupted score must not leave older results for --resume.
@@ -59,7 +63,7 @@ for (const variant of variants) {
   if (result === undefined) continue;
   scores = withResult(scores, variant, result);
   const regression = regressionOf(recorded.latest[variant.name], result, variant.core);
-  if (regression === null) continue;
+  if (regression === null || values.quick) continue;
   study.log(`WORSE: ${variant.name}: ${regression}`);
   process.exitCode ??= 1;
 }
@@ -87,7 +91,7 @@ async function play(variant: Variant): Promise<void> {
     rmSync(resultFileOf(variant));
     result = await runOnce(variant, false);
   }
-  if (variant.blind) keepFirst(variant, result);
+  if (variant.blind && !values.quick) keepFirst(variant, result);
   study.log(
     [`${variant.name}: ${result.outcome} in ${result.seconds} s`, ...result.errors].join("; "),
   );
@@ -97,6 +101,7 @@ async function runOnce(variant: Variant, bail: boolean): Promise<Result> {
   const folder = join(study.directory, variant.name);
   const script = join(FIELD_FOLDER, "support/score-one.ts");
   const args = [variant.name, folder, commit, ...(bail ? ["--bail"] : [])];
+  if (values.quick) args.push("--quick");
   await once(fork(script, args, { signal: study.signal }), "exit");
   const result = lastResultOf(variant);
   if (result === undefined) throw new Error(`The run has left no result in ${folder}.`);

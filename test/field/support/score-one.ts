@@ -1,4 +1,4 @@
-// Usage: score-one.ts CASE/VARIANT FOLDER COMMIT [--bail]
+// Usage: score-one.ts CASE/VARIANT FOLDER COMMIT [--bail] [--quick]
 // Plays one variant for score.ts, and writes FOLDER/result.json. It is a process of its own, because a run takes the
 // working directory and the variables of its process, and because CPU time is counted by process.
 import { readFileSync } from "node:fs";
@@ -12,13 +12,14 @@ const TICKS_PER_SECOND = 100;
 
 const [name, folder, commit] = process.argv.slice(2) as [string, string, string];
 const bail = process.argv.includes("--bail");
+const quick = process.argv.includes("--quick") ? { faults: ["quick"] } : {};
 const [variant] = variantsOf(name);
 const signal = interruptSignal();
 
 await inWorkspace(variant, folder, async (description) => {
   const startMs = performance.now();
   const startTicks = cpuTicks();
-  const options = { ...description, bail, report: "holdfast-report", signal };
+  const options = { ...description, ...quick, bail, report: "holdfast-report", signal };
   const run = await runChecked(variant.truth, "run.log", options);
   writeJson("result.json", {
     ...gradeOf(variant, run, options),
