@@ -64,7 +64,7 @@ export async function runChecks(
       ? [{ code: "incomplete-evidence", problem: CUT_SHORT }]
       : withoutEffectsOfSetup([...runDoubts, ...findDoubts(evidence, options, run, results)]);
   const inputs = arrivals && inputResultsOf(arrivals, findings, collected.byInput);
-  doubts.unshift(...doubtInvariants(inputs, verdictOf({ findings, doubts })));
+  doubts.unshift(...doubtInvariants(inputs, findings, doubts));
   const verdict = verdictOf({ findings, doubts });
   return {
     verdict,

@@ -1,16 +1,21 @@
 // The invariants on which a pass rests. The findings, the doubts and the sum come from separate code, so a bug in one of them
 // shows here as a contradiction.
 import { assert, InvariantError } from "../../base/assert.ts";
-import type { CodedDoubt } from "./doubt.ts";
+import { type CodedDoubt, isAboutWholeRun } from "./doubt.ts";
 import { type InputResults, termOf } from "./sum.ts";
-import type { Verdict } from "./types.ts";
+import { type Results, verdictOf } from "./verdict.ts";
 
 /**
  * Returns the doubt `run-broke` if the results of the checks contradict each other. It does not throw, so that the run
  * still saves the timeline that reproduces the bug.
  */
-export function doubtInvariants(results: InputResults | null, verdict: Verdict): CodedDoubt[] {
+export function doubtInvariants(
+  results: InputResults | null,
+  findings: Results["findings"],
+  doubts: readonly CodedDoubt[],
+): CodedDoubt[] {
   if (results === null) return [];
+  const verdict = verdictOf({ findings, doubts: doubts.filter((each) => !isAboutWholeRun(each)) });
   try {
     assertOneTermEach(results);
     if (verdict === "passed") assertPassIsProven(results);

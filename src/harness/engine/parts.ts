@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { messageOf } from "../../client/errors.ts";
 import { RunViews } from "../checks/views.ts";
 import { doubtDependencies } from "../checks/dependency-use.ts";
+import { isAboutWholeRun } from "../checks/doubt.ts";
 import { combine, JOBS_WARNING, withVerdict } from "../report/combine.ts";
 import { describeDoubt } from "../report/doubts.ts";
 import type { Part, RunDetails, RunReport, Shard } from "../report/reporter.ts";
@@ -120,11 +121,6 @@ export function partOf(number: number, scenarios: readonly string[], report: Run
 
 function asPart(report: AuditReport): AuditReport {
   return withVerdict({ ...report, doubts: report.doubts.filter((each) => !isAboutWholeRun(each)) });
-}
-
-/** A part may have got no scenario that applies. Only the whole run must hit the application and each dependency. */
-function isAboutWholeRun({ code }: Doubt): boolean {
-  return code === "no-fault-hit";
 }
 
 function doubtBrokenJob(

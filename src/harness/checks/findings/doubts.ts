@@ -8,7 +8,7 @@ import { doubtOrder } from "./reordered.ts";
 import { doubtUnevenOutputs } from "./uneven-outputs.ts";
 import { stallsOf } from "../cause.ts";
 import type { Deliveries } from "../deliveries.ts";
-import type { CodedDoubt } from "../doubt.ts";
+import { type CodedDoubt, isAboutWholeRun } from "../doubt.ts";
 
 /** The findings of the checks, and the places that they could not check. */
 export interface CheckResults {
@@ -171,7 +171,7 @@ function doubtRemoved({ logs, overwrites }: Evidence): CodedDoubt[] {
   });
 }
 
-/** Returns the doubts about the final read of the sinks. The general ones are omitted if the run has doubts already (`observed`). */
+/** Returns the doubts about the final read of the sinks. The general ones are omitted if a doubt of `observed` rules out a pass. */
 function doubtArrivals(
   options: AuditOptions,
   arrivals: Arrivals,
@@ -179,7 +179,7 @@ function doubtArrivals(
 ): CodedDoubt[] {
   const { absent, isFinal, sinks } = arrivals;
   const doubts = doubtReads(arrivals, observed);
-  if (doubts.length > 0 || observed.length > 0) return doubts;
+  if (doubts.length > 0 || !observed.every(isAboutWholeRun)) return doubts;
   if (!isFinal && absent.length > 0) return [{ code: "ended-early", pendingCount: absent.length }];
   const isOrderUnchecked =
     failingKindsOf(options).includes("reordered") &&
