@@ -67,7 +67,7 @@ export function findDoubts(
         ]
       : [
           ...doubtArrivals(options, arrivals, run?.doubts ?? []),
-          ...doubtUnevenOutputs(evidence, arrivals),
+          ...doubtUnevenOutputs(evidence, arrivals, failingKindsOf(options)),
         ]),
     ...(run === undefined ? [] : doubtReusedIds(run.deliveries)),
     ...doubtCommits(options, results.uncheckedGroups),

@@ -5,6 +5,7 @@ import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { idHistoriesOf } from "../evidence/id-histories.ts";
 import type { SinkOutputs } from "../outputs.ts";
+import type { FindingKind } from "../types.ts";
 import { explainRepetition } from "./repetition.ts";
 
 /**
@@ -14,12 +15,19 @@ import { explainRepetition } from "./repetition.ts";
 const MAX_UNEXPLAINED_SHARE = 0.1;
 
 /** Returns a doubt for each expected sink whose inputs have different numbers of outputs, in the baseline or afterwards. */
-export function doubtUnevenOutputs(evidence: Evidence, arrivals: Arrivals): DeliveryDoubt[] {
+export function doubtUnevenOutputs(
+  evidence: Evidence,
+  arrivals: Arrivals,
+  failingKinds: readonly FindingKind[],
+): DeliveryDoubt[] {
   const { deliveries } = arrivals;
   return deliveries.expectedSinks
     .filter(({ outputsPerInput }) => outputsPerInput === undefined)
     .flatMap(
-      (sink) => deliveries.baselineDoubtOf(sink) ?? doubtWholeRun(evidence, arrivals, sink) ?? [],
+      (sink) =>
+        deliveries.baselineDoubtOf(sink) ??
+        doubtWholeRun(evidence, arrivals, sink, failingKinds) ??
+        [],
     );
 }
 
@@ -28,6 +36,7 @@ function doubtWholeRun(
   evidence: Evidence,
   arrivals: Arrivals,
   sink: SinkOutputs,
+  failingKinds: readonly FindingKind[],
 ): DeliveryDoubt | undefined {
   const { deliveries } = arrivals;
   const countsOf = (inputs: number[]) => new Set(inputs.map((input) => sink.seenCount(input)));
@@ -39,6 +48,15 @@ function doubtWholeRun(
   );
   const minCount = Math.min(...countsOf(arrived));
   const withMore = arrived.filter((input) => sink.seenCount(input) > minCount);
+  const doubtAbout = (inputs: number[]): DeliveryDoubt => ({
+    code: "uneven-outputs",
+    sink: sink.name,
+    minCount,
+    maxCount: Math.max(...countsOf(inputs)),
+  });
+  // Without a number from the baseline, no finding reports a duplicate that differs from its original.
+  if (sink.shape === null && failingKinds.includes("duplicated") && withMore.length > 0)
+    return doubtAbout(withMore);
   const unexplained: number[] = [];
   for (const [input, history] of idHistoriesOf(evidence, arrivals, withMore)) {
     const acceptedMs = deliveries.acceptedMs[input] ?? 0;
@@ -46,6 +64,5 @@ function doubtWholeRun(
       unexplained.push(input);
   }
   if (unexplained.length <= arrived.length * MAX_UNEXPLAINED_SHARE) return undefined;
-  const maxCount = Math.max(...countsOf(unexplained));
-  return { code: "uneven-outputs", sink: sink.name, minCount, maxCount };
+  return doubtAbout(unexplained);
 }

@@ -92,3 +92,15 @@ describe("a second output after the baseline", () => {
     expect(await resultOf(withLateOutput(), script)).toEqual(["passed"]);
   });
 });
+
+test("a rare second output is a doubt under exactly-once if the baseline has shown no number", async () => {
+  const run = runWith();
+  run.append({ kind: "step-begin", names: ["lost-ack"] });
+  run.write(run.feed(0), TWO);
+  deliverMany(run);
+  run.endBaseline();
+  expect(await run.audit({ guarantee: ["exactly-once"] })).toMatchObject({
+    verdict: "inconclusive",
+    doubts: [{ code: "uneven-outputs" }],
+  });
+});
