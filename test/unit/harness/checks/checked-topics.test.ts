@@ -6,7 +6,10 @@ const UNCHECKED = { verdict: "inconclusive", doubts: [{ code: "nothing-checked" 
 test("an audit is inconclusive if every write was rejected", async () => {
   const script = new Script({ isCompacted: true });
   script.send(["a"], { result: "INVALID_RECORD" });
-  expect(await script.audit()).toMatchObject(UNCHECKED);
+  expect(await script.audit()).toMatchObject({
+    verdict: "inconclusive",
+    doubts: [{ code: "failed-writes" }],
+  });
 });
 
 test("an audit is inconclusive if all records were in a deleted topic", async () => {
