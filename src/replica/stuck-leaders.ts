@@ -2,7 +2,7 @@ import { type Clock, STALL_MS, type Timer } from "../base/clock.ts";
 import { isResourceExhausted } from "../base/disk.ts";
 import type { Logger } from "../base/logger.ts";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
-import { parentDirectory } from "../storage/format/file-names.ts";
+import type { MonitoredDisk } from "../storage/manager/monitored-disk.ts";
 import type { Leadership } from "./partition/assignments.ts";
 import { FollowerPartition } from "./partition/follower-partition.ts";
 import { type HostedPartition, OfflinePartition } from "./hosted-topic.ts";
@@ -28,6 +28,7 @@ export interface StuckLeadersDependencies {
   readonly needsBestLogElection: (partition: TopicIdPartition) => boolean;
   /** Whether a leader stays the leader while its disk stalls, as in Kafka. Default: false. */
   readonly ignoresDiskStalls?: boolean;
+  readonly disk: Pick<MonitoredDisk, "oldestPendingWrite">;
   readonly clock: Clock;
   readonly logger: Logger;
 }
@@ -41,6 +42,8 @@ type AssignedLeader = LeaderPartition | (OfflinePartition & { readonly leadershi
 /** Tracks a log that is waiting for its disk or cannot be opened. */
 interface Stall {
   readonly safeEndOffset: number;
+  /** The oldest write in flight in the log directory at the last check. */
+  oldestPendingWrite: number | null;
   /**
    * Number of consecutive checks that found no progress. Checks are counted instead of time, so
    * that a paused process is not mistaken for a stalled disk. A late check counts only as
@@ -82,6 +85,10 @@ const MAX_CHANGES = 1_000;
  * - It has lost records that followers may have. It keeps asking until a new leader epoch begins
  *   (see `LeaderPartition.hasLostRecords`).
  *
+ * A log has stalled if it waits for the disk, and neither its safe offset nor the oldest pending write
+ * of its log directory changes. A long wait alone is no stall: after a failover, or at the first write
+ * to a wide topic, a log queues behind the fsyncs of thousands of others.
+ *
  * A leader that cannot open its log and has no successor in the ISR or ELR reports its records as
  * lost. That moves it to the last known ELR and starts a best-log election.
  */
@@ -94,10 +101,6 @@ export class StuckLeaders {
    * one request.
    */
   #requestedCount = 0;
-  /** The logs, led or followed, that were queued for the disk at the last check. */
-  #queuedLogs: PartitionLog[] = [];
-  /** The log directories in which a log left that queue between the last two checks. */
-  #progressingDirectories = new Set<string>();
   #timer: Timer;
   #isClosed = false;
 
@@ -126,14 +129,9 @@ export class StuckLeaders {
    * scheduled only after the request completes.
    */
   async #check(weight: number): Promise<void> {
-    const served = this.#queuedLogs.filter((log) => !isQueued(log));
-    this.#progressingDirectories = new Set(served.map((log) => parentDirectory(log.directory)));
-    this.#queuedLogs = [];
     const stuck: AssignedLeader[] = [];
     for (const { partitions } of this.#dependencies.replicas.topics) {
       for (const partition of partitions.values()) {
-        const { log } = partition;
-        if (log !== null && isQueued(log)) this.#queuedLogs.push(log);
         if (isReplicatedLeader(partition) && this.#isStuck(partition, weight))
           stuck.push(partition);
       }
@@ -156,6 +154,9 @@ export class StuckLeaders {
       return false;
     }
     const stall = this.#stallOf(log, safeEndOffset);
+    const oldestPendingWrite = this.#dependencies.disk.oldestPendingWrite(log.directory);
+    if (oldestPendingWrite !== stall.oldestPendingWrite) stall.checkCount = 0;
+    stall.oldestPendingWrite = oldestPendingWrite;
     stall.checkCount += weight;
     if (!this.#mayResign(stall)) return false;
     // Other disk failures are reported in broker heartbeats instead, so that the controller treats
@@ -170,10 +171,7 @@ export class StuckLeaders {
   }
 
   #mayBeStalled(log: PartitionLog): boolean {
-    if (log.safeEndOffset >= log.logEndOffset || this.#dependencies.ignoresDiskStalls === true)
-      return false;
-    // The disk is healthy as long as the queue moves.
-    return !(isQueued(log) && this.#progressingDirectories.has(parentDirectory(log.directory)));
+    return log.safeEndOffset < log.logEndOffset && this.#dependencies.ignoresDiskStalls !== true;
   }
 
   /** A best-log election never returns leadership to an offline log, so it needs no backoff. */
@@ -185,7 +183,7 @@ export class StuckLeaders {
   #stallOf(log: PartitionLog | OfflinePartition, safeEndOffset: number): Stall {
     let stall = this.#stalls.get(log);
     if (stall?.safeEndOffset !== safeEndOffset) {
-      stall = { safeEndOffset, checkCount: 0, resignedMs: -Infinity };
+      stall = { safeEndOffset, oldestPendingWrite: null, checkCount: 0, resignedMs: -Infinity };
       this.#stalls.set(log, stall);
     }
     return stall;
@@ -235,14 +233,6 @@ export class StuckLeaders {
     const change = { topicId, partitionIndex, proposal: { leaderEpoch, partitionEpoch, members } };
     return hasLostRecords ? { ...change, hasLostRecords } : change;
   }
-}
-
-/**
- * Whether the log may be waiting behind thousands of others: for an fsync of its own files, or for
- * its first write, which creates the partition's directory.
- */
-function isQueued(log: PartitionLog): boolean {
-  return log.isFlushQueued || (log.logEndOffset > 0 && log.writtenEndOffset === 0);
 }
 
 function isReplicatedLeader(hosted: HostedPartition): hosted is AssignedLeader {

@@ -181,7 +181,7 @@ export function createBroker(
 }
 
 class NodeBroker implements Broker {
-  readonly #ports: Ports;
+  readonly #ports: Ports & { readonly disk: MonitoredDisk };
   readonly #live: LiveConfig;
   /** A live view of the config that reflects dynamic changes. */
   readonly #config: BrokerConfig;

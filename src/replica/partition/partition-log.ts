@@ -21,7 +21,6 @@ export type PartitionLog = Pick<
   | "flush"
   | "flushedEndOffset"
   | "isDiskFull"
-  | "isFlushQueued"
   | "generation"
   | "hasRecentReadError"
   | "hasSeenProducer"

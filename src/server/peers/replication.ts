@@ -18,8 +18,8 @@ import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import { findPartition } from "../metadata/image-queries.ts";
 import { RECOVERING } from "../controller/leader-election.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
-import type { Disk } from "../../base/disk.ts";
 import type { LogManager } from "../../storage/manager/log-manager.ts";
+import type { MonitoredDisk } from "../../storage/manager/monitored-disk.ts";
 import type { ReplicationThrottles } from "./replication-throttles.ts";
 import type { NodePeers } from "./node-peers.ts";
 import { repairPeersOf } from "./repair-peers.ts";
@@ -42,7 +42,7 @@ export interface NodeReplicationParts {
   readonly metadata: MetadataManager;
   readonly lifecycle: BrokerLifecycle;
   readonly logs: LogManager;
-  readonly disk: Disk;
+  readonly disk: MonitoredDisk;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -92,7 +92,7 @@ export class NodeReplication {
    * changes.
    */
   serve(replicas: ReplicaManager): void {
-    const { peers, metadata, lifecycle, clock, logger } = this.#parts;
+    const { peers, metadata, lifecycle, disk, clock, logger } = this.#parts;
     this.#senders = new ReplicationSenders(
       { clock, logger },
       {
@@ -121,6 +121,7 @@ export class NodeReplication {
       {
         replicas,
         replication,
+        disk,
         clock,
         logger,
         hasMetadataLogFailed: () => metadata.hasFailed,

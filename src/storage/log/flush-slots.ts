@@ -44,10 +44,6 @@ export class FlushSlots {
     }
   }
 
-  isWaiting(waiter: SlotWaiter): boolean {
-    return this.#waiters.has(waiter);
-  }
-
   /** Frees a slot, and offers it to the waiting writers in FIFO order. */
   release(): void {
     this.#freeCount += 1;

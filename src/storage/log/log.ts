@@ -181,14 +181,6 @@ export class Log {
     return this.#state.writer.flushedEndOffset;
   }
 
-  /**
-   * Whether an fsync is due but has not started, because it waits for those of other partitions.
-   * While the leader epoch checkpoint waits for its fsync, writes wait too.
-   */
-  get isFlushQueued(): boolean {
-    return this.#state.writer.isFlushQueued;
-  }
-
   /** Size of the appended batches that are not fsynced yet and could be lost in a power loss. */
   get unsyncedBytes(): number {
     return this.#state.writer.unsyncedBytes;

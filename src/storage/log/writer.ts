@@ -154,12 +154,6 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     return this.#queuedBytes - this.#flushedBytes;
   }
 
-  get isFlushQueued(): boolean {
-    return (
-      this.#cancelCheckpoint !== null || this.#dependencies.flushSlots?.isWaiting(this) === true
-    );
-  }
-
   get isStopped(): boolean {
     return this.#isStopped;
   }

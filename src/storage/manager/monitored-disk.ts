@@ -25,8 +25,8 @@ export interface MonitoredDiskOptions {
 
 /**
  * The Disk through which a node accesses its log directories, which are the directories that it has
- * locked. It reports every failed fsync and close in them, and starts the background fsyncs
- * (decision 0034).
+ * locked. It reports every failed fsync and close in them, tracks the writes in flight, and starts
+ * the background fsyncs (decision 0034).
  *
  * Linux reports a writeback error only once, possibly to a caller that no longer needs the result,
  * such as a log that is being deleted. Reporting it here means that no caller can drop it (rule
@@ -42,14 +42,26 @@ export class MonitoredDisk implements Disk {
     this.#options = options;
   }
 
+  /**
+   * Returns an id for the oldest write in flight in the log directory that contains `path`, or null
+   * if there is none. Fsyncs count as writes, and so do the calls that create or replace a file.
+   * Removals do not, because one call may remove a whole partition.
+   *
+   * The id keeps changing while the disk works through a backlog of any length. A write that hangs
+   * soon becomes the oldest and stays so, even if later ones complete.
+   */
+  oldestPendingWrite(path: string): number | null {
+    return this.#directoryOf(path)?.writes.oldestId ?? null;
+  }
+
   async open(path: string, options?: OpenOptions): Promise<DiskFile> {
-    const file = await this.#inner.open(path, options);
+    const file = await this.#track(path, this.#inner.open(path, options));
     const directory = this.#directoryOf(path);
     return directory === undefined ? file : new MonitoredFile(file, directory);
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#inner.rename(from, to);
+    return this.#track(from, this.#inner.rename(from, to));
   }
 
   remove(path: string): Promise<void> {
@@ -57,7 +69,7 @@ export class MonitoredDisk implements Disk {
   }
 
   mkdir(path: string): Promise<void> {
-    return this.#inner.mkdir(path);
+    return this.#track(path, this.#inner.mkdir(path));
   }
 
   list(path: string): Promise<readonly string[]> {
@@ -67,7 +79,7 @@ export class MonitoredDisk implements Disk {
   syncDir(path: string): Promise<void> {
     const synced = this.#inner.syncDir(path);
     synced.catch(this.#directoryOf(path)?.report ?? ignore);
-    return synced;
+    return this.#track(path, synced);
   }
 
   statfs(path: string): Promise<DiskSpace> {
@@ -79,8 +91,13 @@ export class MonitoredDisk implements Disk {
     const report = (error: unknown): void => {
       if (error instanceof DiskError && mayHaveLostWrites(error)) onFailure(directory, error);
     };
-    this.#directories.set(directory, { writeBehindBytes, report, isWritingBehind: false });
+    const writes = new PendingWrites();
+    this.#directories.set(directory, { writeBehindBytes, report, writes, isWritingBehind: false });
     return this.#inner.lock(directory);
+  }
+
+  #track<T>(path: string, write: Promise<T>): Promise<T> {
+    return this.#directoryOf(path)?.writes.track(write) ?? write;
   }
 
   /** Returns the innermost log directory that is or contains `path`. */
@@ -96,8 +113,30 @@ export class MonitoredDisk implements Disk {
 interface MonitoredDirectory {
   readonly writeBehindBytes: number;
   readonly report: (error: unknown) => void;
+  readonly writes: PendingWrites;
   /** Whether a background fsync is in flight. One at a time leaves the disk to the fsyncs that clients wait for. */
   isWritingBehind: boolean;
+}
+
+/** The writes in flight in one log directory, numbered in the order in which they began. */
+class PendingWrites {
+  readonly #ids = new Set<number>();
+  #lastId = 0;
+
+  get oldestId(): number | null {
+    const [oldestId = null] = this.#ids;
+    return oldestId;
+  }
+
+  /** Counts `write` as pending until it succeeds or fails, and returns it. */
+  track<T>(write: Promise<T>): Promise<T> {
+    this.#lastId += 1;
+    const id = this.#lastId;
+    this.#ids.add(id);
+    const remove = (): boolean => this.#ids.delete(id);
+    write.then(remove, remove);
+    return write;
+  }
 }
 
 class MonitoredFile implements DiskFile {
@@ -126,7 +165,7 @@ class MonitoredFile implements DiskFile {
   writev(buffers: readonly Uint8Array[], position: number): Promise<void> {
     const written = this.#inner.writev(buffers, position);
     written.then(() => this.#afterWrite(buffers), ignore);
-    return written;
+    return this.#directory.writes.track(written);
   }
 
   tryWritev(buffers: readonly Uint8Array[], position: number): boolean {
@@ -141,7 +180,7 @@ class MonitoredFile implements DiskFile {
   }
 
   truncate(length: number): Promise<void> {
-    return this.#inner.truncate(length);
+    return this.#directory.writes.track(this.#inner.truncate(length));
   }
 
   size(): Promise<number> {
@@ -163,7 +202,7 @@ class MonitoredFile implements DiskFile {
 
   /** Reports the failure of an fsync or close, and joins its result with that of the background fsync. */
   #monitor(operation: Promise<void>): Promise<void> {
-    operation.catch(this.#directory.report);
+    this.#directory.writes.track(operation).catch(this.#directory.report);
     const background = this.#backgroundSync;
     return background === null ? operation : operation.then(() => background);
   }

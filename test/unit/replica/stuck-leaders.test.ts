@@ -27,9 +27,11 @@ async function startLeader(
   const brokers = { brokerEpoch: (id: number) => 10 * id, isActive: () => true };
   const { clock, replicas } = node;
   const replication = { alterIsr, brokers };
+  const disk = { oldestPendingWrite: vi.fn(() => 1) };
   const leaders = new StuckLeaders(
     {
       clock,
+      disk,
       replicas,
       replication,
       hasMetadataLogFailed: () => hasMetadataLogFailed,
@@ -45,7 +47,7 @@ async function startLeader(
       await settle();
     }
   };
-  return { node, partition, log: node.log(), alterIsr, leaders, run };
+  return { node, partition, log: node.log(), disk, alterIsr, leaders, run };
 }
 
 describe("StuckLeaders", () => {
@@ -83,39 +85,16 @@ describe("StuckLeaders", () => {
     expect(alterIsr).toHaveBeenCalledOnce();
   });
 
-  test("waits for a partition's first write only while the disk is creating other partitions", async () => {
-    const { node, alterIsr, run } = await startLeader();
-    const writtenOffsets = [];
-    for (let partitionIndex = 1; partitionIndex <= 6; partitionIndex += 1) {
-      const partition = await node.lead({ partitionIndex, replicas: [1, 2], isr: [1, 2] });
-      partition.append(batch(), CLIENT);
-      writtenOffsets.push(vi.spyOn(partition.log, "writtenEndOffset", "get").mockReturnValue(0));
-    }
-    for (const [index, writtenOffset] of writtenOffsets.slice(0, 5).entries()) {
+  test("waits behind other partitions only while the log directory completes its oldest writes", async () => {
+    const { partition, disk, alterIsr, run } = await startLeader();
+    partition.append(batch(), CLIENT);
+    for (let id = 2; id < 10; id += 1) {
       await run(2_000);
-      writtenOffset.mockReturnValue(1);
-      node.log("t", index + 1).makeSafe(1);
+      disk.oldestPendingWrite.mockReturnValue(id);
     }
     expect(alterIsr).not.toHaveBeenCalled();
-    await run(500 + RESIGN_AFTER_MS);
-    expect(alterIsr.mock.calls).toMatchObject([[[{ partitionIndex: 6 }]]]);
-  });
-
-  test("waits for a queued fsync only while the queue moves", async () => {
-    const { node, alterIsr, run } = await startLeader();
-    for (let partitionIndex = 1; partitionIndex <= 6; partitionIndex += 1) {
-      const partition = await node.lead({ partitionIndex, replicas: [1, 2], isr: [1, 2] });
-      partition.append(batch(), CLIENT);
-      node.log("t", partitionIndex).isFlushQueued = true;
-    }
-    for (let partitionIndex = 1; partitionIndex <= 5; partitionIndex += 1) {
-      await run(2_000);
-      node.log("t", partitionIndex).isFlushQueued = false;
-      node.log("t", partitionIndex).makeSafe(1);
-    }
-    expect(alterIsr).not.toHaveBeenCalled();
-    await run(500 + RESIGN_AFTER_MS);
-    expect(alterIsr.mock.calls).toMatchObject([[[{ partitionIndex: 6 }]]]);
+    await run(RESIGN_AFTER_MS);
+    expect(alterIsr).toHaveBeenCalledOnce();
   });
 
   test("keeps leading while its disk is slow but making progress", async () => {

@@ -53,7 +53,6 @@ export const PARTITION_CONFIG: PartitionConfig = {
 /** An in-memory log whose records become safe only when the test calls `makeSafe`. */
 export class FakeLog implements PartitionLog {
   isDiskFull = false;
-  isFlushQueued = false;
   readonly directory = "/data/t-0";
   logStartOffset = 0;
   safeEndOffset = 0;

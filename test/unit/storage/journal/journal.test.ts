@@ -96,7 +96,6 @@ describe("a commit", () => {
     await appendToEach(unchanged);
     expect(safeEndsOf(unchanged)).toEqual([3, 3]);
     expect(disk.count("datasync", "leader-epoch-checkpoint.tmp")).toBe(MAX_FLUSHES);
-    expect(elected.filter((log) => log.isFlushQueued)).toHaveLength(elected.length - MAX_FLUSHES);
     const closed = manager.close(null);
     release();
     await closed;
@@ -111,7 +110,7 @@ describe("a commit", () => {
     for (const log of rolled) log.rollSegment();
     await appendToEach(unchanged);
     expect(safeEndsOf(unchanged)).toEqual([3, 3]);
-    expect(rolled.filter((log) => log.isFlushQueued)).toHaveLength(rolled.length - MAX_FLUSHES);
+    expect(disk.count("datasync", "00000000000000000000.log")).toBe(MAX_FLUSHES);
     const closed = manager.close(null);
     release();
     await closed;

@@ -49,6 +49,49 @@ test.each(["/a", "/a/inner", "/ab"])(
   },
 );
 
+test.each([
+  "mkdir",
+  "create",
+  "writev",
+  "truncate",
+  "datasync",
+  "close",
+  "rename",
+  "syncDir",
+] as const)(
+  "a slow %s stays the oldest pending write of its log directory while later ones complete",
+  async (operation) => {
+    const { clock, disk, write } = await world([
+      { operations: [operation], path: "/a/slow/**", fault: { kind: "delay", ms: 10 } },
+    ]);
+    const useEveryOperation = async (directory: string): Promise<void> => {
+      await disk.mkdir(directory);
+      const file = await write(`${directory}/old`, 1);
+      await file.truncate(0);
+      await file.datasync();
+      await file.close();
+      await disk.rename(`${directory}/old`, `${directory}/new`);
+      await disk.syncDir(directory);
+    };
+    const slow = useEveryOperation("/a/slow");
+    await settle();
+    const oldest = disk.oldestPendingWrite("/a");
+    expect(oldest).not.toBeNull();
+    await useEveryOperation("/a/fast");
+    expect(disk.oldestPendingWrite("/a/fast")).toBe(oldest);
+    expect(disk.oldestPendingWrite("/ab")).toBeNull();
+    await clock.jump(10);
+    await slow;
+    expect(disk.oldestPendingWrite("/a")).toBeNull();
+  },
+);
+
+test("a failed write is no longer pending", async () => {
+  const { disk, write } = await world([{ operations: ["writev"], fault: EIO }]);
+  await expect(write("/a/file", 1)).rejects.toThrow("EIO");
+  expect(disk.oldestPendingWrite("/a")).toBeNull();
+});
+
 test("runs one background fsync per directory at a time, for which no write waits, but close does", async () => {
   const { clock, fsyncs, write } = await world([{ ...SLOW_FSYNC, times: Infinity }]);
   const first = await write("/a/first", 5);
