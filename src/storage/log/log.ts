@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { WideInt64 } from "../../base/int64.ts";
+import { Limiter } from "../../base/limiter.ts";
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -683,7 +684,7 @@ export class Log {
       parentSync: this.#parentSync,
       scheduler: this.#dependencies.writeScheduler ?? new WriteScheduler(this.#dependencies.clock),
       journal: this.#dependencies.journal,
-      flushSlots: this.#dependencies.flushSlots,
+      flushSlots: this.#dependencies.flushSlots ?? new Limiter(Infinity),
       random: this.#dependencies.random,
       recordFlushTime: this.#dependencies.recordFlushTime,
       // Ignore events from a state that has been replaced or is not installed yet.

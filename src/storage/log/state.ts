@@ -1,6 +1,7 @@
 import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { Limiter } from "../../base/limiter.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -14,7 +15,6 @@ import type { DirectorySync } from "../format/directory-sync.ts";
 import { offsetFileName } from "../format/file-names.ts";
 import type { LeaderEpochs } from "../format/leader-epochs.ts";
 import { EpochCheckpoint } from "./epoch-checkpoint.ts";
-import type { FlushSlots } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -35,7 +35,7 @@ export interface LogStateDependencies extends SegmentDependencies {
   readonly timers: TimerQueue;
   readonly scheduler: WriteScheduler;
   readonly journal: Journal | undefined;
-  readonly flushSlots: FlushSlots | undefined;
+  readonly flushSlots: Limiter;
   readonly parentSync: DirectorySync;
   /** Source of randomness for segment.jitter.ms. Undefined disables jitter. */
   readonly random: Random | undefined;

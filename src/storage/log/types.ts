@@ -1,6 +1,7 @@
 import type { Clock } from "../../base/clock.ts";
 import type { Disk, DiskError } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { Limiter } from "../../base/limiter.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Random } from "../../base/random.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
@@ -10,7 +11,6 @@ import type { BatchSource } from "../format/producer-state.ts";
 import type { RecoveryReport } from "../segment/recovery-report.ts";
 import type { SegmentCache } from "../segment/cache.ts";
 import type { TailCache } from "../segment/tail-cache.ts";
-import type { FlushSlots } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { WriteScheduler } from "./write-scheduler.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -102,7 +102,7 @@ export interface LogDependencies {
   /** Writes the batches of all logs in one pass. Default: not shared. */
   readonly writeScheduler?: WriteScheduler;
   /** Limits the concurrent flushes in the parent log directory. Default: no limit. */
-  readonly flushSlots?: FlushSlots;
+  readonly flushSlots?: Limiter;
   /** The journal of the parent log directory. Default: the log always fsyncs its own segments. */
   readonly journal?: Journal;
   /** Called with the duration of each successful fsync of the log's segments, in milliseconds. */

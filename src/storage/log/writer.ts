@@ -2,12 +2,12 @@ import { assert, must } from "../../base/assert.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import { DiskError, isResourceExhausted } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
+import type { Limiter } from "../../base/limiter.ts";
 import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { EpochCheckpoint } from "./epoch-checkpoint.ts";
 import { FlushPolicy } from "./flush-policy.ts";
 import type { ScheduledWriter, WriteScheduler } from "./write-scheduler.ts";
-import type { FlushSlots, SlotWaiter } from "./flush-slots.ts";
 import type { Journal } from "../journal/journal.ts";
 import type { JournalClient } from "../journal/journal-file.ts";
 import type { LogConfig } from "../segment/log-config.ts";
@@ -18,7 +18,7 @@ export interface LogWriterDependencies {
   readonly timers: TimerQueue;
   readonly scheduler: WriteScheduler;
   readonly journal: Journal | undefined;
-  readonly flushSlots: FlushSlots | undefined;
+  readonly flushSlots: Limiter;
   readonly epochCheckpoint: EpochCheckpoint;
   /** Fsyncs the partition directory, creating it first if necessary. */
   readonly syncDirectory: () => Promise<void>;
@@ -71,7 +71,7 @@ interface FlushWaiter {
  * The first batch of a leader epoch is written only after the leader epoch checkpoint has that epoch.
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
  */
-export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
+export class LogWriter implements ScheduledWriter, JournalClient {
   readonly topicId: Uuid | null;
   readonly #dependencies: LogWriterDependencies;
   readonly #policy: FlushPolicy;
@@ -87,6 +87,8 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   #flushedBytes = 0;
   #isPumping = false;
   #isFlushWanted = false;
+  /** Whether the wanted flush is waiting for a flush slot. */
+  #isFlushQueued = false;
   /** Cancels the wait for a flush slot in which to checkpoint a new epoch. Null if none is queued. */
   #cancelCheckpoint: (() => void) | null = null;
   /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
@@ -338,7 +340,6 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
   /** Prepares the leader epoch checkpoint for a write. It fsyncs no records, whatever the flush policy. */
   #checkpointEpochs(): Promise<void> {
     const { epochCheckpoint, flushSlots } = this.#dependencies;
-    if (flushSlots === undefined) return epochCheckpoint.prepareWrite();
     return new Promise((resolve, reject) => {
       this.#cancelCheckpoint = resolve;
       const checkpoint = async (): Promise<void> => {
@@ -425,25 +426,27 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
     this.#startFlush();
   }
 
-  onSlotFree(): void {
-    this.#startFlush();
+  /** Starts the requested flush, synchronously if a flush slot is free. */
+  #startFlush(): void {
+    if (this.#isFlushQueued || !this.#mayStartFlush()) return;
+    this.#isFlushQueued = true;
+    void this.#dependencies.flushSlots.run(async () => {
+      this.#isFlushQueued = false;
+      if (this.#mayStartFlush()) await this.#flush();
+    });
   }
 
-  /** Starts the requested flush, if there is one and it may run alongside those in flight. */
-  #startFlush(): void {
-    if (!this.#isFlushWanted || this.#isStopped) return;
-    const isDataOnly = this.#isDataOnly();
-    const maxCount = isDataOnly && this.#isDataOnlyFlush ? MAX_SYNCS : 1;
-    if (this.#flushCount >= maxCount) return;
-    if (this.#dependencies.flushSlots?.tryTake(this) === false) return;
-    this.#isFlushWanted = false;
-    this.#isDataOnlyFlush = isDataOnly;
-    this.#flushCount += 1;
-    void this.#flush();
+  /** Whether a flush has been requested, and may run alongside those in flight. */
+  #mayStartFlush(): boolean {
+    if (!this.#isFlushWanted || this.#isStopped) return false;
+    return this.#flushCount < (this.#isDataOnly() && this.#isDataOnlyFlush ? MAX_SYNCS : 1);
   }
 
   /** Fsyncs everything written so far. */
   async #flush(): Promise<void> {
+    this.#isFlushWanted = false;
+    this.#isDataOnlyFlush = this.#isDataOnly();
+    this.#flushCount += 1;
     const flush = this.#beginFlush("syncing");
     const parts: Promise<unknown>[] = [];
     try {
@@ -455,7 +458,6 @@ export class LogWriter implements ScheduledWriter, JournalClient, SlotWaiter {
       // The first error is reported at once, but the other parts may still be doing I/O.
       if (this.#hasEnded()) await Promise.allSettled(parts);
       this.#flushCount -= 1;
-      this.#dependencies.flushSlots?.release();
       this.#startFlush();
       this.#wake();
     }

@@ -19,10 +19,9 @@ import {
   PARTITION_METADATA,
   partitionDirectoryName,
 } from "../format/file-names.ts";
-import type { Limiter } from "../../base/limiter.ts";
+import { Limiter } from "../../base/limiter.ts";
 import { Journal } from "../journal/journal.ts";
 import { replayJournal } from "../journal/replay.ts";
-import { FlushSlots } from "../log/flush-slots.ts";
 import type { Log } from "../log/log.ts";
 import {
   listLogFiles,
@@ -39,6 +38,9 @@ import {
 } from "../format/meta-properties.ts";
 import { decodePartitionMetadata } from "../format/partition-metadata.ts";
 import type { PartitionId, StoredLog } from "./options.ts";
+
+/** Max number of flushes in flight among the partitions of a log directory. */
+export const MAX_FLUSHES = 32;
 
 /** Topic name of the metadata log, which the Raft driver opens rather than the LogManager. */
 const METADATA_LOG = "__cluster_metadata";
@@ -80,7 +82,13 @@ export class LogDirectory {
   readonly checkpoints: DirectoryCheckpoints;
   readonly journal: Journal;
   readonly reserve: DiskReserve;
-  readonly flushSlots = new FlushSlots();
+  /**
+   * Limits the concurrent flushes in which partitions fsync their own files, which include the leader
+   * epoch checkpoint. Thousands are due after a failover or a change of the flush policy. The disk's
+   * queues are FIFO, so they would hold up the journal, and the metadata log until the quorum loses
+   * its leader.
+   */
+  readonly flushSlots = new Limiter(MAX_FLUSHES);
   /** The partitions stored here, keyed by partition directory name. */
   readonly partitions = new Map<string, StoredPartition>();
   readonly logs = new Map<string, Log>();

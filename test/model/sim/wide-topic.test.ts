@@ -5,7 +5,7 @@ import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { MAX_FLUSHES } from "../../../src/storage/log/flush-slots.ts";
+import { MAX_FLUSHES } from "../../../src/storage/manager/log-directory.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";
 
 const TOPIC = "wide";

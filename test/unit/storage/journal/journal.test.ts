@@ -10,7 +10,7 @@ import {
   MIN_CHECKPOINT_BYTES,
 } from "../../../../src/storage/journal/journal.ts";
 import type { Log, LogConfig } from "../../../../src/storage/log/log.ts";
-import { MAX_FLUSHES } from "../../../../src/storage/log/flush-slots.ts";
+import { MAX_FLUSHES } from "../../../../src/storage/manager/log-directory.ts";
 import { LogManager } from "../../../../src/storage/manager/log-manager.ts";
 import { settle } from "../../../support/manual-clock.ts";
 import { batchOf, CLIENT, CONFIG, logWorld } from "../support/log-world.ts";
