@@ -112,7 +112,7 @@ export class ControlClient implements ControllerChannel {
         reject(
           new KafkaError(
             "REQUEST_TIMED_OUT",
-            `The controller did not respond within ${timeoutMs} ms`,
+            `The controller did not respond within ${Math.round(timeoutMs)} ms`,
           ),
         );
       });
