@@ -81,7 +81,7 @@ export function registerBroker(
   image: MetadataImage,
   command: RegisterBrokerCommand,
   nextOffset: number,
-): ControllerResult<{ readonly brokerEpoch: number; readonly isClean: boolean }> {
+): ControllerResult<RegistrationReply> {
   const registered = image.brokers.get(command.brokerId);
   const isClean =
     registered === undefined || registered.brokerEpoch === command.previousBrokerEpoch;
@@ -106,7 +106,6 @@ export function registerBroker(
 
 /**
  * Demotes the replicas of a newly registered broker before it is unfenced (rule `restart-fencing`).
- * The response lists the lost replicas.
  *
  * - A replica whose log directory no longer exists is empty. It leaves the ISR, ELR and last known
  *   ELR, even as the last member. This does not apply while the broker has an offline directory,
@@ -131,14 +130,12 @@ export function fenceReplicas(
     readonly hasOfflineDirectories?: boolean;
   },
   topicConfigs: TopicConfigs,
-): ControllerResult<{ readonly lostReplicas: readonly string[] }> {
+): Buffer[] {
   const broker = registeredBroker(image, brokerId);
   assert(broker.isFenced, "broker must be fenced while its replicas are demoted");
-  const lostReplicas: string[] = [];
-  const records = updatePartitions(image, topicConfigs, (topic, partition) => {
+  return updatePartitions(image, topicConfigs, (_topic, partition) => {
     if (!partition.replicas.includes(brokerId)) return null;
     const isLost = !hasOfflineDirectories && !isReplicaDirectoryOnline(broker, partition);
-    if (isLost) lostReplicas.push(`${topic.name}-${partition.partitionIndex}`);
     if (isClean && !isLost) return null;
     if (!isLeaderOrCandidate(partition, brokerId)) {
       const isCopyLost = isLost && partition.completeReplicas.includes(brokerId);
@@ -148,7 +145,6 @@ export function fenceReplicas(
     const reason = isDropped ? { lostReplica: brokerId } : { uncleanReplica: brokerId };
     return { ...reason, bumpsLeaderEpoch: true };
   });
-  return { records, response: { lostReplicas } };
 }
 
 function isLeaderOrCandidate(partition: PartitionImage, brokerId: number): boolean {
@@ -162,7 +158,6 @@ function isLeaderOrCandidate(partition: PartitionImage, brokerId: number): boole
 export interface RegistrationReply {
   readonly brokerEpoch: number;
   readonly isClean: boolean;
-  readonly lostReplicas: readonly string[];
 }
 
 /**
@@ -200,20 +195,14 @@ export function registerIncarnation(
   // If the broker is already unfenced, this is a delayed duplicate of its request.
   if (isSame && (!old.isFenced || isOneBatch(image, brokerId))) return existingRegistration(old);
   const { records, response } = registerBroker(image, command, nextOffset);
-  const { brokerEpoch, isClean } = response;
-  let lostReplicas: readonly string[] = [];
+  const state = { brokerId, isClean: response.isClean, hasOfflineDirectories };
   const all = chainOperations(
     image,
     () => records,
-    (current) => {
-      const state = { brokerId, isClean, hasOfflineDirectories };
-      const fenced = fenceReplicas(current, state, topicConfigs);
-      ({ lostReplicas } = fenced.response);
-      return fenced.records;
-    },
+    (current) => fenceReplicas(current, state, topicConfigs),
     (current) => moveLeaderships(current, brokerId, topicConfigs),
   );
-  return { records: all, response: { brokerEpoch, isClean, lostReplicas } };
+  return { records: all, response };
 }
 
 /** Handles ControllerRegistration. Does nothing if this incarnation is already registered. */
@@ -264,7 +253,7 @@ function isOneBatch(image: MetadataImage, brokerId: number): boolean {
 }
 
 function existingRegistration({ brokerEpoch }: BrokerImage): ControllerResult<RegistrationReply> {
-  return { records: [], response: { brokerEpoch, isClean: true, lostReplicas: [] } };
+  return { records: [], response: { brokerEpoch, isClean: true } };
 }
 
 function checkNotDuplicate(

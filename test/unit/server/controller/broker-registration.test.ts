@@ -47,7 +47,9 @@ function restart(
   const { isClean } = registered.response;
   const { brokerId } = command;
   const { hasOfflineDirectories = false } = command;
-  const fenced = runOperations(apply(image, registered.records), (current) =>
+  const current = apply(image, registered.records);
+  const fenced = apply(
+    current,
     fenceReplicas(current, { brokerId, isClean, hasOfflineDirectories }, topicConfigs),
   );
   return {
@@ -201,14 +203,6 @@ describe("a replica whose log directory is gone", () => {
       expect(partitionOf(gone.unfenced).leader).toBe(NO_LEADER);
     },
   );
-
-  test("is reported as lost", () => {
-    const before = withTopics(clusterOf(1), topic("x", { numPartitions: 2 }));
-    const command = registration(1, { logDirs: [uuid()] });
-    const image = apply(before, registerBroker(before, command, before.offset + 1).records);
-    const { response } = fenceReplicas(image, { brokerId: 1, isClean: true }, topicConfigs);
-    expect(response.lostReplicas).toEqual(["x-0", "x-1"]);
-  });
 
   test("does not affect replicas in other directories", () => {
     const left = uuid();

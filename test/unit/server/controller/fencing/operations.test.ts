@@ -416,7 +416,7 @@ describe("BrokerRegistration", () => {
           "this should self-resolve once the heartbeat manager expires the broker's session.",
       ),
     );
-    expect(register(wiped).response.lostReplicas).toEqual(["x-0"]);
+    expect(register(wiped).response).toEqual({ brokerEpoch: 100, isClean: false });
     const again = registration(1, { logDirs: known.logDirs });
     expect(register(again, { hasSession: true }).response).toMatchObject({
       brokerEpoch: 100,
@@ -460,7 +460,7 @@ describe("BrokerRegistration", () => {
       ...params,
       nextOffset: image.offset + 1,
     });
-    expect(response).toMatchObject({ isClean: true, lostReplicas: [] });
+    expect(response).toMatchObject({ isClean: true });
     const after = apply(image, records);
     expect(partitionOf(after)).toMatchObject({ leader: 2, isr: [2, 3], lastKnownElr: [] });
     expect(partitionOf(after, "sole")).toEqual(partitionOf(image, "sole"));
@@ -512,7 +512,7 @@ describe("BrokerRegistration", () => {
 
   test("uses the record's offset as the broker epoch of the first broker", () => {
     const { response, records } = registerIncarnation(EMPTY_IMAGE, registration(1), params);
-    expect(response).toEqual({ brokerEpoch: 100, isClean: true, lostReplicas: [] });
+    expect(response).toEqual({ brokerEpoch: 100, isClean: true });
     expect(decoded(records).map(({ kind }) => kind)).toEqual(["registerBroker"]);
   });
 });
