@@ -12,8 +12,9 @@ import { removeFile, replaceLogFile } from "../format/log-files.ts";
  * a new epoch is therefore durable before its first batch is written. Other changes, such as those
  * of retention, wait for the log's next flush.
  *
- * Its operations run one at a time, because they share a temporary file. They throw DiskError, and
- * then so do all later ones (rule `fsync-failure-is-final`).
+ * Its operations run one at a time, because they share a temporary file. Each resolves with whether
+ * it has fsynced the partition directory. They throw DiskError, and then so do all later ones (rule
+ * `fsync-failure-is-final`).
  */
 export class EpochCheckpoint {
   readonly #disk: Disk;
@@ -23,7 +24,7 @@ export class EpochCheckpoint {
   readonly #mayLackEpochs: () => boolean;
   /** The latest epoch whose batches may be written, or -1. */
   #writableEpoch: number;
-  #lastOperation = Promise.resolve();
+  #lastOperation = Promise.resolve(false);
 
   constructor(disk: Disk, directory: string, epochs: LeaderEpochs, mayLackEpochs: () => boolean) {
     this.#disk = disk;
@@ -46,7 +47,7 @@ export class EpochCheckpoint {
   }
 
   /** Resolves once all earlier changes of the cache are durable, unless the cache is incomplete. */
-  sync(): Promise<void> {
+  sync(): Promise<boolean> {
     return this.#enqueue(() => this.#write());
   }
 
@@ -54,29 +55,31 @@ export class EpochCheckpoint {
    * Resolves once the batches appended so far may be written. If the cache is incomplete, it removes
    * the file. Recovery could not use that file, but the next one might, if only the read was faulty.
    */
-  prepareWrite(): Promise<void> {
+  prepareWrite(): Promise<boolean> {
     return this.#enqueue(() => (this.#mayLackEpochs() ? this.#remove() : this.#write()));
   }
 
-  #enqueue(operation: () => Promise<void>): Promise<void> {
+  #enqueue(operation: () => Promise<boolean>): Promise<boolean> {
     this.#lastOperation = this.#lastOperation.then(operation);
     return this.#lastOperation;
   }
 
-  async #write(): Promise<void> {
-    if (!this.isDirty) return;
+  async #write(): Promise<boolean> {
+    if (!this.isDirty) return false;
     const { entries, latestEpoch } = this.#epochs;
     const content = encodeEpochCheckpoint(entries);
     this.#epochs.markWritten();
     await replaceLogFile(this.#disk, this.#directory, EPOCH_CHECKPOINT, content);
     await this.#disk.syncDir(this.#directory);
     this.#writableEpoch = latestEpoch;
+    return true;
   }
 
-  async #remove(): Promise<void> {
+  async #remove(): Promise<boolean> {
     const { latestEpoch } = this.#epochs;
     await removeFile(this.#disk, `${this.#directory}/${EPOCH_CHECKPOINT}`);
     await this.#disk.syncDir(this.#directory);
     this.#writableEpoch = latestEpoch;
+    return true;
   }
 }

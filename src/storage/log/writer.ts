@@ -105,7 +105,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   #isStopped = false;
   /** Whether files have been created since the last directory fsync started. */
   #isDirectoryDirty: boolean;
-  /** The segments whose directory entry is not durable yet. */
+  /** The segments whose directory entry may not be durable yet. The next flush ensures that it is. */
   readonly #unsyncedEntries = new Set<Segment>();
 
   constructor(
@@ -344,7 +344,10 @@ export class LogWriter implements ScheduledWriter, JournalClient {
       this.#cancelCheckpoint = resolve;
       const checkpoint = async (): Promise<void> => {
         this.#cancelCheckpoint = null;
-        if (!this.#hasEnded()) await epochCheckpoint.prepareWrite();
+        if (this.#hasEnded()) return;
+        const hasSyncedDirectory = await epochCheckpoint.prepareWrite();
+        // That fsync covers the segments too, because none is created while a write waits here.
+        if (hasSyncedDirectory) this.#isDirectoryDirty = false;
       };
       flushSlots.run(checkpoint).then(resolve, reject);
     });

@@ -284,15 +284,14 @@ describe("flush", () => {
     log.append(batchOf(1), CLIENT);
     let release = disk.hold("syncDir", DIRECTORY);
     await settle();
-    // The first fsync of the directory is for partition.metadata, the second for the leader epochs.
-    for (let i = 0; i < 2; i += 1) {
-      expect(log.writtenEndOffset).toBe(0);
-      release();
-      release = disk.hold("syncDir", DIRECTORY);
-      await settle();
-    }
-    expect(log.writtenEndOffset).toBe(1);
-    expect(log.safeEndOffset).toBe(0);
+    // The first fsync of the directory is for partition.metadata, the second for both other files.
+    release();
+    release = disk.hold("syncDir", DIRECTORY);
+    await settle();
+    expect(disk.names(DIRECTORY)).toEqual(
+      expect.arrayContaining(["00000000000000000000.log", "leader-epoch-checkpoint"]),
+    );
+    expect(log.writtenEndOffset).toBe(0);
     release();
     await settle();
     expect(log.safeEndOffset).toBe(1);
@@ -301,7 +300,7 @@ describe("flush", () => {
     }
     log.append(batchOf(1), CLIENT);
     await settle();
-    expect(disk.count("syncDir", DIRECTORY)).toBe(3);
+    expect(disk.count("syncDir", DIRECTORY)).toBe(2);
     expect(disk.count("syncDir", "/data")).toBe(1);
   });
 
