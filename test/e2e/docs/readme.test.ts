@@ -17,8 +17,8 @@ const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
-/** A run that stops at its first failure, and one that plays all steps. */
-const TWO_RUNS = { timeout: 25 * 60_000 };
+/** A run that stops at its first failure, and one that plays the whole quick set. */
+const TWO_RUNS = { timeout: 15 * 60_000 };
 
 let checkout: string;
 let clusterOutput: string;
