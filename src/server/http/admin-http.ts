@@ -1,10 +1,10 @@
-import type { FastifyInstance } from "fastify";
+import { once } from "node:events";
 import { assert } from "../../base/assert.ts";
 import { type Clock, nextPoll } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { HealthCheck } from "./health.ts";
-import { createLimitedServer } from "./limited-server.ts";
+import { createLimitedServer, type HttpResponse, jsonResponse } from "./limited-server.ts";
 import { openProcessMetrics } from "../metrics/process.ts";
 import { MetricsText } from "../metrics/text.ts";
 
@@ -13,6 +13,9 @@ export interface ObservedBroker {
   health(): readonly HealthCheck[];
   writeMetrics(text: MetricsText): Promise<void>;
 }
+
+/** Renders the metrics whose names start with `prefix`. */
+type Scrape = (prefix: string) => Promise<HttpResponse>;
 
 /**
  * Enough for scrapers and health probes, and low enough that this port cannot exhaust the broker's
@@ -25,25 +28,24 @@ const LIMITS = { maxConnections: 64, timeoutMs: 10_000 };
  * clients, with the result of each check) and `/metrics`, which `?prefix=` limits to the metrics whose
  * names start with it.
  *
- * Loading its dependencies blocks the event loop, for over a second on a busy machine. The server is
- * therefore loaded before the broker starts, and only bound afterwards.
+ * It uses no web framework, because loading one for these three routes took a fifth of a node's start.
  */
 export class AdminHttp {
-  readonly #server: FastifyInstance;
+  readonly #server = createLimitedServer((url) => this.#route(url), LIMITS);
+  readonly #broker: () => ObservedBroker;
+  readonly #scrape: Scrape;
 
-  private constructor(server: FastifyInstance) {
-    this.#server = server;
+  private constructor(broker: () => ObservedBroker, scrape: Scrape) {
+    this.#broker = broker;
+    this.#scrape = scrape;
   }
 
-  /** Loads all dependencies and builds the server. `broker` is not called before `listen`. */
+  /**
+   * Builds the server. Call it before the broker starts, because loading prom-client blocks the
+   * event loop. `broker` is not called before `listen`.
+   */
   static async load(broker: () => ObservedBroker, clock: Clock): Promise<AdminHttp> {
-    const { default: fastify } = await import("fastify");
     const { default: promClient } = await import("prom-client");
-    const server = fastify({
-      serverFactory: (handle) => createLimitedServer(handle, LIMITS),
-      bodyLimit: 1,
-      forceCloseConnections: true,
-    });
     // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
     // times a second.
     let opening: Promise<(text: MetricsText) => Promise<void>> | undefined;
@@ -52,42 +54,18 @@ export class AdminHttp {
       const text = new MetricsText(prefix);
       await broker().writeMetrics(text);
       await writeProcessMetrics(text);
-      return text.toBuffer();
+      return { status: 200, contentType: promClient.prometheusContentType, body: text.toBuffer() };
     }, clock);
-    server.get("/livez", () => ({ status: "alive" }));
-    server.get("/readyz", (_request, reply) => {
-      const checks = broker().health();
-      const isReady = checks.every(({ status }) => status !== "failed");
-      const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
-      void reply.code(isReady ? 200 : 503);
-      return {
-        status: isReady ? readiness : "not ready",
-        checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
-      };
-    });
-    server.get<{ Querystring: { prefix?: string | string[] } }>("/metrics", (request, reply) => {
-      const { prefix = "" } = request.query;
-      if (typeof prefix !== "string") return reply.code(400).send("Give at most one prefix\n");
-      void reply.type(promClient.prometheusContentType);
-      return scrape(prefix);
-    });
-    await server.ready();
-    return new AdminHttp(server);
+    return new AdminHttp(broker, scrape);
   }
 
   /**
    * Starts serving and resolves to the bound port. Rejects with the operating system's error if the
    * address cannot be bound.
    */
-  async listen(address: { readonly host: string; readonly port: number }): Promise<number> {
-    const server = this.#server;
-    try {
-      await server.listen({ host: address.host, port: address.port });
-    } catch (error) {
-      await server.close();
-      throw error;
-    }
-    const bound = server.server.address();
+  async listen({ host, port }: { readonly host: string; readonly port: number }): Promise<number> {
+    await once(this.#server.listen({ host, port }), "listening");
+    const bound = this.#server.address();
     assert(
       bound !== null && typeof bound === "object",
       "the admin server must be bound to a TCP port",
@@ -96,9 +74,36 @@ export class AdminHttp {
   }
 
   /** Stops the server and closes its connections. Idempotent. */
-  async close(): Promise<void> {
-    await this.#server.close();
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#server.close(() => resolve());
+      this.#server.closeAllConnections();
+    });
   }
+
+  #route({ pathname, searchParams }: URL): HttpResponse | Promise<HttpResponse> {
+    switch (pathname) {
+      case "/livez":
+        return jsonResponse(200, { status: "alive" });
+      case "/readyz":
+        return readinessResponse(this.#broker().health());
+      case "/metrics":
+        return searchParams.getAll("prefix").length > 1
+          ? jsonResponse(400, { message: "Give at most one prefix." })
+          : this.#scrape(searchParams.get("prefix") ?? "");
+      default:
+        return jsonResponse(404, { message: "The routes are /livez, /readyz and /metrics." });
+    }
+  }
+}
+
+function readinessResponse(checks: readonly HealthCheck[]): HttpResponse {
+  const isReady = checks.every(({ status }) => status !== "failed");
+  const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
+  return jsonResponse(isReady ? 200 : 503, {
+    status: isReady ? readiness : "not ready",
+    checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
+  });
 }
 
 /**

@@ -1,12 +1,12 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type RequestListener,
-  type Server,
-  type ServerResponse,
-} from "node:http";
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
+
+// From Node 22 on, an `import` of node:http also loads undici, for the export WebSocket. That takes a
+// tenth of a node's start.
+const { createServer } = process.getBuiltinModule("node:http");
 
 type Socket = IncomingMessage["socket"];
+
+const METHODS: readonly string[] = ["GET", "HEAD"];
 
 export interface HttpLimits {
   readonly maxConnections: number;
@@ -14,21 +14,62 @@ export interface HttpLimits {
   readonly timeoutMs: number;
 }
 
+export interface HttpResponse {
+  readonly status: number;
+  readonly contentType: string;
+  readonly body: string | Buffer;
+}
+
+/** Returns the response to a GET or HEAD request. If it throws, the client gets status 500. */
+type Route = (url: URL) => HttpResponse | Promise<HttpResponse>;
+
 /**
- * Creates an HTTP server whose clients cannot starve each other or the broker: it has a bounded
- * number of connections, each with at most one request in flight.
+ * Creates a read-only HTTP server whose clients cannot starve each other or the broker: it has a
+ * bounded number of connections, each with at most one request in flight.
  */
 export function createLimitedServer(
-  handle: RequestListener,
+  route: Route,
   { maxConnections, timeoutMs }: HttpLimits,
 ): Server {
   const server = createServer(
     { requestTimeout: timeoutMs, keepAliveTimeout: timeoutMs },
-    withoutPipelining(handle),
+    withoutPipelining((request, response) => void respond(route, request, response)),
   );
   server.setTimeout(timeoutMs);
   limitConnections(server, maxConnections);
   return server;
+}
+
+export function jsonResponse(status: number, value: object): HttpResponse {
+  return { status, contentType: "application/json; charset=utf-8", body: JSON.stringify(value) };
+}
+
+async function respond(
+  route: Route,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { status, contentType, body } = await responseTo(route, request);
+  response.writeHead(status, {
+    allow: METHODS.join(", "),
+    "content-type": contentType,
+    "content-length": Buffer.byteLength(body),
+  });
+  response.end(body);
+}
+
+async function responseTo(
+  route: Route,
+  { method = "", url = "" }: IncomingMessage,
+): Promise<HttpResponse> {
+  if (!METHODS.includes(method)) return jsonResponse(405, { message: "Use the method GET." });
+  const parsed = URL.parse(url, "http://localhost");
+  if (parsed === null) return jsonResponse(400, { message: "The URL is malformed." });
+  try {
+    return await route(parsed);
+  } catch (error) {
+    return jsonResponse(500, { message: String(error) });
+  }
 }
 
 /**
