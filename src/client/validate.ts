@@ -1,4 +1,6 @@
-import * as z from "zod";
+import type * as z from "zod";
+// `z.core.toDotPath` would put that whole namespace into the bundles, with each of zod's locales.
+import { toDotPath } from "zod/v4/core";
 import { ClusterError } from "./errors.ts";
 
 /** Validates a value. Throws ClusterError with the code INVALID_ARGUMENT, and names `subject`. */
@@ -23,5 +25,5 @@ function describeIssue(issue: z.core.$ZodIssue, parentPath: readonly PropertyKey
   const message = issue.message.replace(/^Invalid input: /, "");
   const isSelfExplanatory =
     path.length === 0 || (path.length === 1 && /^(unknown|missing) (?!option)/.test(message));
-  return [isSelfExplanatory ? message : `${z.core.toDotPath(path)}: ${message}`];
+  return [isSelfExplanatory ? message : `${toDotPath(path)}: ${message}`];
 }

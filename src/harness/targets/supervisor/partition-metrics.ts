@@ -1,9 +1,12 @@
 import { once } from "node:events";
-import { get, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import type { PartitionStatus } from "../../control/api/types.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
+
+// From Node 22 on, an `import` of node:http also loads undici, which would delay the cluster's start.
+const { get } = process.getBuiltinModule("node:http");
 
 /** How long to wait for a node's metrics. */
 const TIMEOUT_MS = 2_000;
