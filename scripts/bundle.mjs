@@ -42,6 +42,7 @@ const common = {
 };
 
 rmSync("dist/bin", { recursive: true, force: true });
+rmSync("dist/compile-cache", { recursive: true, force: true });
 rmSync("dist/lib", { recursive: true, force: true });
 
 const [consoleFiles, ...bundles] = await Promise.all([

@@ -17,10 +17,11 @@ type Listeners = { readonly [Name in keyof SupervisorEvents]?: SupervisorEvents[
 type ResultOf<Name extends keyof SupervisorCalls> = Awaited<ReturnType<SupervisorCalls[Name]>>;
 type Channel = Record<keyof SupervisorCalls, (args: Arguments) => unknown>;
 
-/** Returns the path of the supervisor's bundle, whether this code runs from src or from a bundle. */
-function supervisorScript(): string {
+/** Returns Node's arguments for the supervisor, whether this code runs from src or from a bundle. */
+function supervisorArguments(): string[] {
   const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
-  return join(dirname(manifest), "dist", "bin", "supervisor.js");
+  const root = dirname(manifest);
+  return ["--require", join(root, "bin/compile-cache.js"), join(root, "dist/bin/supervisor.js")];
 }
 
 /**
@@ -46,7 +47,7 @@ export class Supervisor implements Connection {
   /** Spawns the process. Call `start` next. */
   constructor({ onInfo, onProgress = ignore, onLog }: Listeners = {}) {
     this.#wantsLogs = onLog !== undefined;
-    this.#child = spawn(process.execPath, [supervisorScript()], {
+    this.#child = spawn(process.execPath, supervisorArguments(), {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       // In its own session, the supervisor survives a signal to the test's process group and cleans up.
       detached: true,

@@ -1,0 +1,23 @@
+"use strict";
+
+// Turns on Node's compile cache for the modules that this process loads next (decision 0007). Node 20 has none.
+//
+// Node runs the bytecode that it finds in the cache, so the cache is kept beside the code, where only a user who could
+// replace the code can replace it. Only the owner of the installation uses it: a run as root would otherwise leave
+// files that the owner cannot delete.
+
+const { mkdirSync, statSync } = require("node:fs");
+const { enableCompileCache } = require("node:module");
+const { join } = require("node:path");
+
+const dist = join(__dirname, "..", "dist");
+const cache = join(dist, "compile-cache");
+
+try {
+  if (enableCompileCache !== undefined && statSync(dist).uid === process.geteuid?.()) {
+    mkdirSync(cache, { recursive: true, mode: 0o700 });
+    enableCompileCache(cache);
+  }
+} catch {
+  // The installation is read-only, or has not been built. The program runs without a cache.
+}
