@@ -121,18 +121,20 @@ export class Formation {
   }
 
   #sendRequests(): void {
-    const { clusterId } = this.#options;
-    for (const to of this.#otherIds) {
-      // A node that already belongs to a cluster responds to either request with `formed`.
-      this.#send(
-        to,
-        this.isFounder
-          ? { kind: "askPromise", clusterId, voterIds: this.#voterIds }
-          : { kind: "askFormed", clusterId },
-      );
-    }
+    for (const to of this.#otherIds) this.#sendRequest(to);
     // A founder that is the only voter needs no promises.
     if (this.isFounder) this.#foundIfPromised();
+  }
+
+  /** A node that already belongs to a cluster responds to either request with `formed`. */
+  #sendRequest(to: number): void {
+    const { clusterId } = this.#options;
+    this.#send(
+      to,
+      this.isFounder
+        ? { kind: "askPromise", clusterId, voterIds: this.#voterIds }
+        : { kind: "askFormed", clusterId },
+    );
   }
 
   #onMessage(from: ReplicaKey, message: FormationMessage): void {
@@ -151,7 +153,9 @@ export class Formation {
         });
         break;
       case "askFormed":
-        // This node has no cluster to report yet.
+        // This node has no cluster to report yet. A voter that started after the founder has missed
+        // the request for its promise, so the founder repeats it without waiting for the next tick.
+        if (this.isFounder && this.missingIds.includes(from.nodeId)) this.#sendRequest(from.nodeId);
         break;
     }
   }

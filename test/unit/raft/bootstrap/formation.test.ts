@@ -80,6 +80,22 @@ describe("quorum formation (quorum-bootstrap)", () => {
     expect(formation.step({ kind: "persisted" })).toEqual([formed]);
   });
 
+  test("the founder requests the promise of a late voter without waiting for a tick", () => {
+    const self = { nodeId: 1, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
+    const cluster = { clusterId: "c", voterIds: [1, 2, 3] };
+    const formation = new Formation({ self, state: { kind: "empty" }, ...cluster });
+    const askFormedFrom = (nodeId: number) =>
+      formation.step({
+        kind: "message",
+        from: { ...self, nodeId },
+        message: { kind: "askFormed", clusterId: "c" },
+      });
+    expect(askFormedFrom(3)).toEqual([
+      { kind: "send", to: 3, message: { kind: "askPromise", ...cluster } },
+    ]);
+    expect(askFormedFrom(4)).toEqual([]);
+  });
+
   test("detects every bit flip that would change the formation state", () => {
     const founder = { nodeId: 1, directoryId: "rVOkE_ZvVwdXAkHJFrWK8g" as never };
     for (const state of [
