@@ -24,6 +24,9 @@ const OBSERVER_SESSION_MS = 300_000;
  */
 const CHECK_QUORUM_FACTOR = 1.5;
 
+/** The time after which the founder of a new cluster first resends BeginQuorumEpoch. */
+const FIRST_ANNOUNCE_INTERVAL_MS = 50;
+
 /**
  * An epoch starts with one LeaderChange record. The first batch of the log adds KRaftVersion and
  * Voters records.
@@ -307,12 +310,25 @@ function positionOf({ epoch, highWatermark }: RaftState, request: FetchRequest) 
  */
 function announce(state: RaftState, role: Leader): void {
   const { requestTimeoutMs } = state.timing;
-  role.announceAtMs = state.voters.isOnly(state.self) ? Infinity : state.nowMs + requestTimeoutMs;
+  role.announceAtMs = state.voters.isOnly(state.self)
+    ? Infinity
+    : state.nowMs + announceIntervalMs(state, role);
   for (const { key, fetchedAtMs } of role.replicas.values()) {
     const isSilent = fetchedAtMs === role.sinceMs || state.nowMs - fetchedAtMs >= requestTimeoutMs;
     if (!isSilent || !state.voters.has(key)) continue;
     state.send(key.nodeId, { kind: "beginQuorumEpoch", epoch: state.epoch });
   }
+}
+
+/**
+ * Returns the time until BeginQuorumEpoch is resent. In a new cluster, the slowest voter often misses
+ * the first one because it is still creating its log. The founder therefore starts with a short
+ * interval, which doubles up to the request timeout.
+ */
+function announceIntervalMs(state: RaftState, role: Leader): number {
+  const { requestTimeoutMs } = state.timing;
+  if (!state.isFounderInFirstEpoch) return requestTimeoutMs;
+  return Math.min(requestTimeoutMs, FIRST_ANNOUNCE_INTERVAL_MS + state.nowMs - role.sinceMs);
 }
 
 function expireObservers(state: RaftState, role: Leader): void {

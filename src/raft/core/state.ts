@@ -154,6 +154,11 @@ export class RaftState {
     return this.#isFounder && this.#epoch === 0 && this.isElectable;
   }
 
+  /** Whether this node is the founder, and the cluster is in its first epoch. */
+  get isFounderInFirstEpoch(): boolean {
+    return this.#isFounder && this.#epoch === 1;
+  }
+
   /**
    * The leader that this node currently recognizes, which may be itself. Null if there is none or
    * it has resigned.
