@@ -10,13 +10,13 @@ permissions:
   contents: read
 
 jobs:
-  # What a contributor runs, on the oldest supported Node, the one that the image carries, and the current LTS.
+  # What a contributor runs, on the Node that the image carries and on the current LTS. `.ci/run` covers Node 20.19.
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     strategy:
       matrix:
-        node: ["20.19", "24", "lts/*"]
+        node: ["24", "lts/*"]
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: actions/setup-node@49933ea5288caeca8642d1e84afbd3f7d6820020 # v4.4.0
@@ -25,6 +25,20 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+
+  # Kills, pauses and disconnects the containers of docker/compose.yaml during writes.
+  docker:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - uses: ./.github/actions/toolchains
+        with:
+          names: '["docker","kafka"]'
+      - run: npm ci
+      - run: npm run test:docker
+        env:
+          HOLDFAST_BUILT: "1"
 
   commit:
     runs-on: ubuntu-latest
