@@ -7,7 +7,8 @@ const report = process.env["HOLDFAST_TEST_REPORT"];
 const BUILD = "test/support/build.ts";
 const STOCK_CLIENTS = "test/support/stock-clients.ts";
 const CHROMIUM = "test/support/chromium.ts";
-const SMOKE = "test/e2e/integration/smoke.test.ts";
+/** The tests on real processes that `npm test` runs. */
+const SMOKE = "test/e2e/integration/{kill-leader,smoke}.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
 /** The unit tests that mock a module, need one in its initial state, or measure the process's memory. */
 const ISOLATED = "test/unit/**/*.isolated.test.ts";

@@ -50,6 +50,7 @@ const COMPAT_CLIENTS = testFilesIn("test/compat", [
 const COMPOSE = "test/e2e/docker/compose.test.ts";
 const CONSOLE_TOUR = "test/e2e/console-pages/tour.test.ts";
 const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
+const KILL_LEADER = "test/e2e/integration/kill-leader.test.ts";
 const KILL_ROUNDS = "test/e2e/kill/kill.test.ts";
 const LAB_COMMAND = "test/e2e/kit/cli-lab.test.ts";
 const LAYOUTS = "test/e2e/docker/layouts/layouts.test.ts";
@@ -93,8 +94,8 @@ const COMMIT_JOB: Job = {
       ...COMMIT_IN_ANY_LANE,
     ],
     [
-      onNode("24", suite("smoke", 0.3)),
-      onNode("26", suite("smoke", 0.3)),
+      onNode("24", suite("smoke", 0.3, { files: [SMOKE] })),
+      onNode("26", suite("smoke", 0.3, { files: [SMOKE] })),
       onNode("20.19", npmTest(7, "nice")),
       suite("run", 8.4, { files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]) }),
       ...COMMIT_IN_ANY_LANE,
@@ -109,8 +110,8 @@ const COMMIT_JOB: Job = {
 const NIGHTLY_IN_ANY_LANE = [
   suite("tutorial", 19),
   suite("run", 7, { name: "long-runs", files: LONG_RUNS, flags: ONE_WORKER }),
-  suite("integration", 2, {
-    files: testFilesIn("test/e2e/integration", [SMOKE]),
+  suite("integration", 2.5, {
+    files: testFilesIn("test/e2e/integration", [KILL_LEADER, SMOKE]),
     flags: ONE_WORKER,
   }),
   suite("hostile", 3),

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { EARLY_ACK } from "../e2e/integration/early-ack.ts";
 import { PLANTED_ELECTION_BUGS } from "../model/partition/planted-bugs.ts";
 import { FORGET_VOTE, PLANTED_BUGS } from "../model/raft/planted-bugs.ts";
 import { PLANTED_AUDIT_BUGS } from "../model/sim/planted-audit-bugs.ts";
@@ -18,6 +19,7 @@ test.each([
   ["groups workload", "src", PLANTED_GROUP_BUGS],
   ["quorum workload", "src", PLANTED_QUORUM_BUGS],
   ["transactions workload", "src", PLANTED_TRANSACTION_BUGS],
+  ["kill test", "src", [EARLY_ACK]],
   ["partition model", "src", PLANTED_ELECTION_BUGS],
   ["Raft model", "src/raft/core", [...PLANTED_BUGS, FORGET_VOTE]],
 ])("%s: the snippet of each planted bug occurs exactly once in its file", (_, directory, bugs) => {
