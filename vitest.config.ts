@@ -10,6 +10,10 @@ const CHROMIUM = "test/support/chromium.ts";
 /** The tests on real processes that `npm test` runs. */
 const SMOKE = "test/e2e/integration/{kill-leader,smoke}.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
+/** The trials and the lab on real processes are programs, but their parts have unit tests. */
+const UNIT = ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"];
+/** The unit tests that take seconds, which `npm test` leaves to `.ci/run`. */
+const SLOW = "test/unit/**/*.slow.test.ts";
 /** The unit tests that mock a module, need one in its initial state, or measure the process's memory. */
 const ISOLATED = "test/unit/**/*.isolated.test.ts";
 const MINUTE_MS = 60_000;
@@ -55,11 +59,12 @@ export default defineConfig({
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
-      // The trials and the lab on real processes are programs, but their parts have unit tests.
+      project("unit", { ...SHARED_WORKERS, include: UNIT, exclude: [ISOLATED] }),
       project("unit", {
         ...SHARED_WORKERS,
-        include: ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"],
-        exclude: [ISOLATED],
+        name: "unit-fast",
+        include: UNIT,
+        exclude: [ISOLATED, SLOW],
       }),
       project("unit", { name: "isolated", include: [ISOLATED] }),
       project("golden", SHARED_WORKERS),

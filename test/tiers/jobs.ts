@@ -6,7 +6,7 @@
 import { type Check, type Job, job, pool, program, suite, testFilesIn } from "./checks.ts";
 
 const TSX = "node --import tsx";
-/** Runs the cases that `npm test` leaves out. See test/support/volume.ts. */
+/** Runs the cases that the commit tier leaves out. See test/support/volume.ts. */
 const FULL = "HOLDFAST_FULL=1";
 const TENTH_OF_THE_KILLS = "HOLDFAST_KILL_SHARE=0.1";
 /** Keeps a suite to the core of its lane. */
@@ -314,9 +314,12 @@ function seeds(count: number): string {
   return `$SEED-$((SEED + ${count - 1}))`;
 }
 
+/** Returns the check of `npm test` and the slow unit tests. One run of vitest loads the sources only once. */
 function npmTest(minutes: number, prefix: string): Check {
-  const tests = { projects: ["unit", "isolated", "golden", "smoke"], files: [] };
-  return { ...program("test", minutes, `${prefix} npm test`), tests };
+  const projects = ["unit", "isolated", "golden", "smoke"];
+  const flags = projects.map((name) => `--project ${name}`).join(" ");
+  const command = `${prefix} sh -c 'npm run check && npx vitest run ${flags}'`;
+  return { ...program("test", minutes, command), tests: { projects, files: [] } };
 }
 
 /** Makes a check, and the brokers that it starts, run on a release line of Node. */

@@ -5,7 +5,7 @@ import type { LedgerEvent } from "../../../src/harness/timeline/events.ts";
 import { TimelineReader } from "../../../src/harness/timeline/reader.ts";
 import { send, sendOnce } from "./kafkajs.ts";
 
-// The ledger files of a supervised node. test/unit/intercept/contract.test.ts covers the events.
+// The ledger files of a supervised node. test/unit/intercept/contract.slow.test.ts covers the events.
 
 let cluster: Cluster;
 beforeAll(async () => {

@@ -42,7 +42,7 @@ const SITES_TESTED_ELSEWHERE: ReadonlySet<string> = new Set([
   "src/raft/disk-effects.ts #persistOtherVoters writeQuorumState",
   // A sole voter's first record fsyncs the same directory. The simulator's `quorum` workload plants this bug.
   "src/raft/log/quorum-state.ts writeQuorumState syncDir",
-  // These need a corrupt log and a faulty read. See test/unit/storage/log/recovery.test.ts.
+  // These need a corrupt log and a faulty read. See test/unit/storage/log/recovery.slow.test.ts.
   "src/storage/log/epoch-checkpoint.ts prepareWrite #remove",
   "src/storage/log/epoch-checkpoint.ts #remove syncDir",
   // This one needs a log that ends with corruption. See the same test file.

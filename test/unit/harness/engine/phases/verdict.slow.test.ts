@@ -1,4 +1,4 @@
-// Runs of the model application that are too rare to leave to the random cases of verdict.property.test.ts.
+// Runs of the model application that are too rare to leave to the random cases of verdict.property.slow.test.ts.
 import { expect, test } from "vitest";
 import type { Design, Reaction } from "./model-application.ts";
 import { playModel, type Step } from "./model-trial.ts";
