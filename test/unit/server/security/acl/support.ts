@@ -27,6 +27,8 @@ export async function startAclBroker(overrides: Record<string, string> = {}) {
     "node.id": "1",
     listeners: `PLAINTEXT://localhost:${ADMIN_PORT},SASL_PLAINTEXT://localhost:${USER_PORT}`,
     "log.dirs": LOG_DIRECTORY,
+    // Writing the reserve of 16 MiB to the simulated disk would take most of each test's time.
+    "holdfast.log.dir.reserve.bytes": "0",
     ...aclConfig(["alice"]),
     ...overrides,
   };
