@@ -10,8 +10,6 @@ const CHROMIUM = "test/support/chromium.ts";
 /** The tests on real processes that `npm test` runs. */
 const SMOKE = "test/e2e/integration/{kill-leader,smoke}.test.ts";
 const AUDIT_MEMORY = "test/e2e/audit/memory.test.ts";
-/** The trials and the lab on real processes are programs, but their parts have unit tests. */
-const UNIT = ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"];
 /** The unit tests that take seconds, which `npm test` leaves to `.ci/run`. */
 const SLOW = "test/unit/**/*.slow.test.ts";
 /** The unit tests that mock a module, need one in its initial state, or measure the process's memory. */
@@ -59,13 +57,13 @@ export default defineConfig({
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
     projects: [
-      project("unit", { ...SHARED_WORKERS, include: UNIT, exclude: [ISOLATED] }),
+      // The trials and the lab on real processes are programs, but their parts have unit tests.
       project("unit", {
         ...SHARED_WORKERS,
-        name: "unit-fast",
-        include: UNIT,
+        include: ["test/unit/**/*.test.ts", "test/e2e/{lab,trials}/*.test.ts"],
         exclude: [ISOLATED, SLOW],
       }),
+      project("unit", { ...SHARED_WORKERS, name: "slow", include: [SLOW] }),
       project("unit", { name: "isolated", include: [ISOLATED] }),
       project("golden", SHARED_WORKERS),
       project("model", { exclude: ["test/model/disk-faults/**"] }),

@@ -314,12 +314,10 @@ function seeds(count: number): string {
   return `$SEED-$((SEED + ${count - 1}))`;
 }
 
-/** Returns the check of `npm test` and the slow unit tests. One run of vitest loads the sources only once. */
+/** Returns the check of `npm test` and the slow unit tests. */
 function npmTest(minutes: number, prefix: string): Check {
-  const projects = ["unit", "isolated", "golden", "smoke"];
-  const flags = projects.map((name) => `--project ${name}`).join(" ");
-  const command = `${prefix} sh -c 'npm run check && npx vitest run ${flags}'`;
-  return { ...program("test", minutes, command), tests: { projects, files: [] } };
+  const tests = { projects: ["unit", "isolated", "golden", "smoke", "slow"], files: [] };
+  return { ...program("test", minutes, `${prefix} npm test -- --project slow`), tests };
 }
 
 /** Makes a check, and the brokers that it starts, run on a release line of Node. */

@@ -83,12 +83,11 @@ describe("the test files", () => {
     expect(stale).toEqual([]);
   });
 
-  test("the check `test` runs the files of npm test and the slow unit tests, each once", () => {
+  test("the check `test` lists the projects of npm test", () => {
     const { scripts } = JSON.parse(read("package.json")) as { scripts: { test: string } };
-    const check = checksIn(commit).find(({ command }) => command.includes("npm run check"));
-    const fast = filesOf(matchesOf(scripts.test, /--project (\S+)/g), []);
-    const slow = testFilesIn("test", []).filter((file) => file.endsWith(".slow.test.ts"));
-    expect(filesOf(check!.tests!.projects, []).toSorted()).toEqual([...fast, ...slow].toSorted());
+    const check = checksIn(commit).find(({ command }) => command.includes("npm test"))!;
+    const flags = `${scripts.test} ${check.command}`;
+    expect(check.tests?.projects).toEqual(matchesOf(flags, /--project (\S+)/g));
   });
 });
 
