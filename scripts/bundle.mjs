@@ -29,14 +29,23 @@ const PROGRAMS = {
   "lab-worker": "src/cli/lab/worker.ts",
 };
 
+/** The packages that a library loads on demand, for a feature that Holdfast does not use. */
+const UNUSED_PACKAGES = [
+  // grpc-js: channelz and ORCA load reports.
+  "@grpc/proto-loader",
+  // fastify: routes with a JSON schema (see src/base/fastify-options.ts), and `inject()`.
+  "@fastify/ajv-compiler",
+  "@fastify/fast-json-stringify-compiler",
+  "light-my-request",
+];
+
 const catalog = await evaluatedModule("src/harness/control/api/catalog.ts");
 
 const common = {
   bundle: true,
   platform: "node",
   target: "node20",
-  // grpc-js loads proto-loader only for channelz and ORCA load reports, which Holdfast does not use.
-  external: [...EXTERNAL_PACKAGES, "@grpc/proto-loader"],
+  external: [...EXTERNAL_PACKAGES, ...UNUSED_PACKAGES],
   metafile: true,
   logLevel: "warning",
 };

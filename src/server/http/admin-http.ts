@@ -1,10 +1,11 @@
-import { once } from "node:events";
+import type { FastifyInstance } from "fastify";
 import { assert } from "../../base/assert.ts";
 import { type Clock, nextPoll } from "../../base/clock.ts";
+import { WITHOUT_SCHEMAS } from "../../base/fastify-options.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { HealthCheck } from "./health.ts";
-import { createLimitedServer, type HttpResponse, jsonResponse } from "./limited-server.ts";
+import { createLimitedServer } from "./limited-server.ts";
 import { openProcessMetrics } from "../metrics/process.ts";
 import { MetricsText } from "../metrics/text.ts";
 
@@ -13,9 +14,6 @@ export interface ObservedBroker {
   health(): readonly HealthCheck[];
   writeMetrics(text: MetricsText): Promise<void>;
 }
-
-/** Renders the metrics whose names start with `prefix`. */
-type Scrape = (prefix: string) => Promise<HttpResponse>;
 
 /**
  * Enough for scrapers and health probes, and low enough that this port cannot exhaust the broker's
@@ -28,24 +26,26 @@ const LIMITS = { maxConnections: 64, timeoutMs: 10_000 };
  * clients, with the result of each check) and `/metrics`, which `?prefix=` limits to the metrics whose
  * names start with it.
  *
- * It uses no web framework, because loading one for these three routes took a fifth of a node's start.
+ * Loading its dependencies blocks the event loop, for over a second on a busy machine. The server is
+ * therefore loaded before the broker starts, and only bound afterwards.
  */
 export class AdminHttp {
-  readonly #server = createLimitedServer((url) => this.#route(url), LIMITS);
-  readonly #broker: () => ObservedBroker;
-  readonly #scrape: Scrape;
+  readonly #server: FastifyInstance;
 
-  private constructor(broker: () => ObservedBroker, scrape: Scrape) {
-    this.#broker = broker;
-    this.#scrape = scrape;
+  private constructor(server: FastifyInstance) {
+    this.#server = server;
   }
 
-  /**
-   * Builds the server. Call it before the broker starts, because loading prom-client blocks the
-   * event loop. `broker` is not called before `listen`.
-   */
+  /** Loads all dependencies and builds the server. `broker` is not called before `listen`. */
   static async load(broker: () => ObservedBroker, clock: Clock): Promise<AdminHttp> {
+    const { default: fastify } = await import("fastify");
     const { default: promClient } = await import("prom-client");
+    const server = fastify({
+      ...WITHOUT_SCHEMAS,
+      serverFactory: (handle) => createLimitedServer(handle, LIMITS),
+      bodyLimit: 1,
+      forceCloseConnections: true,
+    });
     // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
     // times a second.
     let opening: Promise<(text: MetricsText) => Promise<void>> | undefined;
@@ -54,18 +54,42 @@ export class AdminHttp {
       const text = new MetricsText(prefix);
       await broker().writeMetrics(text);
       await writeProcessMetrics(text);
-      return { status: 200, contentType: promClient.prometheusContentType, body: text.toBuffer() };
+      return text.toBuffer();
     }, clock);
-    return new AdminHttp(broker, scrape);
+    server.get("/livez", () => ({ status: "alive" }));
+    server.get("/readyz", (_request, reply) => {
+      const checks = broker().health();
+      const isReady = checks.every(({ status }) => status !== "failed");
+      const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
+      void reply.code(isReady ? 200 : 503);
+      return {
+        status: isReady ? readiness : "not ready",
+        checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
+      };
+    });
+    server.get<{ Querystring: { prefix?: string | string[] } }>("/metrics", (request, reply) => {
+      const { prefix = "" } = request.query;
+      if (typeof prefix !== "string") return reply.code(400).send("Give at most one prefix\n");
+      void reply.type(promClient.prometheusContentType);
+      return scrape(prefix);
+    });
+    await server.ready();
+    return new AdminHttp(server);
   }
 
   /**
    * Starts serving and resolves to the bound port. Rejects with the operating system's error if the
    * address cannot be bound.
    */
-  async listen({ host, port }: { readonly host: string; readonly port: number }): Promise<number> {
-    await once(this.#server.listen({ host, port }), "listening");
-    const bound = this.#server.address();
+  async listen(address: { readonly host: string; readonly port: number }): Promise<number> {
+    const server = this.#server;
+    try {
+      await server.listen({ host: address.host, port: address.port });
+    } catch (error) {
+      await server.close();
+      throw error;
+    }
+    const bound = server.server.address();
     assert(
       bound !== null && typeof bound === "object",
       "the admin server must be bound to a TCP port",
@@ -74,36 +98,9 @@ export class AdminHttp {
   }
 
   /** Stops the server and closes its connections. Idempotent. */
-  close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeAllConnections();
-    });
+  async close(): Promise<void> {
+    await this.#server.close();
   }
-
-  #route({ pathname, searchParams }: URL): HttpResponse | Promise<HttpResponse> {
-    switch (pathname) {
-      case "/livez":
-        return jsonResponse(200, { status: "alive" });
-      case "/readyz":
-        return readinessResponse(this.#broker().health());
-      case "/metrics":
-        return searchParams.getAll("prefix").length > 1
-          ? jsonResponse(400, { message: "Give at most one prefix." })
-          : this.#scrape(searchParams.get("prefix") ?? "");
-      default:
-        return jsonResponse(404, { message: "The routes are /livez, /readyz and /metrics." });
-    }
-  }
-}
-
-function readinessResponse(checks: readonly HealthCheck[]): HttpResponse {
-  const isReady = checks.every(({ status }) => status !== "failed");
-  const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
-  return jsonResponse(isReady ? 200 : 503, {
-    status: isReady ? readiness : "not ready",
-    checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
-  });
 }
 
 /**

@@ -82,29 +82,48 @@ test("a single node loads only the listed packages", async () => {
   const packages = urls.filter((url) => url.includes("/dist/bin/")).flatMap(packagesIn);
   expect([...new Set(packages)].sort()).toMatchInlineSnapshot(`
     [
+      "@fastify",
       "@opentelemetry",
       "@pinojs",
       "@protobufjs",
+      "abstract-logging",
       "atomic-sleep",
+      "avvio",
       "bintrees",
+      "fast-decode-uri-component",
+      "fast-deep-equal",
+      "fast-json-stringify",
+      "fast-querystring",
+      "fastify",
+      "fastq",
+      "find-my-way",
+      "ipaddr.js",
       "leven",
       "long",
       "on-exit-leak-free",
       "pino",
       "pino-std-serializers",
+      "process-warning",
       "prom-client",
       "properties-file",
       "protobufjs",
       "quick-format-unescaped",
       "re2js",
+      "ret",
+      "reusify",
+      "rfdc",
+      "safe-regex2",
       "safe-stable-stringify",
+      "secure-json-parse",
+      "semver",
       "sonic-boom",
       "tdigest",
       "thread-stream",
+      "toad-cache",
     ]
   `);
   expect(urls).toContain("node:http");
-  expect(urls.filter((url) => /^node:.*(undici|http2)/.test(url))).toEqual([]);
+  expect(urls.filter((url) => /^node:.*undici/.test(url))).toEqual([]);
 });
 
 test("the bundle has only zod's English locale", () => {

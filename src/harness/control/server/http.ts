@@ -1,4 +1,5 @@
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import { WITHOUT_SCHEMAS } from "../../../base/fastify-options.ts";
 import { isIPv6 } from "node:net";
 import { assert } from "../../../base/assert.ts";
 import { ClusterError, errorBodyOf } from "../../../client/errors.ts";
@@ -64,6 +65,7 @@ export async function startHttpServer(
 ): Promise<HttpServer> {
   assert(isLoopback(host) || (token ?? "") !== "", "a server that is not on loopback has a token");
   const app = fastify({
+    ...WITHOUT_SCHEMAS,
     bodyLimit: rules.maxBodyBytes,
     routerOptions: { maxParamLength: MAX_PARAMETER_LENGTH },
     requestTimeout: REQUEST_TIMEOUT_MS,

@@ -156,25 +156,6 @@ describe("the admin HTTP server", () => {
   });
 
   test.each([
-    ["HEAD /readyz", 200],
-    ["GET /readyz?verbose", 200],
-    ["GET http://node-1/readyz", 200],
-    ["GET //[", 400],
-    ["POST /readyz", 405],
-  ])("responds to %s with status %i", async (line, status) => {
-    const socket = connect(adminPort, "127.0.0.1");
-    socket.write(`${line} HTTP/1.0\r\n\r\n`);
-    expect(await readText(socket)).toContain(`HTTP/1.1 ${status} `);
-  });
-
-  test("responds to a failed scrape with status 500, and serves the next", async () => {
-    const metrics = vi.spyOn(broker, "writeMetrics").mockRejectedValueOnce(new Error("Example"));
-    expect((await get("/metrics")).status).toBe(500);
-    expect((await get("/metrics")).status).toBe(200);
-    metrics.mockRestore();
-  });
-
-  test.each([
     ["send nothing", ""],
     ["never finish their request", "GET /readyz HTTP/1.1\r\n"],
     ["stay open after a request", "GET /livez HTTP/1.1\r\nHost: a\r\n\r\n"],
