@@ -30,7 +30,7 @@ const variant = z.discriminatedUnion("verdict", [
     cause: z.string(),
     /** The cause codes that say so. Empty if Holdfast has none that does. */
     causeCodes: z.array(z.string()),
-    /** Set if the case is for `explore`, and its trigger.json is replayed on Apache Kafka: the result so far. */
+    /** Set if the case is for `explore`: the result so far. */
     exploration: z.enum(["found", "missed"]).optional(),
   }),
 ]);
@@ -69,11 +69,6 @@ export function variantsOf(word: string): [Variant, ...Variant[]] {
   if (first === undefined)
     throw new Error(`There is no case or variant "${word}" in ${CASES_FOLDER}.`);
   return [first, ...rest];
-}
-
-/** Returns the variants that are for `explore`. */
-export function exploredBugs(): Variant[] {
-  return variantsOf("all").filter((each) => "exploration" in each);
 }
 
 /** Replaces the folder `target` by the files of a variant. */

@@ -14,8 +14,8 @@ export interface Replay {
   readonly verdict: Verdict;
   /** The kinds of its errors. */
   readonly kinds: readonly FindingKind[];
-  /** The harms of those errors that the truth shows. Null if the application has no truth. */
-  readonly confirmed: readonly Harm[] | null;
+  /** The harms of those errors that the truth shows. */
+  readonly confirmed: readonly Harm[];
   /** Why the run was inconclusive, or the plan could not be run. */
   readonly reason: string | null;
   /** The time to the verdict, including the start of the cluster. */
@@ -24,22 +24,20 @@ export interface Replay {
   readonly runCount: number;
 }
 
-export type PlayedRun = Pick<CheckedRun, "report"> & Pick<Replay, "confirmed">;
-
 export interface ReplayOptions {
   readonly target: ReplayTarget;
   readonly plan: Plan;
   /** A plan may depend on timing, so it is played up to this many times. */
   readonly maxRuns: number;
   /** Plays the plan once. Runs are counted from 1. */
-  readonly play: (run: number) => Promise<PlayedRun>;
+  readonly play: (run: number) => Promise<Pick<CheckedRun, "report" | "confirmed">>;
 }
 
 /** Plays a plan until it shows harm. Rejects if a run is interrupted or breaks, so that no such run is recorded. */
 export async function replay({ target, plan, maxRuns, play }: ReplayOptions): Promise<Replay> {
   const obstacle = obstacleOf(plan, target);
   if (obstacle !== null) {
-    const nothing = { kinds: [], confirmed: null, seconds: 0, runCount: 0 };
+    const nothing = { kinds: [], confirmed: [], seconds: 0, runCount: 0 };
     return { verdict: "inconclusive", reason: obstacle, ...nothing };
   }
   for (let runCount = 1; ; runCount++) {
@@ -63,18 +61,18 @@ function summaryOf({ verdict, findings, doubts, run }: RunReport) {
   };
 }
 
-/** Whether the run failed, and its truth, if it has one, agrees. */
+/** Whether the run failed, and its truth agrees. */
 export function showsHarm({ verdict, confirmed }: Replay): boolean {
-  return verdict === "failed" && confirmed?.length !== 0;
+  return verdict === "failed" && confirmed.length > 0;
 }
 
 /** Whether the truths of two replays confirm the same harm. */
 export function hasSameHarm(first: Replay, second: Replay): boolean {
-  return first.confirmed?.some((harm) => second.confirmed?.includes(harm)) ?? false;
+  return first.confirmed.some((harm) => second.confirmed.includes(harm));
 }
 
 /** Returns the reason why a target cannot run a plan, or null if it can. */
-export function obstacleOf({ steps }: Plan, target: ReplayTarget): string | null {
+function obstacleOf({ steps }: Plan, target: ReplayTarget): string | null {
   const needs = steps.flatMap((step) =>
     "scenario" in step ? scenarioNamed(step.scenario).needs : capabilitiesFor(step.fault),
   );

@@ -55,7 +55,7 @@ export async function installCopy(
 }
 
 /** Installs the application in `folder` and the servers that it needs, and links `software` there to the result. */
-export async function install(folder: string, needs: Variant["needs"]): Promise<void> {
+async function install(folder: string, needs: Variant["needs"]): Promise<void> {
   await outputOf("bash", [join(FIELD_FOLDER, "install.sh"), folder, ...needs]);
   // NODE_PATH would not do: within this repository, Node would find the repository's packages first.
   if (existsSync(join(folder, "package.json")))

@@ -1,11 +1,7 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { Plan, RunReport, Verdict } from "../../../src/index.ts";
-import { CLIENTS_PAGE, clientsPage, currentClientsPage } from "../../field/clients/support/page.ts";
-import type { Failure, Result } from "../../field/clients/support/results.ts";
-import { currentReplaysPage, REPLAYS_PAGE, replaysPage } from "../../field/replays/support/page.ts";
-import { allSubjects } from "../../field/replays/support/subjects.ts";
-import { obstacleOf, type Replay, replay } from "../../field/support/replay.ts";
+import { type Replay, replay } from "../../field/support/replay.ts";
 import {
   currentFoundPage,
   type Entry,
@@ -35,7 +31,7 @@ describe("a replay", () => {
       doubts: [],
       run: { isInterrupted, failures: [] },
     } as unknown as RunReport,
-    confirmed: null,
+    confirmed: verdict === "failed" ? LOST.confirmed : [],
   });
   const options = { target: "kafka", plan: planOf("lost-ack"), maxRuns: 3 } as const;
 
@@ -54,106 +50,6 @@ describe("a replay", () => {
     const result = await replay({ ...options, plan: planOf("power-loss-all"), play });
     expect(result).toMatchObject({ verdict: "inconclusive", runCount: 0 });
     expect(result.reason).toContain("`power`");
-  });
-});
-
-describe("the page about clients", () => {
-  function pageOf(variant: Result["variant"], replays: Partial<Failure>): string {
-    const plan = planOf("lost-ack");
-    const failure = {
-      point: "P",
-      pointCount: 1,
-      kinds: [],
-      candidates: [plan],
-      isShrunk: true,
-      plan,
-      ...replays,
-    };
-    const result: Result = {
-      client: "sarama",
-      role: "producer",
-      variant,
-      version: "1.0.0",
-      settings: [],
-      guarantee: [],
-      date: "2026-01-01",
-      seconds: 600,
-      jobs: 1,
-      end: "budget",
-      points: {
-        survived: 5,
-        failed: 1,
-        known: 0,
-        inconclusive: 0,
-        "not-reached": 1,
-        untried: 3,
-      },
-      failures: [failure],
-    };
-    return clientsPage([result], { sarama: { "producer: P": { url: "https://example.com/1" } } });
-  }
-
-  test("is what the results generate (npm run study:clients -- page)", () => {
-    expect(readFileSync(CLIENTS_PAGE, "utf8")).toBe(currentClientsPage());
-  });
-
-  test("has the number of tried points, and a failure's plan and public report", () => {
-    const page = pageOf("safest", { holdfast: LOST });
-    for (const text of ["| 7 of 10 | 5 |", '{"scenario":"lost-ack"}', "https://example.com/1"])
-      expect(page).toContain(text);
-  });
-
-  test.each([
-    ["safest", undefined, "### Bugs"],
-    ["defaults", LOST, "### Bugs"],
-    ["defaults", PASSED, "### Unsafe defaults"],
-    ["defaults", undefined, "### Failures with the defaults"],
-  ] as const)("classifies a failure with the %s settings (%#)", (variant, safest, heading) => {
-    expect(pageOf(variant, { holdfast: LOST, ...(safest && { safest }) })).toContain(heading);
-  });
-
-  test("does not list a failure that the truth does not confirm", () => {
-    const page = pageOf("safest", { holdfast: { ...LOST, confirmed: [] } });
-    expect(page).toContain("not listed: 1.");
-    expect(page).not.toContain("###");
-  });
-
-  test.each([
-    [LOST, "**reproduced**"],
-    [{ ...LOST, confirmed: ["stalled"] }, "**not reproduced**"],
-    [PASSED, "**not reproduced**"],
-    [NOT_RUN, "not run. No power."],
-  ] as const)(
-    "claims a reproduction on Apache Kafka only for the same harm (%#)",
-    (kafka, text) => {
-      expect(pageOf("safest", { holdfast: LOST, kafka })).toContain(`On Apache Kafka: ${text}`);
-    },
-  );
-});
-
-describe("the page about replays", () => {
-  test("is what the results generate (npm run study:replays -- page)", () => {
-    expect(readFileSync(REPLAYS_PAGE, "utf8")).toBe(currentReplaysPage());
-  });
-
-  test("every pitfall has a plan, and Holdfast can run every plan", () => {
-    const subjects = allSubjects();
-    const pitfalls = readdirSync("examples/pitfalls", { recursive: false, withFileTypes: true })
-      .filter(
-        (each) =>
-          each.isDirectory() &&
-          readdirSync(`examples/pitfalls/${each.name}`).some((file) => file.startsWith("broken.")),
-      )
-      .map(({ name }) => name);
-    expect(subjects.map(({ name }) => name)).toEqual(expect.arrayContaining(pitfalls));
-    expect(subjects.filter(({ plan }) => obstacleOf(plan, "holdfast") !== null)).toEqual([]);
-  });
-
-  test("compares only the plans that have run on both targets", () => {
-    const row = { name: "a", group: "pitfall", link: "a", holdfast: LOST } as const;
-    const page = replaysPage([row, ...[LOST, PASSED, NOT_RUN].map((kafka) => ({ ...row, kafka }))]);
-    for (const text of ["cannot run 1.", "1 of 2 (50 %)", "| **No** | Not explained yet. |"])
-      expect(page).toContain(text);
   });
 });
 
