@@ -2,20 +2,13 @@ import { expect, test } from "vitest";
 import { type CaseResult, problemsOf, type Run } from "../e2e/fidelity/comparison.ts";
 import { pageOf } from "../e2e/fidelity/page.ts";
 
-/** A run of 30 seconds, with one scenario of 10 seconds that has one case. */
+/** A run with one scenario that has one case. */
 function runOf(outcome: Partial<CaseResult> | "skipped"): Run {
   const isSkipped = outcome === "skipped";
   const results: CaseResult[] = isSkipped
     ? []
     : [{ name: "acks=1", onKafka: "loses", acknowledged: 100, lost: 0, assumed: null, ...outcome }];
-  const scenario = {
-    group: "in sync",
-    title: "crash",
-    isSkipped,
-    durationMs: isSkipped ? 0 : 10_000,
-    results,
-  };
-  return { hasPassed: true, durationMs: 30_000, cores: 2, load: 1, scenarios: [scenario] };
+  return { hasPassed: true, scenarios: [{ group: "in sync", title: "crash", results }] };
 }
 
 const LOSES = runOf({ lost: 5 });
@@ -44,9 +37,8 @@ test.each([
   expect(pageOf(runs)).toContain(problem);
 });
 
-test("the page leaves a case that Kafka has skipped out of the agreement and the compared time", () => {
+test("the page leaves a case that Kafka has skipped out of the agreement", () => {
   const page = pageOf({ apache: SKIPS, profile: LOSES, default: ASSUMES });
   expect(page).toContain("| not measured | **5 of 100** | 0 of 100, assumed `failover` |");
   expect(page).toContain("in 0 of the 0 measured cases");
-  expect(page).toContain("| `kafka` profile | 30 s | 20 s | 67 % |");
 });

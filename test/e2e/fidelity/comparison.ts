@@ -24,18 +24,12 @@ export interface CaseResult {
 export interface Scenario {
   readonly group: string;
   readonly title: string;
-  readonly isSkipped: boolean;
-  readonly durationMs: number;
   readonly results: readonly CaseResult[];
 }
 
 /** One run of the example on one cluster. */
 export interface Run {
   readonly hasPassed: boolean;
-  readonly durationMs: number;
-  readonly cores: number;
-  /** The machine's five-minute load average at the end. */
-  readonly load: number;
   /** In the order of the example, and so the same in all runs. */
   readonly scenarios: readonly Scenario[];
 }

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { cp, mkdir, mkdtemp, readFile, rm, symlink } from "node:fs/promises";
-import { availableParallelism, loadavg, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import type { JsonAssertionResult, JsonTestResults } from "vitest/node";
 import { userEnvironment } from "../../support/packed-package.ts";
@@ -26,7 +26,6 @@ export async function runExample(cluster: ClusterName): Promise<Run> {
     await install(cwd);
     const flags = ["--reporter=verbose", "--reporter=json", "--outputFile=report.json"];
     const env = { ...userEnvironment(), ...ENVIRONMENTS[cluster] };
-    const startMs = performance.now();
     const vitest = spawn(resolve("node_modules/.bin/vitest"), ["run", ...flags], {
       cwd,
       env,
@@ -37,9 +36,6 @@ export async function runExample(cluster: ClusterName): Promise<Run> {
     const report = JSON.parse(await readFile(join(cwd, "report.json"), "utf8")) as JsonTestResults;
     return {
       hasPassed: vitest.exitCode === 0,
-      durationMs: performance.now() - startMs,
-      cores: availableParallelism(),
-      load: loadavg()[1]!,
       scenarios: report.testResults.flatMap((file) => file.assertionResults.map(scenarioOf)),
     };
   } finally {
@@ -64,8 +60,6 @@ function scenarioOf(test: JsonAssertionResult): Scenario {
   return {
     group: test.ancestorTitles.join(", "),
     title: test.title,
-    isSkipped: test.status === "skipped",
-    durationMs: test.duration ?? 0,
     results,
   };
 }

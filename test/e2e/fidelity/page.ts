@@ -9,7 +9,6 @@ import {
   problemsOf,
   type Row,
   rowsOf,
-  type Run,
   type Runs,
 } from "./comparison.ts";
 
@@ -45,14 +44,6 @@ ${groups.map((group) => sectionOf(group, rows)).join("\n\n")}
 
 When the only copy's disk is lost, Kafka and the \`kafka\` profile elect the empty replica. The default profile leaves the partition
 offline, so the example forces an unclean election there.
-
-## Durations
-
-${durationsOf(runs)}
-
-Each time includes the start of one cluster. The \`kafka\` profile waits as long as Kafka for a broker's session to expire (9 seconds),
-and all three wait for followers to leave the ISR (\`replica.lag.time.max.ms\`, 10 seconds here). A load average
-far above the number of cores means that other work shared the machine, and that the times are only a rough guide.
 
 ## Repeat the comparison
 
@@ -93,27 +84,6 @@ function cellOf(result: CaseResult | undefined): string {
     .join(" of ");
   if (hasLoss(result)) return `**${counts}**`;
   return result.assumed === null ? counts : `${counts}, assumed \`${result.assumed}\``;
-}
-
-function durationsOf(runs: Runs): string {
-  const sharedMs = ({ scenarios, durationMs }: Run) =>
-    scenarios
-      .filter((_, index) => runs.apache.scenarios[index]?.isSkipped === true)
-      .reduce((rest, skipped) => rest - skipped.durationMs, durationMs);
-  const lines = CLUSTERS.map((cluster) => {
-    const run = runs[cluster];
-    return [
-      LABELS[cluster],
-      `${Math.round(run.durationMs / 1000)} s`,
-      `${Math.round(sharedMs(run) / 1000)} s`,
-      `${Math.round((100 * sharedMs(run)) / sharedMs(runs.apache))} %`,
-      `${run.load.toFixed(1)} on ${run.cores} cores`,
-    ];
-  });
-  return tableOf(
-    ["Cluster", "Whole run", "Without the power losses", "Of Kafka's time", "Load average"],
-    lines,
-  );
 }
 
 function tableOf(header: readonly string[], lines: readonly (readonly string[])[]): string {
