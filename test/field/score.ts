@@ -69,7 +69,7 @@ for (const variant of variants) {
 }
 const page = join(study.directory, "score.md");
 writeFileSync(page, scorePage(variants, scores));
-console.info(`\n${summaryOf(variants, scores.latest)}\n\nSee ${page}.`);
+console.info(`\n${summaryOf(variants, scores)}\n\nSee ${page}.`);
 if (values.record) {
   writeScores({ ...scores, latest: { ...current.latest, ...scores.latest } });
   writeFileSync(SCORE_PAGE, scorePage(variantsOf("all"), readScores()));

@@ -26,17 +26,19 @@ export interface Scores {
 
 const INTRODUCTION = `# The score
 
-How often does \`holdfast run\` reach the right verdict? Each application of the corpus (\`test/field\` in the repository) gets one run with
-its description and default options, which is compared with a truth that does not come from Holdfast's audit. The corpus's page defines the
-outcomes. \`npm run score\` generates this page.
+How often does \`holdfast run\` reach the right verdict? \`npm run score\` generates this page.
 
-A first result is _blind_ only if Holdfast had never run on the case before. All other cases were known while Holdfast was built, so they do
-not show how it does on a new application. Runs share their machine, so times are rough. CPU seconds include the application's.
-A run with \`--bail\` ends at its first failure, so only the cause of that failure is graded. A whole run could be graded better or worse.
+## Method
 
-The 16 blind cases are not the programs in which their bugs were reported. Each is our own re-enactment of a report, in about 40 to 110
-lines of Python, and all use one client, confluent-kafka. An independent round at commit 888a5c38, which the tables do not include,
-found 7 of 10 reported bugs, four of them with the right cause. Nine of those ten were re-enactments too.`;
+The corpus in \`test/field\` has small applications, in correct and faulty variants. A variant gets one run with its \`holdfast.yaml\` and
+default options. The verdict is compared with what really arrived, according to kcat and the application's own stores.
+\`test/field/README.md\` defines the outcomes, and \`test/field/results/latest.json\` has each variant's result, duration and commit.
+
+- **The core** is part of the weekly tests, which fail if a result gets worse. The recorded results are from various commits.
+- **Only blind runs show how Holdfast does on a new application.** All other cases were known while it was built. A blind case is our
+  own re-enactment of a publicly reported bug, in about 40 to 110 lines of Python with confluent-kafka, and its fixed twin.
+  \`test/field/blind\` describes how the reports were drawn, and \`test/field/results/first.json\` keeps the first results.
+- **Some faulty variants ran with \`--bail\`**, so only the cause of their first failure is graded. A whole run could do better or worse.`;
 
 export function readScores(): Scores {
   return { latest: readJson(LATEST_FILE) ?? {}, first: readJson(FIRST_FILE) ?? {} } as Scores;
@@ -96,36 +98,31 @@ function medianOf(values: readonly number[]): number | undefined {
 }
 
 export function scorePage(variants: readonly Variant[], scores: Scores): string {
-  const core = variants.filter((each) => each.core);
-  const others = variants.filter((each) => !each.core);
+  const unplayed = variants.filter(({ name }) => !(name in scores.latest));
   const sections = [
     INTRODUCTION,
-    ...sectionOf("The core", core, scores),
-    ...sectionOf("The other cases", others, scores),
-    ...unplayedSectionOf(variants, scores.latest),
-    ...stepSectionOf(variants, scores.latest),
+    "## Totals",
+    summaryOf(variants, scores),
+    `${unplayed.length} of ${variants.length} variants remain unplayed.`,
+    "## Misses",
+    missesOf(variants, scores.latest),
   ];
   return `${sections.join("\n\n")}\n`;
 }
 
-export function summaryOf(variants: readonly Variant[], results: Results): string {
-  const scored = variants.filter(({ name }) => name in results);
-  const all = scored.flatMap(({ name }) => results[name] ?? []);
-  const sum = (of: (result: Result) => number | boolean | null) =>
-    all.reduce((total, each) => total + Number(of(each)), 0);
-  const count = (...outcomes: Outcome[]) => sum(({ outcome }) => outcomes.includes(outcome));
-  const faulty = scored.filter(({ verdict }) => verdict === "failed").length;
-  const cells = {
-    Scored: `${scored.length} of ${variants.length}`,
-    Found: `${count("found")} of ${faulty}`,
-    "Right cause": `${sum((each) => each.hasRightCause)} of ${count("found")}`,
-    "Correct and passed": `${count("passed")} of ${scored.length - faulty}`,
-    Missed: count("missed", "other failure"),
-    "Wrong verdict": count("false pass", "false failure", "inconclusive"),
-    Seconds: sum((each) => each.seconds),
-    "CPU seconds": sum((each) => each.cpuSeconds),
-  };
-  return markdownTable(Object.keys(cells), [Object.values(cells).map(String)]);
+/** Returns the table of totals. */
+export function summaryOf(variants: readonly Variant[], { latest, first }: Scores): string {
+  const core = variants.filter((each) => each.core);
+  const blind = variants.filter(({ name }) => first[name]?.isBlind === true);
+  const all = totalsOf(variants, latest);
+  return markdownTable(
+    ["Variants", ...Object.keys(all)],
+    [
+      ["All", ...Object.values(all)],
+      ["The core", ...Object.values(totalsOf(core, latest))],
+      ["Blind, in their first run", ...Object.values(totalsOf(blind, first))],
+    ],
+  );
 }
 
 export function outcomeCellOf(outcome: Outcome): string {
@@ -138,86 +135,39 @@ export function gradeCellOf(isTrue: boolean | null): string {
   return isTrue ? "right" : "**wrong**";
 }
 
-function sectionOf(
-  title: string,
-  variants: readonly Variant[],
-  { latest, first }: Scores,
-): string[] {
-  if (variants.length === 0) return [];
-  const rows = variants.flatMap(({ name }) => {
-    const now = latest[name];
-    const then = first[name];
-    if (now === undefined || then === undefined) return [];
-    const cost = [`${now.seconds}${now.bail ? " with `--bail`" : ""}`, String(now.cpuSeconds)];
-    const earliest = `${then.outcome} at ${then.commit}${then.isBlind ? ", blind" : ""}`;
+function totalsOf(variants: readonly Variant[], results: Results | Scores["first"]) {
+  const played = variants.filter(({ name }) => name in results);
+  const grades = played.map(({ name }) => results[name]!);
+  const count = (...outcomes: Outcome[]) =>
+    grades.filter(({ outcome }) => outcomes.includes(outcome)).length;
+  const faulty = played.filter(({ verdict }) => verdict === "failed").length;
+  const rightCauses = grades.filter(({ hasRightCause }) => hasRightCause === true).length;
+  return {
+    Played: `${played.length} of ${variants.length}`,
+    "Faulty and found": `${count("found")} of ${faulty}`,
+    "Right cause": `${rightCauses} of ${count("found")}`,
+    "Correct and passed": `${count("passed")} of ${played.length - faulty}`,
+    Missed: String(count("missed", "other failure")),
+    "Wrong or inconclusive": String(count("false pass", "false failure", "inconclusive")),
+  };
+}
+
+/** Returns a table of the variants whose outcome is not right, followed by the names of those with a wrong cause or wrong counts. */
+function missesOf(variants: readonly Variant[], results: Results): string {
+  const rows = variants.flatMap((variant) => {
+    const outcome = results[variant.name]?.outcome;
+    if (outcome === undefined || isRight(outcome)) return [];
     return [
-      [
-        name,
-        outcomeCellOf(now.outcome),
-        gradeCellOf(now.hasRightCause),
-        gradeCellOf(now.hasTrueCounts),
-        ...cost,
-        now.commit,
-        earliest,
-      ],
+      [`\`${variant.name}\``, outcome, variant.verdict === "failed" ? variant.cause : "None"],
     ];
   });
-  const head = [
-    "Variant",
-    "Outcome",
-    "Cause",
-    "Counts",
-    "Seconds",
-    "CPU seconds",
-    "Commit",
-    "First result",
-  ];
-  return [`## ${title}`, summaryOf(variants, latest), markdownTable(head, rows)];
-}
-
-function unplayedSectionOf(variants: readonly Variant[], results: Results): string[] {
-  const names = variants.map(({ name }) => name).filter((name) => !(name in results));
-  if (names.length === 0) return [];
+  const namesWithout = (grade: "hasRightCause" | "hasTrueCounts"): string => {
+    const wrong = variants.filter(({ name }) => results[name]?.[grade] === false);
+    return wrong.length === 0 ? "none" : wrong.map(({ name }) => `\`${name}\``).join(", ");
+  };
   return [
-    "## Unplayed",
-    `${names.length} of ${variants.length} variants remain unplayed, so the tables above say nothing about them:`,
-    `${names.join(", ")}.`,
-  ];
-}
-
-/** One row for each kind of step, the most costly first. */
-function stepSectionOf(variants: readonly Variant[], results: Results): string[] {
-  const plays = variants.flatMap(({ name: variant }) =>
-    (results[variant]?.steps ?? []).map((step) => {
-      const [name, result, seconds] = step.split(" ");
-      return { variant, name: name!, result, seconds: Number(seconds) };
-    }),
-  );
-  if (plays.length === 0) return [];
-  const rows = Array.from(
-    groupBy(plays, ({ name }) => name),
-    ([name, own]) => {
-      const seconds = own.map((each) => each.seconds);
-      const count = (...wanted: string[]) => own.filter(({ result }) => wanted.includes(result!));
-      const total = seconds.reduce((sum, each) => sum + each);
-      const cells = [
-        own.length,
-        count("failed", "known").length,
-        count("missed", "skipped").length,
-        medianOf(seconds)!.toFixed(1),
-        Math.round(total),
-      ];
-      return { total, cells: [name, ...cells.map(String)] };
-    },
-  );
-  const head = ["Step", "Played", "Did harm", "Tested nothing", "Median seconds", "Seconds in all"];
-  const variantCount = new Set(plays.map(({ variant }) => variant)).size;
-  return [
-    "## The steps",
-    `The steps of ${variantCount} of these runs, with the time until the application worked again. \`test/field/results/latest.json\` lists them by run.`,
-    markdownTable(
-      head,
-      rows.toSorted((a, b) => b.total - a.total).map(({ cells }) => cells),
-    ),
-  ];
+    markdownTable(["Variant", "Outcome", "The application's mistake"], rows),
+    `**Found, but with a wrong cause:** ${namesWithout("hasRightCause")}.`,
+    `**Reported with wrong counts:** ${namesWithout("hasTrueCounts")}.`,
+  ].join("\n\n");
 }

@@ -217,21 +217,23 @@ describe("a grade", () => {
 });
 
 test.each([
-  [true, "| missed at old, blind |"],
-  [false, "| missed at old |"],
-])("the page shows a miss, and keeps it as the first result (blind: %s)", (blind, cell) => {
+  [true, "| Blind, in their first run | 1 of 1 | 0 of 1 |"],
+  [false, "| Blind, in their first run | 0 of 0 | 0 of 0 |"],
+])("a later result replaces a miss, except in the blind totals (blind: %s)", (blind, row) => {
   const variant = { ...FAULTY, blind };
   const scores = withResult({ latest: {}, first: {} }, variant, MISSED);
-  expect(scorePage([variant], scores)).toContain("| **missed** |");
-  expect(scorePage([variant], withResult(scores, variant, FOUND))).toContain(
-    `| found | right | right | 1 | 1 | new ${cell}`,
-  );
+  expect(scorePage([variant], scores)).toContain("| `inbox/commit` | missed |");
+  const page = scorePage([variant], withResult(scores, variant, FOUND));
+  expect(page).not.toContain("inbox/commit");
+  expect(page).toContain("| All | 1 of 1 | 1 of 1 |");
+  expect(page).toContain(row);
 });
 
-test("the page shows which run had --bail, and how many variants remain unplayed", () => {
-  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, bail: true });
+test("the page names a variant with a wrong cause, and counts the unplayed variants", () => {
+  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, hasRightCause: false });
   const page = scorePage([CORRECT, FAULTY], scores);
-  expect(page).toContain("| 1 with `--bail` |");
+  expect(page).toContain("wrong cause:** `inbox/commit`.");
+  expect(page).toContain("wrong counts:** none.");
   expect(page).toContain("1 of 2 variants remain unplayed");
 });
 
@@ -239,19 +241,6 @@ test("of the unplayed variants, one whose kind has been quick comes first", () =
   const [correct, faulty] = variantsOf("batch-job");
   const recorded = { [CORRECT.name]: { ...FOUND, seconds: 9 }, [correct.name]: FOUND };
   expect(unplayedOf([CORRECT, FAULTY, correct, faulty!], recorded)).toEqual([faulty, FAULTY]);
-});
-
-test("the page sums up each kind of step, the most costly first", () => {
-  const steps = [
-    "lost-ack passed 1.0",
-    "lost-ack missed 12.0",
-    "lost-ack failed 2.0",
-    "backlog passed 20.4",
-  ];
-  const scores = withResult({ latest: {}, first: {} }, FAULTY, { ...FOUND, steps });
-  expect(scorePage([FAULTY], scores)).toContain(
-    "| backlog | 1 | 0 | 0 | 20.4 | 20 |\n| lost-ack | 3 | 1 | 1 | 2.0 | 15 |",
-  );
 });
 
 test("the shards play each variant once, the longest first", () => {
