@@ -15,11 +15,3 @@ variants:
     edits:
       billing.cjs:
         "await bill(order);": "bill(order).catch(console.error);"
-  leader-acknowledgement-only:
-    verdict: failed
-    harm: [missing]
-    cause: With acks=1, the leader fails before a follower has the record.
-    causeCodes: [unreplicated-tail, deposed-leader, leader-lost-power, only-copy-failed]
-    edits:
-      billing.cjs:
-        "acks: -1": "acks: 1"

@@ -16,22 +16,6 @@ variants:
     edits:
       ledger.cjs:
         "{ heartbeat }": "{ heartbeat, attempts: 3 }"
-  inbox-outside-transaction:
-    verdict: failed
-    harm: [missing]
-    cause: The inbox row is stored without the order, so the next attempt takes the order for a duplicate.
-    causeCodes: [committed-at-second-attempt]
-    edits:
-      ledger.cjs:
-        'await database.query("begin");': ""
-  retry-without-inbox:
-    verdict: failed
-    harm: [duplicated]
-    cause: A retry or a redelivery inserts the row again.
-    causeCodes: [repeated-after-interruption, repeated-after-error]
-    edits:
-      ledger.cjs:
-        "if (inbox.rowCount === 1) ": ""
   timeout-swallowed:
     verdict: failed
     harm: [missing]

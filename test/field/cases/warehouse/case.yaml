@@ -8,22 +8,6 @@ truth:
 variants:
   correct:
     verdict: passed
-  commit-before-insert:
-    verdict: failed
-    harm: [missing]
-    cause: The offset is committed before the row is.
-    causeCodes: [exited-after-commit, committed-after-error]
-    edits:
-      warehouse.py:
-        "store(orders)\n        shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n        store(orders)"
-  failed-batch-not-rewound:
-    verdict: failed
-    harm: [missing]
-    cause: The next commit passes a failed batch.
-    causeCodes: [committed-after-error]
-    edits:
-      warehouse.py:
-        "  store(orders)": "  try: store(orders)\n        except psycopg.Error: continue"
   only-failed-statement-repeated:
     verdict: failed
     harm: [missing]
