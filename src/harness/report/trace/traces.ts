@@ -211,11 +211,9 @@ function describeLogs({ logs }: Evidence, { history, tally, offset, id }: Subjec
   for (const { send, index, isMissing } of attempts) {
     const log = logs.of(send);
     if (log === undefined || copies.some((copy) => copy.log === log)) continue;
-    sentences.push(
-      isMissing
-        ? describeDisplaced(log, send.baseOffset + index)
-        : `${nameOf(log)} does not have it.`,
-    );
+    if (isMissing) sentences.push(describeDisplaced(log, send.baseOffset + index));
+    else if (!attempts.some((other) => other.isMissing && logs.of(other.send) === log))
+      sentences.push(`${nameOf(log)} does not have it.`);
   }
   if (sentences.length > 0) return sentences;
   if (id !== undefined) return attempts.length === 0 ? ["No request to a broker shows it."] : [];
