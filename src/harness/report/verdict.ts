@@ -79,10 +79,11 @@ export function conclusionOf(report: Report): Conclusion {
   // Outside a run, the profile is a flag of another command.
   const remedy = report.coverage ? KAFKA_PROFILE.flag : KAFKA_PROFILE.command;
   const common = { verdict, label: verdict, notes };
+  const prefix = partialRunPrefixOf(report);
   if (verdict === "passed")
     return {
       ...common,
-      headline: partialRunPrefixOf(report) + passingHeadline(report),
+      headline: prefix + passingHeadline(report),
       notes: [
         ...notes,
         ...describeScope(report),
@@ -92,20 +93,23 @@ export function conclusionOf(report: Report): Conclusion {
   if (verdict === "failed")
     return {
       ...common,
-      headline: titlesOf(errorsIn(report)),
+      headline: prefix + titlesOf(errorsIn(report)),
       notes: notes.concat(breakdown ?? []),
     };
   const subject = knownIn(report).length > 0 ? "Harm beyond the known findings" : "Data loss";
   return breakdown === undefined
-    ? { ...common, headline: `${subject} is neither shown nor ruled out` }
+    ? { ...common, headline: `${prefix}${subject} is neither shown nor ruled out` }
     : { ...common, label: "broken", headline: breakdown.replace(/\.$/, "") };
 }
 
-/** Returns the words that keep the pass of a partial run from being read as that of a whole one, or "". */
-function partialRunPrefixOf({ run, coverage }: Report): string {
-  if (run?.isLastFailed) return "(last failed steps only) ";
+/** Returns the words that keep the verdict of a partial run from being read as that of a whole one, or "". */
+function partialRunPrefixOf({ verdict, run, coverage }: Report): string {
+  if (run?.isLastFailed && verdict === "passed") return "(last failed steps only) ";
   const leftOut = coverage?.leftOutByQuick;
-  return leftOut ? `(quick set, ${countOf(leftOut.length, "step")} left out) ` : "";
+  if (leftOut === undefined) return "";
+  // The steps depend on the traffic, so a run whose application has sent nothing cannot count them.
+  if (leftOut.length === 0) return "(quick set) ";
+  return `(quick set, ${countOf(leftOut.length, "step")} left out) `;
 }
 
 function notesOf(report: Report): string[] {
