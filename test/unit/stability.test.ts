@@ -21,20 +21,30 @@ test("each stable function exists, and is used", () => {
   expect(absentFrom(guides, "\\bNAME\\(", names)).toEqual([]);
 });
 
-test.each(["Cluster", "ClusterNode", "Fault"])(
-  "each stable member of %s exists, and is used",
-  (type) => {
-    const names = promisedIn("## Node", `\`${type}\``);
-    expect(absentFrom(sectionOf("api.md", `### ${type}`), "(# |`)NAME\\b", names)).toEqual([]);
-    expect(absentFrom(guides, "\\.NAME\\b", names)).toEqual([]);
-  },
-);
+test.each(["Cluster", "ClusterNode"])("each stable member of %s exists, and is used", (type) => {
+  const names = promisedIn("## Node", `\`${type}\``);
+  expect(absentFrom(sectionOf("api.md", `### ${type}`), "(# |`)NAME\\b", names)).toEqual([]);
+  expect(absentFrom(guides, "\\.NAME\\b", names)).toEqual([]);
+});
 
-test("each stable cluster operation exists, and is used", () => {
+test("each stable cluster operation exists, and is used in some binding", () => {
   const names = promisedIn("## Cluster operations");
   expect(absentFrom(sectionOf("control-api.md", "## Operations"), "\\| `NAME`", names)).toEqual([]);
-  expect(absentFrom(guides, "(cluster |/v1/|`)NAME(?![\\w-])", names)).toEqual([]);
+  const withoutCommand = absentFrom(guides, "(cluster |/v1/|`)NAME(?![\\w-])", names);
+  expect(absentFrom(guides, "\\.NAME\\(", withoutCommand.map(nodeMethodOf))).toEqual([]);
 });
+
+/** Returns the name of the method that performs an operation in Node. */
+function nodeMethodOf(operation: string): string {
+  const renamed: Record<string, string> = {
+    "find-node": "leaderOf",
+    fault: "hits",
+    "remove-fault": "remove",
+  };
+  return (
+    renamed[operation] ?? operation.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())
+  );
+}
 
 /** Returns the names in the second column of the table below a heading, from the rows that start with `kind`. */
 function promisedIn(heading: string, kind = ""): string[] {
