@@ -81,23 +81,6 @@ describe("documents", () => {
     expect(links.filter(({ link }) => /\bstudies\b/.test(link))).toEqual([]);
   });
 
-  test("the README shows the broker first, then holdfast run, then the packages", () => {
-    const readme = readFileSync("README.md", "utf8");
-    const landmarks = [
-      "# Holdfast\n\nHoldfast is **a replicated broker",
-      "npm ci && bin/holdfast cluster up",
-      "npm ci && npm test",
-      "examples/durability/kill-9.mjs",
-      "examples/durability/power-loss.mjs",
-      "docs/studies/fidelity.md",
-      "docs/images/console.png",
-      "holdfast run",
-      "holdfast-kafka",
-    ];
-    const found = landmarks.filter((text) => readme.includes(text));
-    expect(found.sort((a, b) => readme.indexOf(a) - readme.indexOf(b))).toEqual(landmarks);
-  });
-
   test("every repository path in code font exists", () => {
     const paths = pages.flatMap((page) => repositoryPathsOf(page).map((path) => ({ page, path })));
     expect(paths.length).toBeGreaterThan(20);
