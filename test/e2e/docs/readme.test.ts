@@ -2,6 +2,7 @@ import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, inject, onTestFinished, test } from "vitest";
+import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { codeBlocksOf } from "../../support/markdown.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";
@@ -13,7 +14,7 @@ import { follow } from "./follow.ts";
 
 const blocks = codeBlocksOf("README.md");
 const blocksIn = (name: string) => blocks.filter(({ language }) => language === name);
-const [start, kill, powerLoss, fail, fix] = blocksIn("sh");
+const [start, kill, powerLoss, fail, fix, pack] = blocksIn("sh");
 const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
@@ -38,7 +39,7 @@ afterAll(() => rm(checkout, { recursive: true, force: true }));
 
 test("the README has no other commands than those below", () => {
   const languages = blocks.map(({ language }) => language).join(" ");
-  expect(languages).toBe("sh sh text sh text js sh text sh text");
+  expect(languages).toBe("sh sh text sh text js sh text sh text sh");
   expect(otherCommands).toEqual([]);
 });
 
@@ -86,4 +87,13 @@ test("the kafkajs service loses records as shown, and passes with the fix", TWO_
 
   expectExcerpts(await follow([fail!], checkout), failOutput!);
   expectExcerpts(await follow([fix!], checkout), fixOutput!);
+});
+
+test("the package that a clone builds installs in another project", async () => {
+  const [install] = /npm install [^`]+/.exec(await readFile("README.md", "utf8"))!;
+  const text = `${pack!.text}cd "$PROJECT"\nnpm init --yes\n${install}\nnode_modules/.bin/holdfast --help`;
+  await withTemporaryFolder(async (project) => {
+    const output = await follow([{ ...pack!, text }], checkout, { PROJECT: project });
+    expect(output).toContain("Usage: holdfast");
+  });
 });
