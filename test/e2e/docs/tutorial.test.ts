@@ -22,7 +22,7 @@ test("the tutorial finds three losses in its order, and ends with a pass", SIX_R
       if (block.language === "text") expectExcerpts(output, block);
       else if (block.language === "diff") await applyDiff(join(folder, block.title!), block.text);
       else {
-        const text = block.text.replace("--save-dev holdfast-kafka", `--save-dev ${tarball}`);
+        const text = block.text.replace(/--save-dev \S+/, `--save-dev ${tarball}`);
         output = await follow([{ ...block, text }], folder);
         process.stdout.write(output);
         verdicts.push(...(output.match(/^(PASSED|FAILED|INCONCLUSIVE)/gm) ?? []));

@@ -6,9 +6,15 @@ import { expectExcerpts } from "../docs/excerpts.ts";
 import { follow } from "../docs/follow.ts";
 import type { Rehearsal } from "./rehearsal.ts";
 
+/** A package file that a page installs while the package is not published. */
+const BUILT_PACKAGE = /"\$ARTIFACTS"\/holdfast[-_]kafka-\S+/;
+
 /** Follows the start page of a language in an empty directory, as a user who installs from the rehearsal's registries. */
 export async function expectStartPageToWork(rehearsal: Rehearsal, language: string): Promise<void> {
-  const blocks = codeBlocksOf(`docs/testing/start-${language}.md`);
+  const blocks = codeBlocksOf(`docs/testing/start-${language}.md`).map((block) => ({
+    ...block,
+    text: block.text.replace(BUILT_PACKAGE, "holdfast-kafka"),
+  }));
   const prefix = join(rehearsal.folder, language);
   await withTemporaryFolder(async (project) => {
     const output = await follow(blocks, project, {
