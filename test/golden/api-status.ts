@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 
 const SECTIONS = {
   supported: "Supported APIs",
-  "out of scope": "Out-of-scope APIs",
+  unsupported: "Unsupported APIs",
 } as const;
 
 export type ApiStatus = keyof typeof SECTIONS;
@@ -24,6 +24,6 @@ export function apiStatuses(): ReadonlyMap<number, ApiStatus> {
 }
 
 /** Whether Holdfast must have the message schemas of an API with this status. */
-export function isInScope(status: ApiStatus | undefined): boolean {
+export function isSupported(status: ApiStatus | undefined): boolean {
   return status === "supported";
 }

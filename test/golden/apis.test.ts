@@ -2,14 +2,14 @@ import { afterAll, describe, expect, test } from "vitest";
 import { type Api, apiByKey, APIS, CONTROLLER_APIS } from "../../src/protocol/apis.ts";
 import { parseVersions } from "../../src/protocol/codec/schema.ts";
 import { checkVectors, grouped, report } from "./check.ts";
-import { apiStatuses, isInScope } from "./api-status.ts";
+import { apiStatuses, isSupported } from "./api-status.ts";
 import { type ApiVector, IS_OWN_SET, readVectors } from "./vectors.ts";
 
 const statusOf = apiStatuses();
 
 test("has a schema for every API in scope", () => {
   const missing = [...statusOf].filter(
-    ([key, status]) => isInScope(status) && apiByKey(key) === undefined,
+    ([key, status]) => isSupported(status) && apiByKey(key) === undefined,
   );
   expect(missing).toEqual([]);
 });
@@ -30,12 +30,12 @@ describe.each(["requests", "responses"] as const)("protocol-%s", (file) => {
     counts.checked += vectors.length;
   });
 
-  test("skips only APIs that are out of scope, and counts them", () => {
+  test("skips only APIs that are unsupported, and counts them", () => {
     for (const [key, vectors] of byKey) {
       if (apiByKey(key) !== undefined) continue;
       const status = statusOf.get(key);
       expect(status, `${vectors[0]!.api} is in the table`).toBeDefined();
-      expect(isInScope(status), `${vectors[0]!.api} is out of scope`).toBe(false);
+      expect(isSupported(status), `${vectors[0]!.api} is unsupported`).toBe(false);
       const reason = `${vectors[0]!.api} (${key}), ${status!} in docs/reference/protocol.md`;
       skipped.set(reason, vectors.length);
     }

@@ -26,10 +26,10 @@ test.each(["headers", "consumer-protocol", "internal-records"])(
     for (const [name, vectors] of grouped(readVectors<NamedVector>(file), (one) => one.name)) {
       const message = internalMessage(name);
       if (message === undefined) {
-        // Only share groups and streams groups are out of scope; no other message may be missing.
+        // Only share groups and streams groups are unsupported; no other message may be missing.
         expect(name).toMatch(/^(Share|Streams)/);
         skipped.set(
-          `${name}, used by share or streams groups, which are out of scope`,
+          `${name}, used by share or streams groups, which are unsupported`,
           vectors.length,
         );
         continue;

@@ -15,7 +15,7 @@ import {
   errorNames,
   KafkaError,
 } from "../../src/protocol/errors/kafka-error.ts";
-import { apiStatuses, isInScope } from "./api-status.ts";
+import { apiStatuses, isSupported } from "./api-status.ts";
 import { readJson } from "./vectors.ts";
 
 interface ApiRow {
@@ -65,7 +65,9 @@ test("controller-only APIs are not reachable by clients", () => {
 
 test("every API in scope is in Kafka's table", () => {
   const keys = new Set(apiRows.map((row) => row.key));
-  const unknown = [...apiStatuses()].filter(([key, status]) => isInScope(status) && !keys.has(key));
+  const unknown = [...apiStatuses()].filter(
+    ([key, status]) => isSupported(status) && !keys.has(key),
+  );
   expect(unknown).toEqual([]);
 });
 

@@ -259,7 +259,7 @@ const TOKENS = keys("delegation tokens are not supported", {
   "delegation.token.secret.key": password(),
 });
 
-const REMOTE = keys("tiered storage is not supported yet", {
+const REMOTE = keys("tiered storage is not supported", {
   "follower.fetch.last.tiered.offset.enable": clusterWide(boolean(false)),
   "remote.log.manager.copy.quota.window.num": int(11, { min: 1 }),
   "remote.log.manager.copy.quota.window.size.seconds": int(1, { min: 1 }),

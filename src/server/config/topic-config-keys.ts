@@ -114,13 +114,13 @@ export const TOPIC_CONFIGS = {
     "",
   ),
   "local.retention.bytes": config(
-    "No effect: tiered storage is not supported yet.",
+    "No effect: tiered storage is not supported.",
     longType({ min: -2 }),
     "-2",
     "log.local.retention.bytes",
   ),
   "local.retention.ms": config(
-    "No effect: tiered storage is not supported yet.",
+    "No effect: tiered storage is not supported.",
     longType({ min: -2 }),
     "-2",
     "log.local.retention.ms",
@@ -180,17 +180,17 @@ export const TOPIC_CONFIGS = {
     "log.preallocate",
   ),
   "remote.log.copy.disable": config(
-    "No effect: tiered storage is not supported yet.",
+    "No effect: tiered storage is not supported.",
     BOOLEAN,
     "false",
   ),
   "remote.log.delete.on.disable": config(
-    "No effect: tiered storage is not supported yet.",
+    "No effect: tiered storage is not supported.",
     BOOLEAN,
     "false",
   ),
   "remote.storage.enable": config(
-    "Must be false: tiered storage is not supported yet.",
+    "Must be false: tiered storage is not supported.",
     BOOLEAN,
     "false",
   ),

@@ -21,7 +21,7 @@ const TLS = keys("Java's TLS plug-ins cannot be loaded", {
 });
 
 const OTHERS = keys(
-  "this feature is not supported yet, and it affects security or where data is stored",
+  "this feature is not supported, and it affects security or where data is stored",
   {
     "alter.config.policy.class.name": optionalClass(),
     "client.quota.callback.class": optionalClass(),
