@@ -16,7 +16,9 @@ import { connect } from "node:net";
 import { performance } from "node:perf_hooks";
 import { setInterval, setTimeout } from "node:timers";
 
-const [port, kind, count] = [Number(process.argv[2]), process.argv[3], Number(process.argv[4])];
+const port = Number(process.argv[2]);
+const kind = process.argv[3];
+const count = Number(process.argv[4]);
 const SECOND_MS = 1000;
 const PER_ADDRESS = 1000;
 const AT_A_TIME = 200;

@@ -9,7 +9,9 @@ const {
 const { FileDescriptorSetSchema, timestampFromMs } = require("@bufbuild/protobuf/wkt");
 const confluent = require("@confluentinc/schemaregistry");
 
-const [ID, NOW, TRACE] = [31234567890120, 1_800_000_000_123, 2 ** 53 + 2];
+const ID = 31234567890120;
+const NOW = 1_800_000_000_123;
+const TRACE = 2 ** 53 + 2;
 const registry = confluent.SchemaRegistryClient.newClient({ baseURLs: ["mock://"] });
 const files = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync("order.pb")));
 const schemaOf = (schemaType, path) => ({ schemaType, schema: readFileSync(path, "utf8") });
