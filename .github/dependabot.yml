@@ -10,11 +10,26 @@ updates:
     groups:
       npm: { update-types: [minor, patch] }
     ignore:
-      # The name belongs to an unrelated package on npm.
-      - dependency-name: holdfast
+      - dependency-name: holdfast-kafka
       # The types follow the oldest supported Node.
-      - dependency-name: "@types/node"
-        update-types: ["version-update:semver-major"]
+      - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
+      # The next major versions need Node 22. The plug-ins of vitest must have its version.
+      - { dependency-name: commander, update-types: ["version-update:semver-major"] }
+      - { dependency-name: log-update, update-types: ["version-update:semver-major"] }
+      - { dependency-name: testcontainers, update-types: ["version-update:semver-major"] }
+      - { dependency-name: undici, update-types: ["version-update:semver-major"] }
+      - { dependency-name: vitest, update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@vitest/*", update-types: ["version-update:semver-major"] }
+      # A dependency of fastify, held in `overrides`: 6.8 depends on cookie 2, which needs Node 22.
+      - dependency-name: light-my-request
+      # 1.10.6 is four times as fast as 1.10.8 on large batches. Measure before you upgrade.
+      - dependency-name: "@node-rs/crc32"
+      # grpc-js depends on version 7, and we use the same copy (decision 0017).
+      - { dependency-name: protobufjs, update-types: ["version-update:semver-major"] }
+      # typedoc 0.28 supports TypeScript up to 6.0.
+      - { dependency-name: typescript, versions: [">=6.1"] }
+      # The package must load in Jest 29, and its test takes the version from the example (decision 0021).
+      - { dependency-name: jest, update-types: ["version-update:semver-major"] }
 
   - package-ecosystem: pip
     directories: [/packages/python, /examples/*]
@@ -35,6 +50,9 @@ updates:
       maven: { update-types: [minor, patch] }
     ignore:
       - dependency-name: "dev.holdfast:*"
+      # The extension is compiled against JUnit 5, so that it works with 5 and 6.
+      - dependency-name: org.junit.jupiter:junit-jupiter-api
+        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: gomod
     directories: [/examples/*]
@@ -48,6 +66,9 @@ updates:
     directories: [/docker, /examples/**]
     schedule: { interval: weekly }
     commit-message: { prefix: build, include: scope }
+    ignore:
+      # The image has the same LTS line of Node as the other artifacts (scripts/with-node.sh).
+      - { dependency-name: node, update-types: ["version-update:semver-major"] }
 
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]
