@@ -5,6 +5,14 @@ import { FEED_CLIENT_ID, type RunFact } from "../../../../src/harness/timeline/r
 import { delivered, IDS } from "./support/delivered.ts";
 import { Script } from "./support/script.ts";
 
+const TCP_CALL = {
+  kind: "dependency-call",
+  endpoint: "db",
+  protocol: "tcp",
+  operation: "call",
+  inputs: [1],
+  clientPort: 1,
+} satisfies Partial<Call>;
 const SHUTDOWN = { status: "57P01", fault: "down", effect: "none" } as const;
 
 /**
@@ -207,12 +215,7 @@ test("a missing id whose call was held for a shutdown names that shutdown as its
   script.wait(700);
   script.commit(4);
   const call: Call = {
-    kind: "dependency-call",
-    endpoint: "db",
-    protocol: "tcp",
-    operation: "call",
-    inputs: [1],
-    clientPort: 1,
+    ...TCP_CALL,
     startMs,
     timeMs: startMs + 200,
     status: null,
@@ -246,12 +249,7 @@ describe("a missing id whose client has disconnected from a hung call", () => {
     script.commit(4);
     script.wait(12_000);
     const call: Call = {
-      kind: "dependency-call",
-      endpoint: "db",
-      protocol: "tcp",
-      operation: "call",
-      inputs: [1],
-      clientPort: 1,
+      ...TCP_CALL,
       startMs,
       timeMs: startMs + abandonedMs + 10,
       status: null,
@@ -332,12 +330,7 @@ describe("a duplicate whose calls have all succeeded", () => {
     const timeMs = script.nowMs;
     const usual = [0, 0, 1, 1, 2, 2, 3, 3].map((input) => ({ inputs: [input] }));
     const events = [...usual, ...extra].map((call): Call => ({
-      kind: "dependency-call",
-      endpoint: "db",
-      protocol: "tcp",
-      operation: "call",
-      inputs: [1],
-      clientPort: 1,
+      ...TCP_CALL,
       startMs: timeMs,
       timeMs,
       status: null,
