@@ -21,7 +21,7 @@ const targets = targetsOption(values.target);
 const maxRuns = countOption("runs", values.runs);
 
 const STAGES = ["confirm", "page"];
-checkWords(positionals, "program", [...STAGES, ...programNames()]);
+checkWords(positionals, [...STAGES, ...programNames()]);
 
 const stages = chosenOf(positionals, STAGES) ?? STAGES;
 if (stages.includes("confirm"))

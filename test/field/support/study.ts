@@ -89,16 +89,12 @@ export function targetsOption(text: string | undefined): ReplayTarget[] {
   throw new Error(`--target must be holdfast or kafka, not "${text}".`);
 }
 
-/** Throws if a word of the command line is not among the `choices`. `noun` says what a study has besides stages. */
-export function checkWords(
-  words: readonly string[],
-  noun: string,
-  choices: readonly string[],
-): void {
+/** Throws if a word of the command line is not among the `choices`. */
+export function checkWords(words: readonly string[], choices: readonly string[]): void {
   const unknown = words.find((each) => !choices.includes(each));
   if (unknown === undefined) return;
   throw new Error(
-    `"${unknown}" is neither a stage nor a ${noun}. Choose from: ${choices.join(", ")}.`,
+    `"${unknown}" is neither a stage nor a program. Choose from: ${choices.join(", ")}.`,
   );
 }
 
