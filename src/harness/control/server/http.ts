@@ -1,7 +1,7 @@
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
-import { WITHOUT_SCHEMAS } from "../../../base/fastify-options.ts";
 import { isIPv6 } from "node:net";
 import { assert } from "../../../base/assert.ts";
+import { WITHOUT_SCHEMAS } from "../../../base/fastify-options.ts";
 import { ClusterError, errorBodyOf } from "../../../client/errors.ts";
 import type { ControlOptions } from "../api/types.ts";
 import {
