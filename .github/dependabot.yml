@@ -10,6 +10,7 @@ updates:
     groups:
       npm: { update-types: [minor, patch] }
     ignore:
+      # The examples take this package from the repository.
       - dependency-name: holdfast-kafka
       # The types follow the oldest supported Node.
       - { dependency-name: "@types/node", update-types: ["version-update:semver-major"] }
@@ -39,6 +40,7 @@ updates:
     groups:
       pip: { update-types: [minor, patch] }
     ignore:
+      # The examples take this package from the repository.
       - dependency-name: holdfast-kafka
 
   - package-ecosystem: maven

@@ -7,7 +7,7 @@ import { type ApiVector, IS_OWN_SET, readVectors } from "./vectors.ts";
 
 const statusOf = apiStatuses();
 
-test("has a schema for every API in scope", () => {
+test("has a schema for every supported API", () => {
   const missing = [...statusOf].filter(
     ([key, status]) => isSupported(status) && apiByKey(key) === undefined,
   );

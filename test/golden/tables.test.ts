@@ -63,7 +63,7 @@ test("controller-only APIs are not reachable by clients", () => {
   expect(reachable).toEqual([]);
 });
 
-test("every API in scope is in Kafka's table", () => {
+test("every supported API is in Kafka's table", () => {
   const keys = new Set(apiRows.map((row) => row.key));
   const unknown = [...apiStatuses()].filter(
     ([key, status]) => isSupported(status) && !keys.has(key),

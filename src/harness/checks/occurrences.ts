@@ -18,7 +18,7 @@ export class Occurrences {
 
   /**
    * Records one occurrence. `workMs` is `timeMs` on the `WorkClock`, which pauses during an outage, so that a fault does
-   * not inflate `maxGapMs`.
+   * not increase `maxGapMs`.
    */
   add(timeMs: number, workMs = timeMs): void {
     if (this.count > 0) this.maxGapMs = Math.max(this.maxGapMs, workMs - this.#lastWorkMs);

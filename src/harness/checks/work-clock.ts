@@ -1,7 +1,7 @@
 import type { RunEvent } from "../timeline/run-events.ts";
 
 /**
- * A clock that pauses while a fault keeps the application from working, so that outages do not inflate the measured
+ * A clock that pauses while a fault keeps the application from working, so that outages do not lengthen the measured
  * intervals between requests. During a step and its recovery, a gap between outputs advances it by no more than the longest
  * gap seen without a fault. In a run without sinks, it never pauses.
  */
