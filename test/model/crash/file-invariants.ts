@@ -61,8 +61,7 @@ export async function checkFiles(
     }
     for (const text of await epochViolations(disk, directory, files.segmentBases))
       report("epoch-cache-matches-log", text);
-    if (mayLackSnapshots && files.snapshotOffsets.length === 0) continue;
-    for (const text of await producerViolations(disk, directory, files))
+    for (const text of await producerViolations(disk, directory, files, mayLackSnapshots))
       report("producer-state-matches-log", text);
   }
   violations.push(...checkpointViolations(image, before, 1));
@@ -286,18 +285,23 @@ async function epochViolations(
 
 /**
  * Checks that the producer snapshot from a clean shutdown covers all remaining batches (invariant
- * `producer-state-matches-log`).
+ * `producer-state-matches-log`). If the shutdown may have written none, an older snapshot must cover
+ * the batches below its own offset.
  */
 async function producerViolations(
   disk: MemoryDisk,
   directory: string,
   files: { readonly segmentBases: readonly number[]; readonly snapshotOffsets: readonly number[] },
+  mayLackSnapshots: boolean,
 ): Promise<string[]> {
   const [newest] = files.snapshotOffsets;
-  if (newest === undefined) return ["no producer snapshot exists after a clean shutdown"];
+  if (newest === undefined)
+    return mayLackSnapshots ? [] : ["no producer snapshot exists after a clean shutdown"];
   const stored = disk.files().get(`${directory}/${offsetFileName(newest, ".snapshot")}`);
   const replayed = new ProducerState();
-  forEachBatch(disk, directory, files.segmentBases, (bytes, at) => replayed.update(bytes, at, 0));
+  forEachBatch(disk, directory, files.segmentBases, (bytes, at) => {
+    if (!mayLackSnapshots || batchBaseOffset(bytes, at) < newest) replayed.update(bytes, at, 0);
+  });
   const known = new Set(
     decodeProducerSnapshot(must(stored, "a listed snapshot must exist")).map(textOf),
   );
