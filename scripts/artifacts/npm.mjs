@@ -42,5 +42,6 @@ async function pack(...flags) {
   // Before version 11, npm runs `prepare` regardless, whose output must stay out of the JSON.
   const args = ["pack", "--json", "--ignore-scripts", "--foreground-scripts=false", ...flags];
   const { stdout } = await promisify(execFile)("npm", args);
-  return JSON.parse(stdout)[0];
+  // npm 12 prints the packages by name, and earlier versions as an array.
+  return Object.values(JSON.parse(stdout))[0];
 }

@@ -55,6 +55,21 @@ describe("the tarball", () => {
     await outputOf("npx", ["attw", project.tarball]);
   });
 
+  test("is also built by npm 12, which runs no install scripts", async () => {
+    const folder = await mkdtemp(join(project.directory, "npm-12-"));
+    const withNpm12 = ["scripts/with-node.sh", "26", "npx", "--yes", "--package=npm@12.2.3", "--"];
+    // With an empty cache, npm 12 also has to download the Node that builds the artifacts.
+    const build = ["env", `CACHE=${folder}`, "npm", "run", "artifacts", "--", "npm"];
+    await outputOf("bash", [...withNpm12, ...build, "--out", folder]);
+
+    const { version } = await readJson<Manifest>("package.json");
+    const filesOf = async (tarball: string) =>
+      (await outputOf("tar", ["-tzf", tarball])).split("\n").toSorted();
+    expect(await filesOf(join(folder, `holdfast-kafka-${version}.tgz`))).toEqual(
+      await filesOf(project.tarball),
+    );
+  });
+
   test("depends only on the packages that are not bundled, and can be published", async () => {
     const manifest = await readJson<Manifest>(join(installed, "package.json"));
     expect(Object.keys(manifest.dependencies)).toEqual([
