@@ -55,10 +55,10 @@ describe("the tarball", () => {
     await outputOf("npx", ["attw", project.tarball]);
   });
 
-  test("is also built by npm 12, which runs no install scripts", async () => {
+  test("is also built by npm 12, which skips the install scripts of dependencies", async () => {
     const folder = await mkdtemp(join(project.directory, "npm-12-"));
     const withNpm12 = ["scripts/with-node.sh", "26", "npx", "--yes", "--package=npm@12.2.3", "--"];
-    // With an empty cache, npm 12 also has to download the Node that builds the artifacts.
+    // With an empty CACHE, with-node.sh also has to download the Node that builds the artifacts.
     const build = ["env", `CACHE=${folder}`, "npm", "run", "artifacts", "--", "npm"];
     await outputOf("bash", [...withNpm12, ...build, "--out", folder]);
 
@@ -289,7 +289,7 @@ describe("npx holdfast-kafka", () => {
 
   test("finishes a simulation whose output pipe is closed early", async () => {
     const script =
-      "npx --no -- holdfast-kafka sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
+      "npx --loglevel=error --no -- holdfast-kafka sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
     expect((await project.outputOf("bash", ["-c", script])).trim()).toBe("0");
   });
 });
