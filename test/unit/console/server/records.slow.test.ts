@@ -118,7 +118,9 @@ describe("browsing", () => {
         const pages = await readPages(leader, query, { clock });
         // Only a page with a warning may be out of order.
         const isOrdered = pages.every(({ warnings }) => warnings.length === 0);
-        expect(isOrdered || tickMs > 0).toBe(true);
+        // These logs decompress to less than half of a page's budget.
+        const mayExceedBudget = tickMs > 0 || leader.sentBytes > MAX_SCAN_BYTES / 2;
+        expect(isOrdered || mayExceedBudget).toBe(true);
         expect(isOrdered ? recordsIn(pages) : byTime(recordsIn(pages))).toEqual(
           byTime(leader.logs.flatMap(({ expected }) => expected)).filter(isVisible),
         );
@@ -182,6 +184,21 @@ describe("browsing", () => {
     const pages = await readPages(leader, { from: "newest", limit: 500 });
     expect(pages.at(-1)!.warnings).toEqual([expect.stringContaining("later pages")]);
     expect(byTime(recordsIn(pages))).toEqual(leader.logs.flatMap(({ expected }) => expected));
+  });
+
+  test("advances although the search backward through a compacted range exceeds the budget", async () => {
+    const leader = new FakeLeader(3);
+    const log = leader.logs[0]!;
+    log.append(bytes("before"));
+    log.endOffset += 1_000_000;
+    // Every fetch in the compacted range returns this batch.
+    log.append([Buffer.alloc(450_000)]);
+    const pages = await readPages(leader, { from: "newest", limit: 1 });
+    expect(leader.sentBytes).toBeGreaterThan(MAX_SCAN_BYTES);
+    expect(pages.flatMap(({ warnings }) => warnings)).toEqual([
+      expect.stringContaining("later pages"),
+    ]);
+    expect(recordsIn(pages)).toEqual(log.expected);
   });
 
   test("skips a corrupt batch and a decompression bomb, with a warning", async () => {
