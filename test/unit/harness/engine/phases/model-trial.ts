@@ -54,6 +54,7 @@ export async function playModel(design: Design, steps: readonly Step[], bails = 
     verdict,
     doubts,
     errorKinds: [...new Set(errors.map(({ kind }) => kind))].sort(),
+    isBlocked: findings.some(({ kind }) => kind === "blocked"),
     messages: errors.map(({ message }) => message),
     missingIds: errors.flatMap(({ kind, sampleIds = [] }) => (kind === "missing" ? sampleIds : [])),
     totals,

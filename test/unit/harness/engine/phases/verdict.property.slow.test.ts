@@ -123,6 +123,17 @@ function expectTrueSum({ totals, truth, verdict, errorKinds, ...model }: Result)
     expect([missing, stalled, undecided, model.hasNeededRestart]).toEqual([0, 0, 0, false]);
 }
 
+/**
+ * Expects that a run with harm does not pass, with one exception. If an application drops all input after an invalid one,
+ * its open batch may never fill, so that it commits nothing more. A restart would read the dropped input again, and the
+ * timeline is that of an application that has stopped at the invalid input.
+ */
+function expectNoPassUnlessBlocked({ verdict, isBlocked, truth }: Result, { design }: Given): void {
+  const isAllUncommitted = truth.uncommitted > 0 && truth.dropped + truth.held === 0;
+  const isOnlyBlocked = design.batchSize > 1 && isBlocked && isAllUncommitted;
+  if (!isOnlyBlocked) expect(verdict).not.toBe("passed");
+}
+
 test("required-arrives: a loss fails, and only lost inputs are missing", () =>
   forAll(plansWith(losses, fc.oneof(harmless, losses)), (result, { design }) => {
     expect(result.verdict).toBe("failed");
@@ -182,9 +193,7 @@ test("harm-stays: a stall hides no earlier loss, and no later one while the run 
   }));
 
 test("required-arrives: input that is dropped after an invalid one prevents a pass", () =>
-  forAll(plansWith(invalid("drop-batch", "drop-all")), (result) =>
-    expect(result.verdict).not.toBe("passed"),
-  ));
+  forAll(plansWith(invalid("drop-batch", "drop-all")), expectNoPassUnlessBlocked));
 
 test("required-arrives: a stop at invalid input never fails, and passes if the rest is in the topic", () =>
   forAll(plansWith(blocks), ({ verdict, truth, stepCount }, { design, plan }) => {
@@ -204,7 +213,7 @@ test("required-arrives: the sum is true for any plan, even an empty one", () =>
   forAll(fc.array(steps(fc.oneof(harmless, harmful, blocks)), { maxLength: 4 }), ignore));
 
 test("harm-stays: a plan of one harmful step does not pass", () =>
-  forAll(fc.tuple(steps(harmful)), (result) => expect(result.verdict).not.toBe("passed")));
+  forAll(fc.tuple(steps(harmful)), expectNoPassUnlessBlocked));
 
 test("harm-stays: the steps that --last-failed plays fail again", () =>
   forAll(plansWith(fc.oneof(losses, stalls, strands)), async ({ failedSteps }, { design }) => {

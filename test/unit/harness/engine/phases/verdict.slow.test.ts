@@ -35,6 +35,19 @@ test("required-arrives: the last batch does not make a stall of an earlier loss"
   expect(errorKinds).toEqual(["missing"]);
 });
 
+test("required-arrives: input that is dropped after an invalid one is pending only if it is uncommitted", async () => {
+  // The inputs just before the invalid one stay in an open batch, which holds back the commits.
+  const design = { ...DESIGN, partitionCount: 1, sinkCount: 1, batchSize: 4 };
+  const plan = [step({ kind: "invalid", handling: "drop-all" }, "irreversible")];
+  const uncommitted = await playModel(design, plan);
+  expect(uncommitted).toMatchObject({ verdict: "passed", isBlocked: true, truth: { dropped: 0 } });
+  expect(uncommitted.totals.absent?.pending).toBe(uncommitted.lostIds.length);
+
+  const committed = await playModel({ ...design, commitsEarly: true }, plan);
+  expect(committed.verdict).not.toBe("passed");
+  expect(committed.totals.absent?.pending).toBe(0);
+});
+
 test.for([4, 5, 6])("one-wait: an open window of %i at the end is no harm", async (batchSize) => {
   const design = { ...DESIGN, batchSize, keepsLastBatch: true };
   expect(await playModel(design, [step({ kind: "none" })])).toMatchObject({ verdict: "passed" });
