@@ -41,12 +41,24 @@ const DEFAULT_IDS: Patterns = [
 export class Clients {
   readonly #libraries = new Map<string, Set<Library>>();
   readonly #versions = new Map<string, string>();
+  /** The client ids with a connection that may be kafka-go's, which sends ApiVersions v0 and so no software name. */
+  readonly #possibleKafkaGoIds = new Set<string>();
 
   read(event: ApiVersionsEvent): void {
     if (event.softwareVersion !== "") this.#versions.set(event.clientId, event.softwareVersion);
     const libraries = getOrCreate(this.#libraries, event.clientId, () => new Set<Library>());
     const library = identify(event);
     if (library !== undefined) libraries.add(library);
+    if (event.apiVersion === 0 && (library === undefined || library === "kafka-go"))
+      this.#possibleKafkaGoIds.add(event.clientId);
+  }
+
+  /**
+   * Whether the ApiVersions requests of a client id show that it discards the partial batch at the end of a Fetch
+   * response. Only kafka-go is known to consume the complete records of that batch.
+   */
+  discardsPartialBatches(clientId: string): boolean {
+    return this.#libraries.has(clientId) && !this.#possibleKafkaGoIds.has(clientId);
   }
 
   /** Returns `unknown` if different libraries share the client id. */

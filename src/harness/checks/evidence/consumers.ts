@@ -8,6 +8,7 @@ import type {
   OffsetFetchEvent,
   TransactionalProducer,
 } from "../../timeline/events.ts";
+import type { Clients } from "./clients.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
@@ -94,6 +95,7 @@ export class Consumers {
   /** The client ids of the members of all groups. */
   readonly memberClientIds = new Set<string>();
   readonly #logs: LogIndexes;
+  readonly #clients: Clients;
   readonly #readers = new Map<LogIndex, Map<string, Reader>>();
   readonly #groups = new Map<LogIndex, Map<string, GroupPartition>>();
   /** When each group was first assigned a partition of a topic, by topic id and group. */
@@ -101,8 +103,9 @@ export class Consumers {
   /** For each topic, the times at which a group received records of it again, in ascending order. */
   readonly #redeliveriesMs = new Map<string, number[]>();
 
-  constructor(logs: LogIndexes) {
+  constructor(logs: LogIndexes, clients: Clients) {
     this.#logs = logs;
+    this.#clients = clients;
   }
 
   readFetch(event: FetchEvent): void {
@@ -292,10 +295,11 @@ export class Consumers {
   }
 
   /**
-   * Moves the fetch offset to the start of the first batch if the client has received a part of that batch before.
-   * Most clients discard a partial batch, but kafka-go consumes its complete records and fetches from the next one.
+   * Moves the fetch offset to the start of the first batch if the client may have consumed a part of that batch before.
+   * kafka-go then fetches from the middle of the batch. The same fetch by a client that discarded the part skips records.
    */
   #resumePartialBatch({ clientId }: FetchEvent, fetched: FetchedPartition): FetchedPartition {
+    if (this.#clients.discardsPartialBatches(clientId)) return fetched;
     const log = this.#logs.of(fetched);
     const first = fetched.batches[0];
     const last = fetched.batches.at(-1);

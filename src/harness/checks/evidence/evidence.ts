@@ -62,7 +62,7 @@ export class Evidence {
     this.cluster = new ClusterHistory(source);
     this.logs = new LogIndexes(source);
     this.overwrites = new Overwrites(this.cluster);
-    this.consumers = new Consumers(this.logs);
+    this.consumers = new Consumers(this.logs, this.clients);
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);

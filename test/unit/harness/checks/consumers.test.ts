@@ -11,6 +11,10 @@ function withTenRecords(config = {}): Script {
   return script;
 }
 
+function lastFetchOf({ events }: Script) {
+  return events.findLast((event) => event.kind === "fetch")!.partitions[0]!;
+}
+
 describe("skipped", () => {
   test("warns of a new group that starts at the end of the log", async () => {
     const script = withTenRecords();
@@ -61,18 +65,46 @@ describe("skipped", () => {
     expect(await script.findings()).toEqual(findings);
   });
 
+  const SKIPPED = ["error skipped orders-0 4 at 3-6"];
+  const JAVA = { softwareName: "apache-kafka-java", apiVersion: 3 };
+  const KAFKA_GO = { softwareName: "", apiVersion: 0 };
+
+  test.for([
+    ["fails the Java client", [JAVA], SKIPPED],
+    ["fails kafkajs", [{ softwareName: "", apiVersion: 2 }], SKIPPED],
+    ["fails an unknown library with a name", [{ softwareName: "other", apiVersion: 3 }], SKIPPED],
+    ["accepts kafka-go", [KAFKA_GO], []],
+    ["accepts a client id that kafka-go shares", [KAFKA_GO, JAVA], []],
+  ] as const)("%s if it continues inside a partial batch", async ([, clients, findings]) => {
+    const script = withTenRecords();
+    for (const { softwareName, apiVersion } of clients)
+      script.connect("reader", softwareName, apiVersion);
+    script.fetch(0, 2);
+    Object.assign(lastFetchOf(script), { hasPartialBatch: true });
+    script.fetch(7, 7);
+    Object.assign(lastFetchOf(script).batches[0]!, {
+      baseOffset: 3,
+      lastOffset: 9,
+      recordCount: 7,
+    });
+    script.commit(10);
+    expect(await script.findings()).toEqual(findings);
+  });
+
   // A documented limit: kafka-go may have consumed these records, but a client that discards the batch has skipped them.
   test("fails a commit inside a partial batch until the rest of that batch is fetched", async () => {
     const script = withTenRecords();
-    const lastFetch = () =>
-      script.events.findLast((event) => event.kind === "fetch")!.partitions[0]!;
     script.fetch(0, 2);
-    Object.assign(lastFetch(), { hasPartialBatch: true });
+    Object.assign(lastFetchOf(script), { hasPartialBatch: true });
     script.commit(7);
     expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
 
     script.fetch(7, 7);
-    Object.assign(lastFetch().batches[0]!, { baseOffset: 3, lastOffset: 9, recordCount: 7 });
+    Object.assign(lastFetchOf(script).batches[0]!, {
+      baseOffset: 3,
+      lastOffset: 9,
+      recordCount: 7,
+    });
     expect(await script.findings()).toEqual([]);
   });
 
