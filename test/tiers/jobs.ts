@@ -151,8 +151,8 @@ const NIGHTLY_JOBS: readonly Job[] = [
         }),
         suite("readme", 17, { needs: ["kafka", "docker"] }),
         suite("artifacts", 12, { needs: ["kafka", "go"] }),
-        suite("rehearsal-npm", 3, { needs: ["mounts"] }),
-        suite("rehearsal", 10, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
+        suite("rehearsal-npm", 5, { needs: ["mounts"] }),
+        suite("rehearsal", 17, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
         score("sample", 4, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
         field("relays", 2),
         suite("console-pages", 2, {
