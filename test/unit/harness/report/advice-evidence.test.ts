@@ -54,6 +54,13 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
 };
 const ROWS = Object.entries(SHOWN_BY);
 
+/** The variants whose mistake did no harm in their default run, and what shows the harm instead. */
+const SHOWN_ONLY_WITH = {
+  "avro/lossy": "--faults schema-registry-error",
+  "full-queue-drops-record/buggy": "the backlog that its case.yaml describes",
+  "kafkajs-consumer-stops-after-crash/buggy": "--plan trigger.json",
+};
+
 /** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
@@ -83,7 +90,8 @@ test.for(ROWS.filter(([, name]) => !PITFALLS.includes(name)))(
     const twins = variantsOf(name.split("/")[0]!).filter(({ verdict }) => verdict === "passed");
     const { latest } = readScores();
     expect(variantsOf(name)[0].verdict).toBe("failed");
-    expect(latest[name]?.outcome).toBeOneOf(["found", undefined]);
+    const outcome = name in SHOWN_ONLY_WITH ? "missed" : "found";
+    expect(latest[name]?.outcome).toBeOneOf([outcome, undefined]);
     expect(twins.map((twin) => latest[twin.name]?.outcome ?? "passed")).toContain("passed");
   },
 );
