@@ -5,6 +5,7 @@ import type { ClusterInfo, ClusterSpec, NodeState } from "../../harness/control/
 import { Supervisor } from "../../harness/control/client/supervisor.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../../harness/report/assumptions.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
+import { profileDefaults } from "../../server/config/profiles.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
 import { securityText } from "../common/security.ts";
 import { removeUrlFile, writeUrlFile } from "./discovery.ts";
@@ -157,8 +158,9 @@ export function assumptionsOf(
 ): CodedAssumption[] {
   if (target === "kafka" || profile === "kafka") return [];
   const codes: CodedAssumption["code"][] = [];
-  if (brokerCount >= 3 && !("min.insync.replicas" in config)) codes.push("min-isr");
-  if (!("log.flush.interval.messages" in config)) codes.push("fsync");
+  const defaults = profileDefaults("durable", Object.keys(config));
+  if (brokerCount >= 3 && defaults.has("min.insync.replicas")) codes.push("min-isr");
+  if (defaults.has("log.flush.interval.messages")) codes.push("fsync");
   if (brokerCount > 1) codes.push("failover");
   return codes.map((code) => ({ code, topics: [] }));
 }

@@ -5,7 +5,7 @@ import { type BrokerConfig, type BrokerValues, CONFIG_KEYS, isConfigKey, specOf 
 import { type ClientListenerConfig, rawListenerConfig, resolveListeners } from "./listeners.ts";
 import { checkClusterDiscovery, checkListenerReferences, checkQuorum } from "./quorum-checks.ts";
 import { type Notice, noticesOf } from "./notices.ts";
-import { PROFILE_CONFIGS } from "./profiles.ts";
+import { profileDefaults } from "./profiles.ts";
 import { parseProperties, PropertiesError, type Setting } from "./properties.ts";
 import { isController, isSingleNodeCluster, peerListenerOf } from "./quorum.ts";
 import { isDisabled, supportOf } from "./key-support.ts";
@@ -183,8 +183,8 @@ function collect(settings: readonly Setting[]): ReadonlyMap<string, Setting> {
 function applyProfile(given: Map<string, Setting>): void {
   const profile = valueOf(CONFIG_KEYS["holdfast.profile"], given.get("holdfast.profile"));
   if (profile === null) return;
-  for (const [key, value] of Object.entries(PROFILE_CONFIGS[profile])) {
-    if (!given.has(key)) given.set(key, { key, value: String(value), where: `${profile} profile` });
+  for (const [key, value] of profileDefaults(profile, [...given.keys()])) {
+    given.set(key, { key, value, where: `${profile} profile` });
   }
 }
 

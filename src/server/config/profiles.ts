@@ -22,6 +22,23 @@ export const PROFILE_CONFIGS = {
   kafka: { "holdfast.failure.handling": "kafka" },
 } as const satisfies Record<Profile, object>;
 
+/**
+ * Returns the configs that a profile adds to those that are set explicitly. A flush interval replaces the profile's
+ * fsync of every write, which would leave the interval nothing to fsync.
+ */
+export function profileDefaults(
+  profile: Profile,
+  explicitKeys: readonly string[],
+): ReadonlyMap<string, string> {
+  const defaults = new Map(
+    Object.entries(PROFILE_CONFIGS[profile]).map(([key, value]) => [key, String(value)]),
+  );
+  for (const key of explicitKeys) defaults.delete(key);
+  if (explicitKeys.includes("log.flush.interval.ms"))
+    defaults.delete("log.flush.interval.messages");
+  return defaults;
+}
+
 /** Returns how the nodes of a profile handle failures. */
 export function failureHandlingOf(profile: Profile): FailureHandling {
   return PROFILE_CONFIGS[profile]["holdfast.failure.handling"];

@@ -51,3 +51,16 @@ test("targets.md has the configs of each profile, and of a node without one", ()
 function configOf(variables: Record<string, string>): BrokerConfig {
   return resolveConfigWithoutFile(configFromEnvironment(variables)).config;
 }
+
+test.each([
+  ["drops the profile's fsync of every write", {}, "9223372036854775807"],
+  ["keeps an explicit fsync of every write", { KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: "1" }, "1"],
+])("an explicit flush interval %s", (_, variables, flushMessages) => {
+  const config = configOf({
+    KAFKA_HOLDFAST_PROFILE: "durable",
+    KAFKA_LOG_FLUSH_INTERVAL_MS: "1000",
+    ...variables,
+  });
+  expect(config["log.flush.interval.messages"].text).toBe(flushMessages);
+  expect(config["min.insync.replicas"]).toBe(2);
+});
