@@ -53,6 +53,7 @@ const MAX_HEADERS = 10_000;
 /**
  * Reads all partitions of a topic as a read_committed consumer without a group does. A topic that does not
  * exist yet is empty. The methods reject with ClusterError, and must not be called concurrently.
+ * Those that take `send` make one attempt with a leader of the caller's choice, and also reject with KafkaError.
  */
 export class CommittedReader {
   /** The next offset to read, by partition. A partition without one is read from its start. */
@@ -122,6 +123,22 @@ export class CommittedReader {
     return this.#forEachPartition(deadline, (send, partition) =>
       this.#readPartition(send, partition, READ_UNCOMMITTED, visit),
     );
+  }
+
+  /** Like `read`, for one partition. */
+  readPartition(send: SendRequest, partition: number, visit: Visit): Promise<void> {
+    return this.#readPartition(send, partition, READ_COMMITTED, visit);
+  }
+
+  /** Rejects with OFFSET_NOT_AVAILABLE while a new leader's high watermark may be below its predecessor's (KIP-207). */
+  async endOffsets(
+    send: SendRequest,
+    partition: number,
+  ): Promise<{ highWatermark: number; lastStableOffset: number }> {
+    return {
+      highWatermark: await this.#listOffset(send, partition, LATEST_TIMESTAMP, READ_UNCOMMITTED),
+      lastStableOffset: await this.#listOffset(send, partition, LATEST_TIMESTAMP, READ_COMMITTED),
+    };
   }
 
   /** Visits the responses that have come, and fetches again. Resolves with whether that has kept up with all partitions. */
@@ -301,7 +318,8 @@ function batchesOf(
   return records === null ? [] : splitBatches(records, aborted);
 }
 
-function pendingIfTransient(cause: unknown): Pending {
+/** Converts the error of a request to Pending if another attempt can succeed. Throws otherwise. */
+export function pendingIfTransient(cause: unknown): Pending {
   if (cause instanceof KafkaError) {
     if (cause.retriable) return new Pending(cause.message);
     throw new ClusterError("INVALID_STATE", cause.message, { cause });

@@ -49,6 +49,8 @@ const FORMATTERS: Formatters = {
   waitForScenario: stepsText,
   cancelScenarios: () => "No scenario is running",
   createTopic: (_output, { topic }) => `Created topic ${topic}`,
+  // One line of JSON for each record: a table could not show line breaks, or tell null from a string.
+  readTopic: ({ records }) => records.map((record) => JSON.stringify(record)).join("\n"),
   waitForIsr: partitionText,
   waitForLeaderChange: partitionText,
   moveLeader: ({ id }, { topic, partition }) => `node ${id}: leader of ${topic}/${partition}`,

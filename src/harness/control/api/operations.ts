@@ -28,6 +28,7 @@ import {
   requestMatch,
   status,
   topicOptions,
+  topicRecord,
   wait,
 } from "./schemas.ts";
 import { CERTIFICATE_KINDS } from "./security-names.ts";
@@ -368,6 +369,21 @@ const TABLE = {
     output: nothing,
     arguments: ["topic"],
     example: { topic: "orders", partitions: 3 },
+  },
+  readTopic: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Read all committed records of a topic, waiting for leaders and open transactions",
+    input: input({
+      topic,
+      encoding: oneOf("encoding", ["utf8", "base64"])
+        .optional()
+        .describe("The encoding of keys, values and header values; default utf8"),
+      ...wait,
+    }),
+    output: z.object({ records: z.array(topicRecord) }),
+    arguments: ["topic"],
+    example: { topic: "orders" },
   },
   waitForIsr: {
     group: "Topics and groups",

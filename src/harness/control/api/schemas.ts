@@ -13,6 +13,7 @@ import type {
   NodeInfo,
   PartitionStatus,
   RequestFaultRule,
+  TopicRecord,
 } from "./types.ts";
 import { TARGET_KINDS } from "../../timeline/target-traits.ts";
 
@@ -190,6 +191,14 @@ export const status: z.ZodType<ClusterStatus> = z.object({
   ...links.shape,
   faults: z.array(faultInfo),
   problems: z.array(z.string()).describe("Why the cluster is not healthy; empty if it is"),
+});
+
+export const topicRecord: z.ZodType<TopicRecord> = z.object({
+  partition: count,
+  offset: z.int().min(0),
+  key: z.string().nullable(),
+  value: z.string().nullable(),
+  headers: z.array(z.object({ key: z.string(), value: z.string().nullable() })),
 });
 
 export const loggedRequest: z.ZodType<LoggedRequest> = z.object({

@@ -269,6 +269,23 @@ export interface LoggedRequest {
   readonly fault: { readonly id: number; readonly action: RequestAction["action"] } | null;
 }
 
+/** The options of {@link Cluster.readTopic}. */
+export interface ReadTopicOptions extends WaitOptions {
+  /** How keys, values and header values become strings. Default: `"utf8"`, which rejects invalid UTF-8. */
+  readonly encoding?: "utf8" | "base64" | undefined;
+}
+
+/** A committed record, from {@link Cluster.readTopic}. */
+export interface TopicRecord {
+  readonly partition: number;
+  readonly offset: number;
+  readonly key: string | null;
+  /** Null for a tombstone. */
+  readonly value: string | null;
+  /** The headers in the producer's order. A key may occur more than once. */
+  readonly headers: readonly { readonly key: string; readonly value: string | null }[];
+}
+
 /** A query of the request log. */
 export interface RequestFilter extends RequestMatch {
   /** Only requests that got the fault with this id. */

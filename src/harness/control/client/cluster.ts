@@ -19,10 +19,12 @@ import type {
   CoordinatorKey,
   LoggedRequest,
   PartitionStatus,
+  ReadTopicOptions,
   RequestFaultRule,
   RequestFilter,
   StartOptions,
   TopicOptions,
+  TopicRecord,
   WaitOptions,
 } from "../api/types.ts";
 import { checked, checkNoArguments } from "./arguments.ts";
@@ -233,6 +235,23 @@ export class Cluster {
   /** Creates a topic, and resolves when its partitions have leaders that all brokers know. */
   async createTopic(topic: string, options: TopicOptions & WaitOptions = {}): Promise<void> {
     await this.#connection.call("createTopic", { ...checked(options), topic });
+  }
+
+  /**
+   * Returns the records that a `read_committed` consumer gets from a topic, ordered by partition and then by offset.
+   * It uses no group, and neither the audit nor a request fault sees it.
+   *
+   * It waits for each partition to have a leader with a current high watermark, and for the transactions below that
+   * to end, so it can directly follow a kill or a commit. A record that was sent with `acks` 0 or 1 appears only
+   * once it is replicated.
+   *
+   * Rejects with `NOT_FOUND` for an unknown topic, `TIMEOUT` if a partition stays offline or a transaction stays open,
+   * `INVALID_STATE` if the records exceed 64 MiB as JSON, and `INVALID_ARGUMENT` if one needs `encoding: "base64"`.
+   *
+   * @example const values = (await cluster.readTopic("orders")).map(({ value }) => value);
+   */
+  async readTopic(topic: string, options: ReadTopicOptions = {}): Promise<readonly TopicRecord[]> {
+    return (await this.#connection.call("readTopic", { ...checked(options), topic })).records;
   }
 
   /** Moves a partition's leadership without a failure, as a rebalancing tool would. Returns the new leader. */

@@ -9,6 +9,7 @@ import type { PartitionView } from "../../../server/process/parent.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../../control/api/types.ts";
 import { ClusterClient } from "../../../client/cluster-client.ts";
+import type { SendRequest } from "../../../client/send-request.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import { nameOf, type Snapshot } from "./snapshot.ts";
 import { type Deadline, Pending } from "../../../client/wait.ts";
@@ -185,6 +186,17 @@ export class Admin {
     return this.#deadline.until(goal, async () => attempt(await this.#takeSnapshot()));
   }
 
+  /** Returns a client of one broker, which neither the ledger nor a request fault sees. The caller closes it. */
+  connect(broker: SupervisedNode): { client: ClusterClient; send: SendRequest } {
+    const timeoutMs = Math.max(
+      MIN_REQUEST_MS,
+      Math.min(this.#deadline.remainingMs, MAX_REQUEST_MS),
+    );
+    const { security, ...address } = broker.endpoint;
+    const client = new ClusterClient({ clientId: SUPERVISOR_CLIENT_ID, security, timeoutMs });
+    return { client, send: client.senderTo(address) };
+  }
+
   /** Makes the replica `to` the first in each partition's replica list. */
   async #prefer(
     broker: SupervisedNode,
@@ -243,14 +255,9 @@ export class Admin {
     version: number,
     body: Encodable<Req>,
   ): Promise<Infer<Res> | Pending> {
-    const timeoutMs = Math.max(
-      MIN_REQUEST_MS,
-      Math.min(this.#deadline.remainingMs, MAX_REQUEST_MS),
-    );
-    const { security, ...address } = broker.endpoint;
-    const client = new ClusterClient({ clientId: SUPERVISOR_CLIENT_ID, security, timeoutMs });
+    const { client, send } = this.connect(broker);
     try {
-      return await client.senderTo(address)(api, version, body);
+      return await send(api, version, body);
     } catch (error) {
       if (!(error instanceof ClusterError && error.code === "TIMEOUT")) throw error;
       return new Pending(`Node ${broker.id} did not respond. ${error.message}`);

@@ -95,9 +95,21 @@ export class Snapshot {
     return this.connectedBrokers[0] ?? new Pending("No running broker reaches the controller.");
   }
 
+  /** Returns a topic's partitions in order. Throws NOT_FOUND. */
+  findPartitions(topic: string): readonly PartitionView[] | Pending {
+    if (this.#newest === undefined) return new Pending("No node is running.");
+    const partitions = this.partitions.filter((partition) => partition.topic === topic);
+    if (partitions.length > 0) return partitions;
+    const topics = [...new Set(this.partitions.map((partition) => partition.topic))];
+    throw new ClusterError(
+      "NOT_FOUND",
+      `Unknown topic ${JSON.stringify(topic)}; the topics are ${topics.join(", ")}`,
+    );
+  }
+
   /** Returns a partition's state. Throws NOT_FOUND. */
   findPartition({ topic, partition }: PartitionId): PartitionView | Pending {
-    const partitions = this.#partitionsOf(topic);
+    const partitions = this.findPartitions(topic);
     if (partitions instanceof Pending) return partitions;
     const found = partitions[partition];
     if (found !== undefined) return found;
@@ -112,7 +124,7 @@ export class Snapshot {
       "group" in key
         ? [GROUP_METADATA_TOPIC, key.group]
         : [TRANSACTION_STATE_TOPIC, key.transactionalId];
-    const partitions = this.#partitionsOf(topic);
+    const partitions = this.findPartitions(topic);
     if (partitions instanceof Pending) return partitions;
     return { topic, partition: coordinatorPartition(name, partitions.length) };
   }
@@ -267,17 +279,6 @@ export class Snapshot {
       return new Pending(`Node ${node.id} does not have the latest metadata yet.`);
     }
     return null;
-  }
-
-  #partitionsOf(topic: string): readonly PartitionView[] | Pending {
-    if (this.#newest === undefined) return new Pending("No node is running.");
-    const partitions = this.partitions.filter((partition) => partition.topic === topic);
-    if (partitions.length > 0) return partitions;
-    const topics = [...new Set(this.partitions.map((partition) => partition.topic))];
-    throw new ClusterError(
-      "NOT_FOUND",
-      `Unknown topic ${JSON.stringify(topic)}; the topics are ${topics.join(", ")}`,
-    );
   }
 
   #noController(): string {

@@ -36,6 +36,7 @@ import { Links } from "./links.ts";
 import type { NodeListeners, SupervisedNode } from "../nodes/node.ts";
 import { withLeaderMetrics } from "./partition-metrics.ts";
 import { checkApi } from "./request-fault.ts";
+import { readTopic } from "./read-topic.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "../../wire/request-gate.ts";
@@ -252,6 +253,11 @@ export class Supervisor implements Operations {
     // A topic that has been deleted is still a valid filter if the log has requests for it.
     if (requests.length === 0) await this.#checkTopic(filter);
     return { requests };
+  }
+
+  async readTopic(input: InputOf<"readTopic">): Promise<OutputOf<"readTopic">> {
+    const admin = new Admin(() => this.#snapshot(), this.#deadline(input));
+    return { records: await readTopic(admin, input.topic, input.encoding) };
   }
 
   /** With `endsRun`, it reads the run's events too, and saves the timeline. */

@@ -11,7 +11,7 @@ test("the pages call every operation of the control API that they have no equiva
     .map((name) => readFileSync(join(FOLDER, name), "utf8"))
     .join("\n");
   const unused = OPERATION_NAMES.filter((name) => !source.includes(`control("${name}"`));
-  // The pages show partitions, coordinators and hits live, and create topics through the console's own API.
+  // The pages show partitions, coordinators and hits live, and create and read topics through the console's own API.
   // They show no secrets, and have no forms for an operator's changes and for expiries, which scenarios make.
   expect(unused).toEqual([
     "status",
@@ -23,6 +23,7 @@ test("the pages call every operation of the control API that they have no equiva
     "startScenario",
     "waitForScenario",
     "createTopic",
+    "readTopic",
     "waitForIsr",
     "waitForLeaderChange",
     "addPartitions",
