@@ -59,7 +59,7 @@ export type ClusterFault<Node = NodeSelector> =
       readonly kind: "configure-topic";
       readonly topic: string;
       /** Null removes a config, so that the brokers' default applies. */
-      readonly config: Readonly<Record<string, string | null>>;
+      readonly config: Readonly<Record<string, string | number | boolean | null>>;
     }
   | {
       readonly kind: "reassign";

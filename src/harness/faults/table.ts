@@ -221,7 +221,15 @@ const TABLE = {
     needs: "admin",
     schema: {
       topic,
-      config: z.record(name, z.string().nullable()).describe("Topic configs; null removes one"),
+      config: z
+        .record(
+          name,
+          z.union(
+            [z.string(), z.number(), z.boolean(), z.null()],
+            "must be a string, a number, a boolean or null",
+          ),
+        )
+        .describe("Topic configs; null removes one"),
     },
     isSlow: true,
     sentence: (fault) => `The configs of topic ${fault.topic} were changed`,

@@ -37,6 +37,15 @@ test("configureTopic returns the configs that undo it", async () => {
   expect(await set(null)).toEqual({ "flush.ms": "5" });
 });
 
+test("configureTopic takes numbers and booleans, as createTopic does", async () => {
+  const config = { "flush.ms": 0, "unclean.leader.election.enable": false };
+  const undo = await cluster.configureTopic("orders", config);
+  expect(await cluster.configureTopic("orders", undo)).toEqual({
+    "flush.ms": "0",
+    "unclean.leader.election.enable": "false",
+  });
+});
+
 test("changeAddress closes the old port, and clients find the new one", async () => {
   const oldPort = Number(cluster.node(3).address.split(":")[1]);
   await cluster.node(3).changeAddress();

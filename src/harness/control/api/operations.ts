@@ -452,9 +452,9 @@ const TABLE = {
     kind: "waiting-mutation",
     summary: "Set or remove configs of a topic",
     input: input({ ...schemaOf("configure-topic"), ...wait }),
-    output: z.object({ previous: schemaOf("configure-topic").config }),
+    output: z.object({ previous: z.record(z.string(), z.string().nullable()) }),
     arguments: ["topic"],
-    example: { topic: "orders", config: { "min.insync.replicas": "1" } },
+    example: { topic: "orders", config: { "min.insync.replicas": 1 } },
   },
   reassign: {
     group: "Topics and groups",

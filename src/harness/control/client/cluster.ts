@@ -292,11 +292,11 @@ export class Cluster {
   /**
    * Sets configs of a topic, or removes those whose value is null. Returns the configs that undo the change.
    *
-   * @example await cluster.configureTopic("orders", { "min.insync.replicas": "1" });
+   * @example await cluster.configureTopic("orders", { "min.insync.replicas": 1 });
    */
   async configureTopic(
     topic: string,
-    config: Readonly<Record<string, string | null>>,
+    config: Readonly<Record<string, string | number | boolean | null>>,
     options: WaitOptions = {},
   ): Promise<Record<string, string | null>> {
     const input = { ...checked(options), topic, config };

@@ -413,9 +413,10 @@ export class Supervisor implements Operations {
 
   async configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
     this.#capabilities.checkFault("configure-topic");
+    const config = topicChanges.overridesOf(input.config);
     return this.#administer({ timeoutMs: input.timeoutMs }, async (admin) => {
-      this.#history.onConfigChange(input);
-      return { previous: await topicChanges.configureTopic(admin, input.topic, input.config) };
+      this.#history.onConfigChange({ topic: input.topic, config });
+      return { previous: await topicChanges.configureTopic(admin, input.topic, config) };
     });
   }
 

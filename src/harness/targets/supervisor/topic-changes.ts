@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { Pending } from "../../../client/wait.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
+import type { Injected } from "../../faults/table.ts";
 import { type Admin, pendingIfFailed } from "./admin.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import { nameOf } from "./snapshot.ts";
@@ -67,6 +68,13 @@ export async function reassign(
     );
   });
   return previous.replicas;
+}
+
+/** Converts the values to the strings that the Kafka protocol carries. */
+export function overridesOf(config: Injected<"configure-topic">["config"]): TopicOverrides {
+  return Object.fromEntries(
+    Object.entries(config).map(([name, value]) => [name, value === null ? null : String(value)]),
+  );
 }
 
 /** Sets or removes configs of a topic. Resolves with their previous values when the brokers have applied them. */
