@@ -1,5 +1,6 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
 import type { SecurityInfo } from "../../harness/control/api/security.ts";
+import type { ReplicaOffsets } from "../../client/replica-offsets.ts";
 import type { ClusterStatus, NodeRole, NodeState } from "../../harness/control/api/types.ts";
 import type { RecordedFault } from "../../harness/timeline/source.ts";
 
@@ -182,18 +183,7 @@ export interface ReplicaLog {
   readonly offsets: ReplicaOffsets | null;
 }
 
-/** The offsets of one replica's log. All but the first are exclusive ends. */
-export interface ReplicaOffsets {
-  readonly logStartOffset: number;
-  /**
-   * A power loss takes the records from here to `logEndOffset`. It may be below or above the high
-   * watermark. Null without the control API, because the Kafka protocol does not reveal it.
-   */
-  readonly fsyncedOffset: number | null;
-  /** The high watermark as this replica knows it. A follower's trails the leader's. */
-  readonly highWatermark: number;
-  readonly logEndOffset: number;
-}
+export type { ReplicaOffsets };
 
 /** A group in a list. */
 export interface GroupSummary {

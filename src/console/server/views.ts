@@ -13,13 +13,12 @@ import type {
 import type { Attachment } from "./attachment.ts";
 import { addressText } from "../../base/address.ts";
 import { nullIfFailed } from "./kafka/errors.ts";
-import { readReplicaOffsets } from "./kafka/offsets.ts";
+import { readReplicaOffsets } from "../../client/replica-offsets.ts";
 import { readOfflineReason } from "./kafka/topics.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";
 import { partitionLagsOf } from "./monitor/lag.ts";
 import { countProblems, isMetadataStale, type Sample } from "./monitor/sample.ts";
 import { PATIENCE_MS } from "./monitor/waits.ts";
-import { traitsOf } from "../../harness/timeline/target-traits.ts";
 
 const DEFAULT_PAGE_LIMIT = 100;
 
@@ -188,16 +187,16 @@ async function replicaLogOf(
 ): Promise<ReplicaLog> {
   const followerRole = isr.includes(nodeId) ? "in-sync" : "out-of-sync";
   const role = nodeId === leader ? "leader" : followerRole;
-  const { supervisor } = cluster.target;
-  const node = supervisor?.nodes.find(({ id }) => id === nodeId);
-  if (supervisor && node && !traitsOf(supervisor.currentInfo.target).isProxied) {
-    const offsets = await node.replica({ topic, partition }, PATIENCE_MS);
-    return { nodeId, role, state: node.state, offsets };
+  const ids = [{ topic, partition }];
+  const node = cluster.target.supervisor?.nodes.find(({ id }) => id === nodeId);
+  if (node !== undefined) {
+    const offsets = await node.replicas(ids, PATIENCE_MS);
+    return { nodeId, role, state: node.state, offsets: offsets?.[0] ?? null };
   }
   const send = cluster.senderTo(nodeId, "read");
-  const reading = send && readReplicaOffsets(send, { topic, partition }).catch(nullIfFailed);
+  const reading = send && readReplicaOffsets(send, ids).catch(nullIfFailed);
   const offsets = reading && (await within(PATIENCE_MS, reading));
-  return { nodeId, role, state: node?.state ?? null, offsets: offsets ?? null };
+  return { nodeId, role, state: null, offsets: offsets?.[0] ?? null };
 }
 
 function hasProblem(

@@ -60,8 +60,10 @@ export interface NodeCalls extends InterceptorCalls {
   }): null;
   /** Returns null until the node has opened its metadata log. */
   view(input: null): NodeView | null;
-  /** Returns null if the node has no usable log of the partition. */
-  replica(input: { readonly topic: string; readonly partition: number }): ReplicaView | null;
+  /** The result has the order of `ids`, with null for a partition of which the node has no usable log. */
+  replicas(input: {
+    readonly ids: readonly { readonly topic: string; readonly partition: number }[];
+  }): readonly (ReplicaView | null)[];
   setLinkFaults(input: {
     readonly links: readonly (LinkFault & { readonly from: number; readonly to: number })[];
   }): null;

@@ -82,8 +82,10 @@ export class Supervision {
       },
       isConnected: ({ clientPort }) => this.#broker?.isConnected(clientPort) ?? false,
       view: () => (this.#broker === null ? null : viewOf(this.#broker)),
-      replica: ({ topic, partition }) =>
-        replicaViewOf(this.#broker?.replicas?.topicByName(topic)?.partitions.get(partition)),
+      replicas: ({ ids }) =>
+        ids.map(({ topic, partition }) =>
+          replicaViewOf(this.#broker?.replicas?.topicByName(topic)?.partitions.get(partition)),
+        ),
       setLinkFaults: ({ links }) => {
         this.peerFaults.setLinks(links);
         return null;

@@ -55,6 +55,12 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
     const topic = await newTopic();
     await send(cluster, topic, "a");
     expect(await statusOf(topic)).toMatchObject({ highWatermark: 1, unsyncedBytes: null });
+    const { replicas } = await statusOf(topic);
+    await expect
+      .poll(async () => (await statusOf(topic)).logs, { timeout: SLOW.timeoutMs })
+      .toEqual(
+        replicas.map((node) => ({ node, logEndOffset: 1, highWatermark: 1, fsyncedOffset: null })),
+      );
     expect(await cluster.status()).toMatchObject({ profile: "kafka", problems: [] });
     const describePartition = async () => {
       const response = await fetch(cluster.controlUrl + consolePathOf("partition"), {

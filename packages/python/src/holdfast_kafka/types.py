@@ -118,6 +118,15 @@ class Node(TypedDict):
     advertisedAddress: Optional[str]
 
 
+class Replica(TypedDict):
+    """The exclusive end offsets of one replica's log. Each is None if it is unknown."""
+
+    node: int
+    logEndOffset: Optional[int]
+    highWatermark: Optional[int]
+    fsyncedOffset: Optional[int]
+
+
 class Partition(TypedDict):
     topic: str
     partition: int
@@ -125,6 +134,7 @@ class Partition(TypedDict):
     replicas: list[int]
     isr: list[int]
     highWatermark: Optional[float]
+    logs: list[Replica]
 
 
 class Status(TypedDict):

@@ -172,6 +172,8 @@ export const clusterInfo: z.ZodType<ClusterInfo> = z.object({
   ...affectedNodes.shape,
 });
 
+const offset = z.int().nullable().describe("An exclusive end offset; null if it is unknown");
+
 export const partitionStatus: z.ZodType<PartitionStatus> = z.object({
   topic: z.string(),
   partition: count,
@@ -181,6 +183,16 @@ export const partitionStatus: z.ZodType<PartitionStatus> = z.object({
   elr: nodeIds,
   highWatermark: z.number().nullable(),
   unsyncedBytes: z.number().nullable(),
+  logs: z
+    .array(
+      z.object({
+        node: nodeId,
+        logEndOffset: offset,
+        highWatermark: offset,
+        fsyncedOffset: offset,
+      }),
+    )
+    .describe("The log of each replica, in the order of replicas"),
 });
 
 export const status: z.ZodType<ClusterStatus> = z.object({

@@ -178,6 +178,23 @@ export interface PartitionStatus {
   readonly highWatermark: number | null;
   /** Committed bytes that the leader has not fsynced yet. Null if the leader did not respond, or is not a Holdfast broker. */
   readonly unsyncedBytes: number | null;
+  /** The log of each replica, in the order of `replicas`. */
+  readonly logs: readonly ReplicaStatus[];
+}
+
+/**
+ * The offsets of one replica's log, as its node reports them. Each is exclusive: 3 covers the records 0 to 2.
+ * All are null if the node is down or paused, does not respond, or has no usable log of the partition.
+ */
+export interface ReplicaStatus {
+  /** The id of the replica's node. */
+  readonly node: number;
+  /** The offset that the next record will get. */
+  readonly logEndOffset: number | null;
+  /** The end of the committed records, as this replica knows it. A follower's trails the leader's. */
+  readonly highWatermark: number | null;
+  /** The records below this offset survive a power loss. Always null on Apache Kafka, which does not report it. */
+  readonly fsyncedOffset: number | null;
 }
 
 /** A fault on the traffic from one node to another. */

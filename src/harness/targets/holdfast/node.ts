@@ -12,8 +12,8 @@ import type {
   NodeCallName,
   NodeCallOutput,
   NodeView,
-  ReplicaView,
 } from "../../../server/process/parent.ts";
+import type { ReplicaOffsets } from "../../../client/replica-offsets.ts";
 import { PAGE_CACHE_PREFIX } from "../../../storage/disk/page-cache-records.ts";
 import type { CertificateKind } from "../../control/api/security.ts";
 import type { ClusterSpec, NodeInfo } from "../../control/api/types.ts";
@@ -25,6 +25,7 @@ import { exitReasonIn, parseLogLine } from "../nodes/node-log.ts";
 import { NodeProcess } from "./process.ts";
 import {
   type BrokerProgram,
+  type PartitionId,
   type NodeListeners,
   type NodePlan,
   type NodeSettings,
@@ -173,9 +174,12 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
     return (await within(timeoutMs, this.process.call("view", null))) ?? null;
   }
 
-  async replica(id: NodeCallInput<"replica">, timeoutMs: number): Promise<ReplicaView | null> {
+  async replicas(
+    ids: readonly PartitionId[],
+    timeoutMs: number,
+  ): Promise<readonly (ReplicaOffsets | null)[] | null> {
     if (this.process === null || this.state !== "running") return null;
-    return (await within(timeoutMs, this.process.call("replica", id))) ?? null;
+    return (await within(timeoutMs, this.process.call("replicas", { ids }))) ?? null;
   }
 
   /** Discards the writes that were not fsynced. The process must have exited. */

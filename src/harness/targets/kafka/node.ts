@@ -8,8 +8,8 @@ import type {
   NodeCallName,
   NodeCallOutput,
   NodeView,
-  ReplicaView,
 } from "../../../server/process/parent.ts";
+import type { ReplicaOffsets } from "../../../client/replica-offsets.ts";
 import type { Config, NodeInfo } from "../../control/api/types.ts";
 import { isAtLeast, type KafkaDistribution } from "./distribution.ts";
 import { formatStorage } from "./format.ts";
@@ -28,7 +28,7 @@ import {
   type NodeListeners,
   type NodePlan,
   type NodeSettings,
-  type PartitionOffset,
+  type PartitionId,
   SupervisedNode,
   VIEW_TIMEOUT_MS,
 } from "../nodes/node.ts";
@@ -158,14 +158,11 @@ export class KafkaNode extends SupervisedNode<KafkaProcess> {
     return this.#read(timeoutMs, (viewer) => viewer.view());
   }
 
-  replica(id: NodeCallInput<"replica">, timeoutMs: number): Promise<ReplicaView | null> {
-    return this.#read(timeoutMs, (viewer) => viewer.replica(id));
-  }
-
-  override async highWatermarks(
-    ids: readonly NodeCallInput<"replica">[],
-  ): Promise<readonly PartitionOffset[]> {
-    return (await this.#read(VIEW_TIMEOUT_MS, (viewer) => viewer.highWatermarks(ids))) ?? [];
+  replicas(
+    ids: readonly PartitionId[],
+    timeoutMs: number,
+  ): Promise<readonly (ReplicaOffsets | null)[] | null> {
+    return this.#read(timeoutMs, (viewer) => viewer.replicas(ids));
   }
 
   /** Kafka does not start on an empty directory, so it is formatted again, as an operator would. */

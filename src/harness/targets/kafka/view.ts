@@ -1,24 +1,17 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Address } from "../../../base/address.ts";
-import { groupBy } from "../../../base/group-by.ts";
 import { ClusterClient } from "../../../client/cluster-client.ts";
 import { ClusterError } from "../../../client/errors.ts";
+import { readReplicaOffsets, type ReplicaOffsets } from "../../../client/replica-offsets.ts";
 import type { SendRequest } from "../../../client/send-request.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import {
-  EARLIEST_TIMESTAMP,
-  LATEST_TIMESTAMP,
-} from "../../../protocol/messages/02-list-offsets.ts";
-import type { NodeView, PartitionView, ReplicaView } from "../../../server/process/parent.ts";
-import type { PartitionId, PartitionOffset } from "../nodes/node.ts";
+import type { NodeView, PartitionView } from "../../../server/process/parent.ts";
+import type { PartitionId } from "../nodes/node.ts";
 
 const REQUEST_TIMEOUT_MS = 10_000;
 const METADATA_TOPIC = "__cluster_metadata";
-/** The replica ids in a ListOffsets request whose latest offset is the high watermark, and the log end offset. */
-const CONSUMER = -1;
-const DEBUGGING_REPLICA = -2;
 const SOFTWARE = { clientSoftwareName: "holdfast", clientSoftwareVersion: "1" };
 
 type Metadata = Pick<NodeView, "offset" | "brokers" | "partitions">;
@@ -62,24 +55,10 @@ export class KafkaViewer {
     });
   }
 
-  /** Only a leader reports its high watermark, so this is null for a follower. */
-  replica(id: PartitionId): Promise<ReplicaView | null> {
-    return unlessSilent(async () => {
-      const offsetOf = async (replicaId: number, timestamp: bigint) =>
-        (await this.#listOffsets([id], replicaId, timestamp))[0]?.offset;
-      const logStartOffset = await offsetOf(CONSUMER, EARLIEST_TIMESTAMP);
-      const highWatermark = await offsetOf(CONSUMER, LATEST_TIMESTAMP);
-      const logEndOffset = await offsetOf(DEBUGGING_REPLICA, LATEST_TIMESTAMP);
-      if (logStartOffset === undefined || highWatermark === undefined) return null;
-      if (logEndOffset === undefined) return null;
-      // Kafka does not report what it has fsynced.
-      return { logStartOffset, fsyncedOffset: logStartOffset, highWatermark, logEndOffset };
-    });
-  }
-
-  /** Returns the high watermarks of those of the partitions that the node leads. */
-  highWatermarks(ids: readonly PartitionId[]): Promise<readonly PartitionOffset[] | null> {
-    return unlessSilent(() => this.#listOffsets(ids, CONSUMER, LATEST_TIMESTAMP));
+  replicas(ids: readonly PartitionId[]): Promise<readonly (ReplicaOffsets | null)[] | null> {
+    const { broker } = this.#options;
+    if (broker === null) return Promise.resolve(null);
+    return unlessSilent(() => readReplicaOffsets(this.#client.senderTo(broker), ids));
   }
 
   close(): void {
@@ -140,28 +119,6 @@ export class KafkaViewer {
     // A new leader has no high watermark until it has committed a record.
     if (quorum?.errorCode !== 0 || quorum.highWatermark < 0) return { controllerId: null };
     return { controllerId, committedOffset: quorum.highWatermark - 1 };
-  }
-
-  async #listOffsets(ids: readonly PartitionId[], replicaId: number, timestamp: bigint) {
-    const { broker } = this.#options;
-    if (broker === null) return [];
-    const { topics } = await this.#client.senderTo(broker)(APIS.listOffsets, 5, {
-      replicaId,
-      isolationLevel: 0,
-      timeoutMs: 0,
-      topics: Array.from(
-        groupBy(ids, ({ topic }) => topic),
-        ([name, ofTopic]) => ({
-          name,
-          partitions: ofTopic.map(({ partition }) => ({ partitionIndex: partition, timestamp })),
-        }),
-      ),
-    });
-    return topics.flatMap(({ name, partitions }) =>
-      partitions
-        .filter(({ errorCode }) => errorCode === 0)
-        .map(({ partitionIndex, offset }) => ({ topic: name, partition: partitionIndex, offset })),
-    );
   }
 }
 

@@ -9,8 +9,8 @@ import type {
   NodeCallName,
   NodeCallOutput,
   NodeView,
-  ReplicaView,
 } from "../../../server/process/parent.ts";
+import type { ReplicaOffsets } from "../../../client/replica-offsets.ts";
 import type { NodeLogEntry } from "../../control/api/ipc.ts";
 import type { ClusterSpec, Config, NodeInfo, NodeState } from "../../control/api/types.ts";
 import { NodeLog } from "./node-log.ts";
@@ -51,12 +51,6 @@ export type NodeConfig = Pick<
   BrokerConfig,
   "broker.rack" | "broker.session.timeout.ms" | "group.min.session.timeout.ms"
 >;
-
-export interface PartitionOffset {
-  readonly topic: string;
-  readonly partition: number;
-  readonly offset: number;
-}
 
 type ExitState = Exclude<NodeState, "starting" | "running" | "paused">;
 
@@ -191,10 +185,14 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   ): Promise<NodeCallOutput<Name> | undefined>;
   /** Returns the node's view of the cluster, or null if it is not running or does not respond. */
   abstract view(timeoutMs?: number): Promise<NodeView | null>;
-  /** Returns the offsets of the node's replica, or null if it has none or does not respond in time. */
-  abstract replica(id: NodeCallInput<"replica">, timeoutMs: number): Promise<ReplicaView | null>;
-  /** Returns the high watermarks of partitions that the node leads. It is for a node without `/metrics`. */
-  highWatermarks?(ids: readonly NodeCallInput<"replica">[]): Promise<readonly PartitionOffset[]>;
+  /**
+   * Returns the offsets of the node's replicas in the order of `ids`, with null where it has no usable log.
+   * Returns null if the node is not running or does not respond in time.
+   */
+  abstract replicas(
+    ids: readonly PartitionId[],
+    timeoutMs: number,
+  ): Promise<readonly (ReplicaOffsets | null)[] | null>;
 
   /** The configs that the user has given to the cluster or to this node. */
   get userConfig(): Config {

@@ -34,7 +34,7 @@ import { FaultRegistry } from "./faults.ts";
 import { asHoldfastNode } from "../holdfast/node.ts";
 import { Links } from "./links.ts";
 import type { NodeListeners, SupervisedNode } from "../nodes/node.ts";
-import { withLeaderMetrics } from "./partition-metrics.ts";
+import { partitionStatusesOf } from "./partition-status.ts";
 import { checkApi } from "./request-fault.ts";
 import { readTopic } from "./read-topic.ts";
 import { rebalanceGroup } from "./rebalance.ts";
@@ -722,7 +722,7 @@ export class Supervisor implements Operations {
     const view = await this.#deadline(options).until(goal, async () =>
       find(await this.#snapshot()),
     );
-    const [status] = await withLeaderMetrics([view], this.nodes);
+    const [status] = await partitionStatusesOf([view], this.nodes);
     assert(status !== undefined, "each partition has a status");
     return status;
   }
@@ -755,7 +755,7 @@ export class Supervisor implements Operations {
       controller: snapshot.controller?.id ?? null,
       ...this.activeFaults,
       problems: snapshot.problems(),
-      partitions: await withLeaderMetrics(snapshot.partitions, this.nodes),
+      partitions: await partitionStatusesOf(snapshot.partitions, this.nodes),
     };
   }
 

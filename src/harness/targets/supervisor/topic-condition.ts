@@ -25,7 +25,7 @@ export async function checkTopics(
     if (newRecords === undefined) return null;
     const node = snapshot.findLeader(view);
     if (node instanceof Pending) return node;
-    const replica = await node.replica(view, DEFAULT_TIMEOUT_MS);
+    const [replica = null] = (await node.replicas([view], DEFAULT_TIMEOUT_MS)) ?? [];
     if (replica === null) return new Pending(`${name} has no log on its leader.`);
     // A new leader also commits the records of its predecessor, which do not count.
     const key = `${name} ${node.id}`;

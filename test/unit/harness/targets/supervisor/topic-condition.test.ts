@@ -11,7 +11,10 @@ function snapshotOf(leader: number, offsets = { highWatermark: 0, logEndOffset: 
     { topic: "orders", partition: 1, leader, isr: [3, 1] },
     { topic: "invoices", partition: 0, leader, isr: [3, 1] },
   ] as unknown as PartitionView[];
-  const node = { id: leader, replica: () => Promise.resolve(offsets) } as unknown as SupervisedNode;
+  const node = {
+    id: leader,
+    replicas: () => Promise.resolve([offsets]),
+  } as unknown as SupervisedNode;
   return { partitions, findLeader: () => node };
 }
 
