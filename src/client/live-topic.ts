@@ -1,4 +1,5 @@
 // Reads what `holdfast explain` and the console need to know about a topic, from any Kafka cluster.
+import { type FlushConfig, flushLimitOf, type FlushScheduler } from "../base/flush-config.ts";
 import { ZERO_UUID } from "../base/ids.ts";
 import type { SendRequest } from "./send-request.ts";
 import { APIS } from "../protocol/apis.ts";
@@ -23,14 +24,10 @@ export interface LiveTopic {
 }
 
 /** The configs that decide which faults a topic's records survive. */
-export interface LiveTopicConfig {
+export interface LiveTopicConfig extends FlushConfig {
   /** The lowest of the topic's partitions. */
   readonly replicationFactor: number;
   readonly minInsyncReplicas: number;
-  /** `flush.messages`, or null for no limit. */
-  readonly flushMessages: number | null;
-  /** `flush.ms`, or null for no limit. */
-  readonly flushMs: number | null;
   readonly isUncleanElectionEnabled: boolean;
   /** Whether eligible leader replicas (KIP-966) are enabled in the cluster. */
   readonly isElrEnabled: boolean;
@@ -58,11 +55,27 @@ export async function describeTopic(
     config: {
       replicationFactor: Math.min(...partitions.map(({ replicaNodes }) => replicaNodes.length)),
       minInsyncReplicas: Number(configs.get("min.insync.replicas") ?? 1),
-      flushMessages: limitOf(configs.get("flush.messages")),
-      flushMs: limitOf(configs.get("flush.ms")),
+      flushMessages: flushLimitOf(configs.get("flush.messages")),
+      flushMs: flushLimitOf(configs.get("flush.ms")),
+      flushScheduler: flushSchedulerOf(brokerConfigs),
       isUncleanElectionEnabled: configs.get("unclean.leader.election.enable") === "true",
       isElrEnabled: await isElrEnabled(request),
     },
+  };
+}
+
+/** Describes the flush scheduler of the broker `nodeId`, to which `request` must go. Throws ClusterError. */
+export async function describeFlushScheduler(
+  request: SendRequest,
+  nodeId: number,
+): Promise<FlushScheduler> {
+  return flushSchedulerOf(await describeConfigs(request, "broker", String(nodeId)));
+}
+
+function flushSchedulerOf(brokerConfigs?: ReadonlyMap<string, string | null>): FlushScheduler {
+  return {
+    intervalMs: flushLimitOf(brokerConfigs?.get("log.flush.scheduler.interval.ms")),
+    isRequired: brokerConfigs?.get("holdfast.failure.handling") !== "holdfast",
   };
 }
 
@@ -116,10 +129,4 @@ function rejected(what: string, errorCode: number): ClusterError {
     ? " This command needs the Describe and DescribeConfigs permissions on the topic."
     : "";
   return new ClusterError("INVALID_STATE", `Cannot describe ${what}: ${error}.${remedy}`);
-}
-
-/** Parses a flush config. Kafka writes "no limit" as the max value of a long. */
-function limitOf(text: string | null | undefined): number | null {
-  const limit = Number(text ?? Infinity);
-  return limit <= Number.MAX_SAFE_INTEGER ? limit : null;
 }

@@ -8,7 +8,8 @@ export interface HoldfastMatchers<Received> {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
-   * A pass prints what it has assumed, and warns of acks=0 or 1. A test file prints each line once.
+   * A pass prints what it has assumed, and warns of acks=0 or 1 and of a `flush.ms` without effect.
+   * A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
@@ -80,8 +81,11 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
 function printAssumptions({ assumptions, warnings }: AuditReport): void {
   const assumed = describeAssumptions(assumptions, KAFKA_PROFILE.option);
   // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
-  const warned = warnings.filter(({ code }) => code === "acks-below-all");
-  for (const line of assumed.length > 0 ? assumed : warned.map(({ message }) => message)) {
+  const warned = warnings.filter(
+    ({ code }) =>
+      code === "flush-ms-ignored" || (code === "acks-below-all" && assumed.length === 0),
+  );
+  for (const line of [...assumed, ...warned.map(({ message }) => message)]) {
     if (!printedLines.has(line)) process.stderr.write(`holdfast: ${line}\n`);
     printedLines.add(line);
   }

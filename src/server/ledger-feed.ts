@@ -14,7 +14,11 @@ import {
   type PartitionImage,
   topicOverrides,
 } from "./metadata/image.ts";
-import { toLogConfig, type TopicConfigEntry, type TopicConfigs } from "./metadata/topic-configs.ts";
+import {
+  toFlushConfig,
+  type TopicConfigEntry,
+  type TopicConfigs,
+} from "./metadata/topic-configs.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../protocol/topic-names.ts";
 
 /** Returns the ledger's feed of the changes between the images that `currentImage` returns. */
@@ -76,13 +80,11 @@ function changedPartitionOf(image: PartitionImage): ChangedPartition {
 
 function durabilityOf(configs: TopicConfigs, overrides: ConfigImage): TopicDurability {
   const config = configs.effective(overrides);
-  const { flushMessages, flushMs, cleanupPolicy } = toLogConfig(config);
   return {
     minInsyncReplicas: config["min.insync.replicas"],
     isUncleanElectionEnabled: config["unclean.leader.election.enable"],
-    flushMessages: flushMessages === Infinity ? null : flushMessages,
-    flushMs: flushMs === Infinity ? null : flushMs,
-    isCompacted: cleanupPolicy.compacts,
+    ...toFlushConfig(config, configs.flushScheduler),
+    isCompacted: config["cleanup.policy"].includes("compact"),
     overridden: configs
       .entries(overrides)
       .filter(isOverridden)

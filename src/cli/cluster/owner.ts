@@ -1,3 +1,4 @@
+import { type FlushConfig, flushesSoonerThanKafka, flushLimitOf } from "../../base/flush-config.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { CodedAssumption } from "../../harness/checks/types.ts";
 import type { NodeLogEntry } from "../../harness/control/api/ipc.ts";
@@ -161,6 +162,19 @@ export function assumptionsOf(
   const defaults = profileDefaults("durable", Object.keys(config));
   if (brokerCount >= 3 && defaults.has("min.insync.replicas")) codes.push("min-isr");
   if (defaults.has("log.flush.interval.messages")) codes.push("fsync");
+  else if (flushesSoonerThanKafka(flushConfigOf(config))) codes.push("flush-interval");
   if (brokerCount > 1) codes.push("failover");
   return codes.map((code) => ({ code, topics: [] }));
+}
+
+function flushConfigOf(config: NonNullable<ClusterSpec["config"]>): FlushConfig {
+  const limitOf = (key: string) => flushLimitOf(config[key]?.toString());
+  return {
+    flushMessages: limitOf("log.flush.interval.messages"),
+    flushMs: limitOf("log.flush.interval.ms"),
+    flushScheduler: {
+      intervalMs: limitOf("log.flush.scheduler.interval.ms"),
+      isRequired: config["holdfast.failure.handling"] === "kafka",
+    },
+  };
 }

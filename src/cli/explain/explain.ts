@@ -1,3 +1,4 @@
+import { formatFlushMs } from "../../base/flush-config.ts";
 import { FAULTS } from "../../lab/matrix/cells.ts";
 import type { FaultExplanation, TopicDurability } from "../../lab/matrix/explain.ts";
 import { explainLiveTopic, type TopicExplanation } from "../../lab/matrix/topic-explanation.ts";
@@ -55,7 +56,7 @@ function configRows(config: TopicDurability): (string | number)[][] {
     ["replication factor", config.replicationFactor],
     ["min.insync.replicas", config.minInsyncReplicas],
     ["flush.messages", config.flushMessages ?? "not set"],
-    ["flush.ms", config.flushMs ?? "not set"],
+    ["flush.ms", formatFlushMs(config) ?? "not set"],
     ["unclean.leader.election.enable", String(config.isUncleanElectionEnabled)],
     ["eligible.leader.replicas.version", Number(config.isElrEnabled)],
   ];

@@ -1,4 +1,5 @@
 // Rule `stated-scope`: a pass names the defaults of Holdfast that have protected its records, and that Kafka lacks.
+import { flushesSoonerThanKafka } from "../../base/flush-config.ts";
 import type { TopicDurability } from "../timeline/source.ts";
 import type { Evidence } from "./evidence/evidence.ts";
 import { type Usage, usagesOf } from "./findings/exposures.ts";
@@ -20,6 +21,7 @@ export function findAssumptions(evidence: Evidence): CodedAssumption[] {
     "min-isr": ({ acks, replicationFactor, configs }) =>
       replicationFactor > 1 && acks.has(-1) && configs.some(hasOurMinIsr),
     fsync: ({ configs }) => configs.some(hasOurFsync),
+    "flush-interval": ({ configs }) => configs.some(flushesSoonerThanKafka),
     failover: ({ acks, replicationFactor }) =>
       replicationFactor > 1 && (acks.has(0) || acks.has(1)),
     "concurrent-transactions": ({ isTransactional }) => isTransactional,

@@ -1,8 +1,8 @@
+import type { FlushConfig } from "../../base/flush-config.ts";
 import type { CallName } from "./calls.ts";
 import type { NonDeliveryCause } from "./non-delivery.ts";
 import type { Block, Stall } from "./liveness/types.ts";
 import type { RepetitionCause } from "./repetition.ts";
-import type { TopicDurability } from "../timeline/source.ts";
 import type { IrregularVariant } from "../timeline/variants.ts";
 
 /** The error of a request that failed, or null if it got no response. */
@@ -18,23 +18,20 @@ interface Suspects {
 /** A call to a dependency that failed. `error` is an HTTP status or an SQLSTATE. */
 export interface FailedCall extends CallName, Failure {}
 
-/** A topic's policy for fsync. */
-export type FlushPolicy = Pick<TopicDurability, "flushMessages" | "flushMs">;
-
 /** How the cluster destroyed a record. */
 export type LossCause = { readonly acks: number } & Coded<{
   "deposed-leader": { nodeId: number; successor: number; isKafkaProfile: boolean };
   "unclean-election": { successor: number | null; isEnabled: boolean };
   "all-disks-lost": { nodeIds: readonly number[] };
-  "all-replicas-lost-power": { nodeIds: readonly number[]; flush: FlushPolicy };
+  "all-replicas-lost-power": { nodeIds: readonly number[]; flush: FlushConfig };
   /** `flush` is null if the replica lost its disk, and not its power. */
   "only-in-sync-replica-failed": {
     nodeId: number;
     isOnlyReplica: boolean;
-    flush: FlushPolicy | null;
+    flush: FlushConfig | null;
   };
   "unreplicated-tail": { nodeId: number; successor: number | null };
-  "leader-lost-power": { flush: FlushPolicy; isKafkaProfile: boolean };
+  "leader-lost-power": { flush: FlushConfig; isKafkaProfile: boolean };
   "only-copy-failed": { nodeId: number };
 }>;
 

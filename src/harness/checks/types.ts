@@ -125,6 +125,7 @@ export interface CodedAssumption {
    * `min-isr` is `min.insync.replicas=2`, and `fsync` is `flush.messages=1`. `failover` is the leader lease and the
    * immediate fencing of a crashed broker, which save most records that were sent with acks=0 or 1.
    * `concurrent-transactions` is the coordinator's wait for the previous transaction, which spares the client that error.
+   * `flush-interval` is the timer that applies `flush.ms` without `log.flush.scheduler.interval.ms`.
    */
   readonly code: (typeof ASSUMPTION_CODES)[number];
   /** The topics to which the application has written under it. */
@@ -133,6 +134,7 @@ export interface CodedAssumption {
 export const ASSUMPTION_CODES = [
   "min-isr",
   "fsync",
+  "flush-interval",
   "failover",
   "concurrent-transactions",
 ] as const;

@@ -1,3 +1,4 @@
+import type { FlushConfig } from "../../base/flush-config.ts";
 import type { UnsupportedRequestEvent } from "../timeline/run-events.ts";
 import type { Coded, Fix } from "./cause.ts";
 import type { KnownEntry } from "../timeline/known-entry.ts";
@@ -38,4 +39,5 @@ export type CodedWarning = Coded<{
   "topic-deleted": Topics;
   "records-removed": Topics;
   "configs-unreadable": Topics;
+  "flush-ms-ignored": Topics & { flush: FlushConfig };
 }>;

@@ -15,6 +15,8 @@ const CONFIGS = {
   fsync: { ours: "fsync of every write", kafkas: "none" },
 } as const;
 const BEHAVIORS = {
+  "flush-interval":
+    "fsync at the flush interval, instead of every write. Kafka checks that interval only once per log.flush.scheduler.interval.ms, by default never",
   failover: "Holdfast's safer failover. With acks=0 or 1, Kafka can lose records that survive here",
   "concurrent-transactions":
     "a transaction waits for the previous one. Kafka returns CONCURRENT_TRANSACTIONS, which not every client retries",

@@ -1,5 +1,6 @@
+import { describeFlushMs, type FlushConfig } from "../../base/flush-config.ts";
 import type { CallName } from "../checks/calls.ts";
-import type { Cause, FlushPolicy } from "../checks/cause.ts";
+import type { Cause } from "../checks/cause.ts";
 import type { NonDeliveryCause } from "../checks/non-delivery.ts";
 import type { Block } from "../checks/liveness/types.ts";
 import type { RepetitionCause } from "../checks/repetition.ts";
@@ -180,10 +181,12 @@ function describeCall({ endpoint, operation }: CallName): string {
   return `The ${operation === null ? "" : `${operation} `}call to ${endpoint}`;
 }
 
-function describeFlush({ flushMessages, flushMs }: FlushPolicy): string {
-  if (flushMs !== null) {
-    return `With flush.ms=${flushMs}, a record can be only in the page cache for ${flushMs} ms after its acknowledgement.`;
-  }
+function describeFlush(config: FlushConfig): string {
+  const interval = describeFlushMs(config);
+  return describeFlushMessages(config) + (interval === null ? "" : ` ${interval}.`);
+}
+
+function describeFlushMessages({ flushMessages }: FlushConfig): string {
   if (flushMessages !== null) {
     return `With flush.messages=${flushMessages}, up to ${flushMessages - 1} acknowledged records are only in the page cache.`;
   }

@@ -1,3 +1,4 @@
+import { describeFlushMs } from "../../base/flush-config.ts";
 import { FULL_POLL_RECORDS } from "../checks/processing-rate.ts";
 import { TIMES } from "../checks/times.ts";
 import type { CodedWarning } from "../checks/warning.ts";
@@ -70,6 +71,11 @@ const WORDS: WordsByCode<CodedWarning, string> = {
     `The audit cannot check the records that retention, compaction or DeleteRecords has removed from ${list(topics)}.`,
   "configs-unreadable": ({ topics }) =>
     `The proxy could not read the configs of ${list(topics)}, so the warnings leave them out.`,
+  "flush-ms-ignored": ({ topics, flush }) =>
+    `For ${list(topics)}, ${describeFlushMs(flush)}.` +
+    (flush.flushMessages === 1
+      ? " To test the interval, start the cluster with log.flush.interval.ms, and set neither flush.messages nor log.flush.interval.messages."
+      : ""),
 };
 
 /** Puts a warning into words. */

@@ -1,3 +1,5 @@
+import type { FlushConfig } from "../../base/flush-config.ts";
+
 /** The changes to a node's metadata since the last change that its process recorded. */
 export interface MetadataChange {
   readonly timeMs: number;
@@ -23,13 +25,9 @@ export interface ChangedTopic {
 }
 
 /** The effective configs of a topic that decide whether its records last. */
-export interface TopicDurability {
+export interface TopicDurability extends FlushConfig {
   readonly minInsyncReplicas: number;
   readonly isUncleanElectionEnabled: boolean;
-  /** `flush.messages`, or null for no limit. */
-  readonly flushMessages: number | null;
-  /** `flush.ms`, or null for no limit. */
-  readonly flushMs: number | null;
   /** Whether `cleanup.policy` includes `compact`. */
   readonly isCompacted: boolean;
   /** Those of `min.insync.replicas` and `flush.messages` that a client has set. The proxy does not record it. */

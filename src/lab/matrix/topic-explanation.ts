@@ -1,5 +1,6 @@
-import type { LiveTopic } from "../../client/live-topic.ts";
 // The result of `holdfast explain`, which the console also shows.
+import { describeFlushMs } from "../../base/flush-config.ts";
+import type { LiveTopic } from "../../client/live-topic.ts";
 import type { Acks } from "./cells.ts";
 import { explain, type Explanation, type TopicDurability } from "./explain.ts";
 
@@ -19,13 +20,9 @@ export function explainLiveTopic(topic: string, live: LiveTopic, acks: Acks): To
   return { topic, ...live, config, ...explain(config, profile), notes: notesOf(live) };
 }
 
-function notesOf({
-  broker,
-  failureHandling,
-  config,
-  underReplicatedPartitions,
-}: LiveTopic): string[] {
-  const { flushMessages, flushMs, minInsyncReplicas, replicationFactor } = config;
+function notesOf({ broker, config, underReplicatedPartitions }: LiveTopic): string[] {
+  const { flushMessages, minInsyncReplicas, replicationFactor } = config;
+  const interval = describeFlushMs(config);
   const notes = [
     underReplicatedPartitions.length > 0 &&
       `Some replicas are out of sync now. Partitions: ${underReplicatedPartitions.join(", ")}.`,
@@ -33,9 +30,7 @@ function notesOf({
       "min.insync.replicas exceeds the replication factor. Kafka 4 and Holdfast use the replication factor instead; older brokers reject acks=all.",
     (flushMessages ?? 1) > 1 &&
       `With flush.messages=${flushMessages}, fewer than that many records per partition are not fsynced.`,
-    failureHandling === "kafka" &&
-      flushMs !== null &&
-      "Kafka applies flush.ms only once per log.flush.scheduler.interval.ms, which by default is never.",
+    interval !== null && `${interval}.`,
     broker === "kafka" &&
       "The outcome of a corrupted batch assumes that an operator restores it from another replica. Kafka does not repair it.",
   ];

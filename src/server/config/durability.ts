@@ -1,25 +1,27 @@
+import { describeFlushMs, type FlushConfig, flushLimitOf } from "../../base/flush-config.ts";
 import type { BrokerValues } from "./keys.ts";
-import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
+import { switchesOf } from "./switches.ts";
 
 /**
  * The broker configs that determine which failures an acknowledged record survives. Topics can
- * override the first three.
+ * override the flush limits and the min ISR.
  */
-export interface DurabilityConfig {
-  /** Records between fsyncs; Infinity if there is no count-based flush. */
-  readonly flushMessages: number;
-  /** Max delay before an fsync; Infinity if there is no time-based flush. */
-  readonly flushMs: number;
+export interface DurabilityConfig extends FlushConfig {
+  readonly profile: BrokerValues["holdfast.profile"];
   readonly minInsyncReplicas: number;
   readonly pageCache: BrokerValues["holdfast.disk.page.cache"];
 }
 
 export function durabilityOf(config: BrokerValues): DurabilityConfig {
+  const schedulerInterval = config["log.flush.scheduler.interval.ms"];
   return {
-    flushMessages: unbounded(config["log.flush.interval.messages"]),
-    flushMs: unbounded(
-      config["log.flush.interval.ms"] ?? config["log.flush.scheduler.interval.ms"],
-    ),
+    flushMessages: flushLimitOf(config["log.flush.interval.messages"].value),
+    flushMs: flushLimitOf((config["log.flush.interval.ms"] ?? schedulerInterval).value),
+    flushScheduler: {
+      intervalMs: flushLimitOf(schedulerInterval.value),
+      isRequired: switchesOf(config).needsFlushScheduler,
+    },
+    profile: config["holdfast.profile"],
     minInsyncReplicas: config["min.insync.replicas"],
     pageCache: config["holdfast.disk.page.cache"],
   };
@@ -27,15 +29,14 @@ export function durabilityOf(config: BrokerValues): DurabilityConfig {
 
 /** Summarizes the durability guarantees in one line for the startup log. */
 export function describeDurability(durability: DurabilityConfig): string {
-  const { flushMessages, flushMs, minInsyncReplicas, pageCache } = durability;
+  const { minInsyncReplicas, pageCache } = durability;
   const replicas =
     minInsyncReplicas === 1
       ? "acks=all requires 1 in-sync replica"
       : `acks=all requires ${minInsyncReplicas} in-sync replicas (or all replicas, if a topic has fewer)`;
-  const parts = [replicas, describeFlushMessages(flushMessages)];
-  if (flushMs !== Infinity && flushMessages !== 1) {
-    parts.push(`acknowledged records are fsynced within ${flushMs} ms (log.flush.interval.ms)`);
-  }
+  const parts = [replicas, describeFlushMessages(durability)];
+  const interval = describeFlushMs(durability, "log.flush.interval");
+  if (interval !== null) parts.push(interval);
   if (pageCache === "file") {
     parts.push(
       "unsynced writes survive kill -9, and deleting the .page-cache* files afterwards discards " +
@@ -50,18 +51,17 @@ export function describeDurability(durability: DurabilityConfig): string {
   return `Durability: ${parts.join("; ")}`;
 }
 
-function describeFlushMessages(flushMessages: number): string {
-  if (flushMessages === Infinity) {
-    return "acks do not wait for fsync (log.flush.interval.messages is not set)";
+function describeFlushMessages({ flushMessages, flushMs, profile }: DurabilityConfig): string {
+  if (flushMessages === null) {
+    const reason =
+      profile === "durable" && flushMs !== null
+        ? "log.flush.interval.ms replaces the durable profile's log.flush.interval.messages=1"
+        : "log.flush.interval.messages is not set";
+    return `acks do not wait for fsync (${reason})`;
   }
   if (flushMessages === 1) return "every ack waits for fsync (log.flush.interval.messages=1)";
   return (
     `up to ${flushMessages - 1} acknowledged records per partition may not be fsynced yet ` +
     `(log.flush.interval.messages=${flushMessages})`
   );
-}
-
-/** Converts Long.MAX_VALUE, which means "never" in Kafka's flush configs, to Infinity. */
-function unbounded(setting: LongSetting): number {
-  return setting.text === LONG_MAX_TEXT ? Infinity : setting.value;
 }

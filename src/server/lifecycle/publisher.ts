@@ -382,7 +382,7 @@ export class BrokerMetadataPublisher<P> implements MetadataPublisher {
     const topicConfigs = this.#topicConfigs.forImage(image);
     const effective = topicConfigs.effective(topicOverrides(image, topic));
     return {
-      config: toLogConfig(effective, topicConfigs.minFlushMs),
+      config: toLogConfig(effective, topicConfigs.flushScheduler),
       minInsyncReplicas: effective["min.insync.replicas"],
       isUncleanElectionEnabled: effective["unclean.leader.election.enable"],
     };

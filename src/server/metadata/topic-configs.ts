@@ -1,3 +1,9 @@
+import {
+  effectiveFlushMs,
+  type FlushConfig,
+  flushLimitOf,
+  type FlushScheduler,
+} from "../../base/flush-config.ts";
 import { must } from "../../base/assert.ts";
 import type { LogConfig } from "../../storage/segment/log-config.ts";
 import { type ConfigType, ConfigValueError, type LongSetting } from "../config/types.ts";
@@ -108,13 +114,12 @@ export class TopicConfigs {
     });
   }
 
-  /**
-   * The lowest `flush.ms` that takes effect. Kafka checks that config only once per
-   * `log.flush.scheduler.interval.ms`, which by default is never.
-   */
-  get minFlushMs(): number {
-    if (!this.switches.needsFlushScheduler) return 0;
-    return Number(this.#staticConfig("log.flush.scheduler.interval.ms") ?? Infinity);
+  /** The node's flush scheduler, on which the effect of `flush.ms` may depend. */
+  get flushScheduler(): FlushScheduler {
+    return {
+      intervalMs: flushLimitOf(this.#staticConfig("log.flush.scheduler.interval.ms")),
+      isRequired: this.switches.needsFlushScheduler,
+    };
   }
 
   /** Returns a resolver that also applies the dynamic broker configs in `image`. */
@@ -212,15 +217,24 @@ function lookUp(
   return null;
 }
 
+/** Returns the configs that decide when a topic's logs are fsynced. */
+export function toFlushConfig(config: TopicConfig, flushScheduler?: FlushScheduler): FlushConfig {
+  return {
+    flushMessages: flushLimitOf(config["flush.messages"]),
+    flushMs: flushLimitOf(config["flush.ms"]),
+    flushScheduler,
+  };
+}
+
 /** Converts a topic config into the config of its partitions' logs. */
-export function toLogConfig(config: TopicConfig, minFlushMs = 0): LogConfig {
+export function toLogConfig(config: TopicConfig, flushScheduler?: FlushScheduler): LogConfig {
   return {
     segmentBytes: config[INTERNAL_SEGMENT_BYTES] ?? config["segment.bytes"],
     segmentMs: config["segment.ms"],
     indexIntervalBytes: config["index.interval.bytes"],
     segmentIndexBytes: config["segment.index.bytes"],
     flushMessages: unlessUnbounded(config["flush.messages"]),
-    flushMs: unlessUnbounded(Math.max(config["flush.ms"], minFlushMs)),
+    flushMs: effectiveFlushMs(toFlushConfig(config, flushScheduler)) ?? Infinity,
     maxMessageBytes: config["max.message.bytes"],
     timestampType: config["message.timestamp.type"],
     timestampBeforeMaxMs: unlessUnbounded(config["message.timestamp.before.max.ms"]),

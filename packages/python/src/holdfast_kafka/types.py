@@ -165,7 +165,7 @@ class Doubt(TypedDict):
 
 
 class Assumption(TypedDict):
-    code: Literal["min-isr", "fsync", "failover", "concurrent-transactions"]
+    code: Literal["min-isr", "fsync", "flush-interval", "failover", "concurrent-transactions"]
     topics: list[str]
     message: str
 

@@ -45,6 +45,7 @@ const DURABILITY_CONFIGS = [
   "min.insync.replicas",
   "unclean.leader.election.enable",
   "log.flush.interval.messages",
+  "log.flush.interval.ms",
   "log.retention.ms",
   "log.retention.minutes",
   "log.retention.hours",

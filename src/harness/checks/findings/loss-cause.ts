@@ -1,3 +1,4 @@
+import type { FlushConfig } from "../../../base/flush-config.ts";
 import type { RecordedFault, PartitionState, TopicDurability } from "../../timeline/source.ts";
 import { type ClusterHistory, destroysData } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
@@ -5,7 +6,7 @@ import { TIMES } from "../times.ts";
 import type { Explanation, Loss } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { clientFix, generalFix } from "./fix.ts";
-import type { Fix, GeneralChange, FlushPolicy } from "../cause.ts";
+import type { Fix, GeneralChange } from "../cause.ts";
 import { explainSampledLoss } from "./sampled-loss-cause.ts";
 
 /** The partition at the time of a loss, and what happened to it until the offset was written again. */
@@ -224,8 +225,10 @@ function faultBehindElection(
   return cluster.faultBehind(states[lastLed]?.leader ?? null, vacancy.timeMs);
 }
 
-function flushPolicy({ config: { flushMessages, flushMs } }: LossContext): FlushPolicy {
-  return { flushMessages, flushMs };
+function flushPolicy({
+  config: { flushMessages, flushMs, flushScheduler },
+}: LossContext): FlushConfig {
+  return { flushMessages, flushMs, flushScheduler };
 }
 
 /** Returns the `specific` changes, plus acks=all and min.insync.replicas=2 if the write lacked them. */

@@ -1,9 +1,11 @@
+import { isFlushMsIgnored } from "../../../base/flush-config.ts";
+import { groupBy } from "../../../base/group-by.ts";
 import { countCommittedUnchecked } from "../evidence/absences.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../warning.ts";
 import type { CheckResults } from "./doubts.ts";
-import { findExposures } from "./exposures.ts";
+import { findExposures, usagesOf } from "./exposures.ts";
 
 /** Returns the warnings: first those about records that could not be checked, then those about risky configs and redeliveries. */
 export function findWarnings(
@@ -34,6 +36,20 @@ export function findWarnings(
     ...unchecked
       .map(([code, topics]) => ({ code, topics: [...new Set(topics)].sort() }))
       .filter(({ topics }) => topics.length > 0),
+    ...findIgnoredFlushMs(evidence),
     ...findExposures(evidence, areSinksUnique),
   ];
+}
+
+/** Returns a warning for each config under which the application has written, and whose `flush.ms` had no effect. */
+function findIgnoredFlushMs(evidence: Evidence): CodedWarning[] {
+  const ignored = usagesOf(evidence).flatMap(({ topic, configs }) =>
+    configs.filter(isFlushMsIgnored).map((flush) => ({ topic, flush })),
+  );
+  const groups = groupBy(ignored, ({ flush }) => `${flush.flushMessages}/${flush.flushMs}`);
+  return [...groups.values()].map((group) => ({
+    code: "flush-ms-ignored",
+    topics: [...new Set(group.map(({ topic }) => topic))].sort(),
+    flush: group[0].flush,
+  }));
 }

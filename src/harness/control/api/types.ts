@@ -67,6 +67,7 @@ export interface ClusterSpec {
   /**
    * Broker configs for all nodes. They override those of the profile: three replicas and,
    * unless the profile is `"kafka"`, `min.insync.replicas=2` and `log.flush.interval.messages=1`.
+   * `log.flush.interval.ms` also replaces the last of these.
    */
   readonly config?: Config | undefined;
   /**

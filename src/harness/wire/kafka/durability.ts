@@ -1,3 +1,5 @@
+import { flushLimitOf } from "../../../base/flush-config.ts";
+import { describeFlushScheduler } from "../../../client/live-topic.ts";
 import type { SendRequest } from "../../../client/send-request.ts";
 import type { TopicDurability } from "../../../intercept/ledger/metadata-changes.ts";
 import { APIS } from "../../../protocol/apis.ts";
@@ -12,9 +14,10 @@ const KEYS = [
   "cleanup.policy",
 ] as const;
 
-/** Reads the configs of topics. The result lacks a topic if the broker withholds any of its values. */
+/** Reads the configs of topics from the broker `nodeId`. The result lacks a topic if the broker withholds any of its values. */
 export async function describeDurability(
   send: SendRequest,
+  nodeId: number,
   names: readonly string[],
 ): Promise<Map<string, TopicDurability>> {
   const found = new Map<string, TopicDurability>();
@@ -31,15 +34,15 @@ export async function describeDurability(
     found.set(resourceName, {
       minInsyncReplicas: Number(minInsyncReplicas),
       isUncleanElectionEnabled: isUnclean === "true",
-      flushMessages: limitOf(Number(flushMessages)),
-      flushMs: limitOf(Number(flushMs)),
+      flushMessages: flushLimitOf(flushMessages),
+      flushMs: flushLimitOf(flushMs),
       isCompacted: cleanupPolicy?.includes("compact") === true,
     });
   }
+  const timed = [...found].filter(([, { flushMs }]) => flushMs !== null);
+  if (timed.length > 0) {
+    const flushScheduler = await describeFlushScheduler(send, nodeId);
+    for (const [name, config] of timed) found.set(name, { ...config, flushScheduler });
+  }
   return found;
-}
-
-/** Kafka writes "no limit" as the max int64. */
-function limitOf(value: number): number | null {
-  return value < Number.MAX_SAFE_INTEGER ? value : null;
 }

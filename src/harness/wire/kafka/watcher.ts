@@ -160,7 +160,7 @@ export class MetadataWatcher {
     }
     onSample();
     const names = described.map(({ name }) => name ?? "");
-    const configs = await describeDurability(senderTo(broker), names).catch(ignore);
+    const configs = await describeDurability(senderTo(broker), broker.nodeId, names).catch(ignore);
     for (const topic of existing) if (isNew(topic)) this.#apply(broker.nodeId, topic);
     for (const [name, config] of configs ?? []) this.view.setConfig(name, config);
     onSample();

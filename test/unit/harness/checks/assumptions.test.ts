@@ -89,6 +89,9 @@ test("a report of several trials has the assumptions of all in two lines", () =>
 test.for([
   [{}, 3, ["min-isr", "fsync", "failover"]],
   [{}, 1, ["fsync"]],
+  [{ config: { "log.flush.interval.ms": 1000 } }, 1, ["flush-interval"]],
+  [{ config: { "log.flush.interval.ms": 1000, "log.flush.interval.messages": 1 } }, 1, []],
+  [{ config: { "log.flush.interval.ms": 1000, "log.flush.scheduler.interval.ms": 100 } }, 1, []],
   [{ config: { "min.insync.replicas": 2, "log.flush.interval.messages": 1 } }, 3, ["failover"]],
   [{ profile: "kafka" }, 3, []],
   [{ target: "kafka" }, 3, []],

@@ -120,7 +120,7 @@ describe("lost", () => {
 
   test.each([
     [NO_FSYNC, "Without flush.messages"],
-    [{ flushMessages: null, flushMs: 1000 }, "With flush.ms=1000"],
+    [{ flushMessages: null, flushMs: 1000 }, "within about 1000 ms"],
     [{ flushMessages: 100 }, "up to 99 acknowledged records"],
   ])("blames a power loss of all replicas on the flush policy %j", async (config, policy) => {
     const script = new Script(config);

@@ -12,7 +12,8 @@ test.each([
   ],
   [
     { "log.flush.interval.messages": 1, "log.flush.interval.ms": 5 },
-    "acks=all requires 1 in-sync replica; every ack waits for fsync (log.flush.interval.messages=1)",
+    "acks=all requires 1 in-sync replica; every ack waits for fsync (log.flush.interval.messages=1); " +
+      "log.flush.interval.ms=5 has no effect, because log.flush.interval.messages=1 fsyncs every write",
   ],
   [
     { "log.flush.interval.messages": 100 },
@@ -22,12 +23,32 @@ test.each([
   [
     { "log.flush.interval.ms": 1000 },
     `acks=all requires 1 in-sync replica; ${OFF}; ` +
-      "acknowledged records are fsynced within 1000 ms (log.flush.interval.ms)",
+      "log.flush.interval.ms=1000 fsyncs an acknowledged record within about 1000 ms",
   ],
   [
     { "log.flush.scheduler.interval.ms": 2000 },
     `acks=all requires 1 in-sync replica; ${OFF}; ` +
-      "acknowledged records are fsynced within 2000 ms (log.flush.interval.ms)",
+      "log.flush.interval.ms=2000 fsyncs an acknowledged record within about 2000 ms",
+  ],
+  [
+    { "holdfast.profile": "durable", "min.insync.replicas": 1, "log.flush.interval.ms": 1000 },
+    "acks=all requires 1 in-sync replica; acks do not wait for fsync " +
+      "(log.flush.interval.ms replaces the durable profile's log.flush.interval.messages=1); " +
+      "log.flush.interval.ms=1000 fsyncs an acknowledged record within about 1000 ms",
+  ],
+  [
+    { "holdfast.profile": "kafka", "log.flush.interval.ms": 1000 },
+    `acks=all requires 1 in-sync replica; ${OFF}; ` +
+      "log.flush.interval.ms=1000 has no effect unless log.flush.scheduler.interval.ms is set, as on Kafka",
+  ],
+  [
+    {
+      "holdfast.profile": "kafka",
+      "log.flush.interval.ms": 1000,
+      "log.flush.scheduler.interval.ms": 5000,
+    },
+    `acks=all requires 1 in-sync replica; ${OFF}; ` +
+      "log.flush.interval.ms=1000 with log.flush.scheduler.interval.ms=5000 fsyncs an acknowledged record within about 5000 ms",
   ],
   [
     { "min.insync.replicas": 2 },

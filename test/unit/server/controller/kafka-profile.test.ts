@@ -103,6 +103,6 @@ describe("with the kafka profile", () => {
   ])("flush.ms=1000 depends on the flush scheduler: %j gives %d", (config, flushMs) => {
     const configs = configsOf(config);
     const effective = configs.effective(new Map([["flush.ms", "1000"]]));
-    expect(toLogConfig(effective, configs.minFlushMs).flushMs).toBe(flushMs);
+    expect(toLogConfig(effective, configs.flushScheduler).flushMs).toBe(flushMs);
   });
 });

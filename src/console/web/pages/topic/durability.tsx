@@ -1,4 +1,5 @@
 import { useState } from "preact/hooks";
+import { formatFlushMs } from "../../../../base/flush-config.ts";
 import { type Acks, FAULTS } from "../../../../lab/matrix/cells.ts";
 import type { FaultExplanation } from "../../../../lab/matrix/explain.ts";
 import type { TopicExplanation } from "../../../../lab/matrix/topic-explanation.ts";
@@ -97,7 +98,7 @@ function Explanation({
         <Tile label="Replication factor">{config.replicationFactor}</Tile>
         <Tile label="min.insync.replicas">{config.minInsyncReplicas}</Tile>
         <Tile label="flush.messages">{config.flushMessages ?? "Not set"}</Tile>
-        <Tile label="flush.ms">{config.flushMs ?? "Not set"}</Tile>
+        <Tile label="flush.ms">{formatFlushMs(config) ?? "Not set"}</Tile>
         <Tile label="Unclean election">{config.isUncleanElectionEnabled ? "On" : "Off"}</Tile>
       </Tiles>
       {SITUATIONS.map(([inSync, title]) => (
