@@ -20,6 +20,7 @@ export async function connectWriter(kafka, topic, { acks }) {
     async write(count) {
       for (let written = 0; written < count; written += 1) {
         const value = `order-${randomUUID()}`;
+        // One partition: if a leader changes, kafkajs can drop part of a send() to several (kafkajs#1303).
         await producer.send({ topic, acks, messages: [{ partition: 0, value }] });
         acknowledged.push(value);
       }
@@ -32,7 +33,7 @@ export async function connectWriter(kafka, topic, { acks }) {
   };
 }
 
-/** Reads partition 0 to its end, and returns the set of its values. */
+/** Reads partition 0 to its end, and returns the set of its values. It is for brokers outside `startCluster()`. */
 export async function readOrders(kafka, topic) {
   // A last record shows the consumer where to stop, even if all the others are gone.
   const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner });

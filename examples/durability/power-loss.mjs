@@ -1,7 +1,7 @@
 // Writes 1,000 orders to two clusters that differ in one config. All three nodes of each then lose
 // power at once, which discards every write that was not fsynced.
 import { startCluster } from "holdfast-kafka";
-import { clientOf, connectWriter, readOrders } from "./orders.mjs";
+import { clientOf, connectWriter } from "./orders.mjs";
 
 /** Kafka's default for `log.flush.interval.messages`, which leaves flushing to the operating system. */
 const NEVER = "9223372036854775807";
@@ -23,9 +23,9 @@ async function countAfterPowerLoss(flushInterval) {
 
     await cluster.powerOff();
     await cluster.start();
-    await cluster.waitUntilHealthy();
 
-    return writer.compareWith(await readOrders(kafka, "orders"));
+    const stored = await cluster.readTopic("orders");
+    return writer.compareWith(new Set(stored.map(({ value }) => value)));
   } finally {
     await cluster.close();
   }

@@ -28,24 +28,10 @@ await test("each order gets exactly one invoice", { timeout: 120_000 }, async (t
   await cluster.waitUntilHealthy();
   await runBilling(kafka, "c");
 
-  assert.deepEqual(await invoicedOrders(kafka, { readUncommitted: false }), ["a", "b", "c"]);
-  // Only read_committed consumers skip the aborted invoice.
-  assert.deepEqual(await invoicedOrders(kafka, { readUncommitted: true }), ["a", "b", "b", "c"]);
+  // The gap at offset 2 is the aborted invoice. Each transaction's marker takes an offset too.
+  const invoices = await cluster.readTopic("invoices");
+  assert.deepEqual(
+    invoices.map(({ offset, value }) => `${offset}: ${value}`),
+    ["0: invoice for a", "4: invoice for b", "6: invoice for c"],
+  );
 });
-
-async function invoicedOrders(kafka, { readUncommitted }) {
-  const groupId = `reader-${readUncommitted}`;
-  const consumer = kafka.consumer({ groupId, readUncommitted, maxWaitTimeInMs: 100 });
-  await consumer.connect();
-  await consumer.subscribe({ topic: "invoices", fromBeginning: true });
-  const orders = [];
-  await new Promise((resolve, reject) => {
-    const eachMessage = async ({ message }) => {
-      orders.push(String(message.value).replace("invoice for ", ""));
-      if (orders.includes("c")) resolve();
-    };
-    consumer.run({ eachMessage }).catch(reject);
-  });
-  await consumer.disconnect();
-  return orders;
-}

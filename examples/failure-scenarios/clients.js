@@ -33,6 +33,7 @@ export class Writer {
     while (!this.#isStopped) {
       const number = this.sentCount++;
       try {
+        // One partition: if a leader changes, kafkajs can drop part of a send() to several (kafkajs#1303).
         await producer.send({ ...request, messages: [{ value: String(number) }] });
         this.acknowledged.push(number);
       } catch {
@@ -44,7 +45,10 @@ export class Writer {
   }
 }
 
-/** Returns the values in a topic with one partition. It appends a marker, and reads up to that. */
+/**
+ * Returns the values in a topic with one partition. It appends a marker, and reads up to that.
+ * This example compares brokers, so a stock client counts. Your own tests can use `cluster.readTopic()`.
+ */
 export async function readAll(brokers, topic) {
   const kafka = createClient(brokers, { retries: 30 });
   const producer = await connectProducer(kafka);

@@ -8,7 +8,6 @@ const kafka = new Kafka({
   retry: { retries: 60, maxRetryTime: 1000 },
 });
 const producer = kafka.producer();
-const consumer = kafka.consumer({ groupId: "shipping", maxWaitTimeInMs: 100 });
 let cluster;
 
 beforeEach(async () => {
@@ -16,13 +15,14 @@ beforeEach(async () => {
 });
 
 afterEach(async () => {
-  await Promise.all([producer.disconnect(), consumer.disconnect()]);
+  await producer.disconnect();
   // Leave the shared cluster healthy for the next test.
   await cluster.start();
   await cluster.waitUntilHealthy();
 });
 
-test("every order is shipped although the leader crashes", async () => {
+// One partition: if a leader changes, kafkajs can drop part of a send() to several (kafkajs#1303).
+test("every order is stored although the leader crashes", async () => {
   const orders = ["order-1", "order-2", "order-3", "order-4"];
   const leader = await cluster.leaderOf("orders", 0);
   await producer.connect();
@@ -32,16 +32,6 @@ test("every order is shipped although the leader crashes", async () => {
   }
   expect((await cluster.leaderOf("orders", 0)).id).not.toBe(leader.id);
 
-  // The consumer starts only now: a kafkajs consumer that has restarted itself can outlive `disconnect`.
-  const shipped = new Set();
-  await consumer.connect();
-  await consumer.subscribe({ topic: "orders", fromBeginning: true });
-  await new Promise((resolve, reject) => {
-    const eachMessage = async ({ message }) => {
-      shipped.add(String(message.value));
-      if (shipped.has(orders.at(-1))) resolve();
-    };
-    consumer.run({ eachMessage }).catch(reject);
-  });
-  expect([...shipped]).toEqual(orders);
+  const stored = await cluster.readTopic("orders");
+  expect(stored.map(({ value }) => value)).toEqual(orders);
 });

@@ -27,6 +27,7 @@ await test("an acknowledged record survives `docker kill` of its leader", async 
   await Promise.all([admin.connect(), producer.connect()]);
 
   // The brokers create the topic, with three replicas.
+  // One partition: if a leader changes, kafkajs can drop part of a send() to several (kafkajs#1303).
   await producer.send({ topic, acks: -1, messages: [{ value: "before" }] });
 
   const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });

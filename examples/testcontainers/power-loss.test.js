@@ -52,9 +52,7 @@ await test("an acknowledged record survives a power loss on all nodes", async (t
   await control("start", { nodes: ["all"] });
   await control("wait-until-healthy", {});
 
-  const admin = kafka.admin();
-  await admin.connect();
-  const [{ high }] = await admin.fetchTopicOffsets("orders");
-  await admin.disconnect();
-  assert.equal(high, "1");
+  const { records } = await control("read-topic", { topic: "orders" });
+  const values = records.map(({ value }) => value);
+  assert.deepEqual(values, ["order 1"]);
 });

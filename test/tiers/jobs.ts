@@ -50,6 +50,7 @@ const COMPAT_CLIENTS = testFilesIn("test/compat", [
 const COMPOSE = "test/e2e/docker/compose.test.ts";
 const CONSOLE_TOUR = "test/e2e/console-pages/tour.test.ts";
 const EXPLORE_SHARDS = "test/e2e/run/explore-shards.test.ts";
+const GUIDE = "test/e2e/package/guide.test.ts";
 const KILL_LEADER = "test/e2e/integration/kill-leader.test.ts";
 const KILL_ROUNDS = "test/e2e/kill/kill.test.ts";
 const LAB_COMMAND = "test/e2e/kit/cli-lab.test.ts";
@@ -84,7 +85,7 @@ const COMMIT_JOB: Job = {
         needs: ["kafka"],
       }),
       suite("package", 3.5, {
-        files: testFilesIn("test/e2e/package", [PITFALLS]),
+        files: testFilesIn("test/e2e/package", [GUIDE, PITFALLS]),
         needs: ["kafka"],
       }),
       suite("report", 1, { needs: ["chromium"] }),
@@ -176,6 +177,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         compat("tools", 7, COMPAT_TOOLS),
         compat("transactions", 3, COMPAT_TRANSACTIONS),
         pitfalls(3, ""),
+        withKafka(suite("package", 13, { name: "guide", files: [GUIDE] })),
         suite("audit", 3, { name: "long-audits", files: LONG_AUDITS, needs: ["kafka"] }),
         withKafka(suite("kafka-target", 1, { files: ["test/e2e/kafka-target/replay.test.ts"] })),
         suite("console-kafka", 2, { needs: ["kafka"] }),

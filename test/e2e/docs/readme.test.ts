@@ -9,13 +9,14 @@ import { outputOf } from "../../support/programs.ts";
 import { expectExcerpts } from "./excerpts.ts";
 import { follow } from "./follow.ts";
 
-// Runs every code block of the README in a copy of the repository, and compares its output with the page. Only ports and
-// names are replaced, so that a developer's own cluster is left alone. test/unit/docs.test.ts checks the links.
+// Runs every command of the README in a copy of the repository, and compares its output with the page. Only ports and
+// names are replaced, so that a developer's own cluster is left alone. test/unit/docs.test.ts checks the links, and
+// test/e2e/package/guide.test.ts runs the kill test.
 
 const blocks = codeBlocksOf("README.md");
 const blocksIn = (name: string) => blocks.filter(({ language }) => language === name);
-const [start, kill, powerLoss, fail, fix, pack] = blocksIn("sh");
-const [killOutput, powerLossOutput, failOutput, fixOutput] = blocksIn("text");
+const [start, kill, powerLoss, fail, pack] = blocksIn("sh");
+const [killOutput, powerLossOutput, failOutput] = blocksIn("text");
 const [runCommand, testCommand, ...otherCommands] = start!.text.trimEnd().split("\n");
 
 /** A run that stops at its first failure, and one that plays the whole quick set. */
@@ -39,7 +40,7 @@ afterAll(() => rm(checkout, { recursive: true, force: true }));
 
 test("the README has no other commands than those below", () => {
   const languages = blocks.map(({ language }) => language).join(" ");
-  expect(languages).toBe("sh sh text sh text js sh text sh text sh");
+  expect(languages).toBe("sh sh text sh text js sh text sh");
   expect(otherCommands).toEqual([]);
 });
 
@@ -77,16 +78,16 @@ test("a power loss leaves exactly the counts shown", async () => {
   expect(await follow([powerLoss!], checkout)).toContain(powerLossOutput!.text);
 });
 
-test("the command that finds the bug is the one that checks the fix", () => {
-  expect(fix!.text).toContain(fail!.text.replace(/ +# exits with 3/, ""));
-});
-
 test("the kafkajs service loses records as shown, and passes with the fix", TWO_RUNS, async () => {
-  const source = await readFile(join(checkout, "examples/billing.mjs"), "utf8");
-  expect(source).toContain(blocksIn("js")[0]!.text);
-
   expectExcerpts(await follow([fail!], checkout), failOutput!);
-  expectExcerpts(await follow([fix!], checkout), fixOutput!);
+
+  const [, fix, bug] = /With `(.+?)` in place of `(.+?)`/.exec(
+    await readFile("README.md", "utf8"),
+  )!;
+  const file = join(checkout, "examples/billing.mjs");
+  await writeFile(file, (await readFile(file, "utf8")).replace(bug!, fix!));
+  const text = fail!.text.replace("# exits with 3", "");
+  expect(await follow([{ ...fail!, text }], checkout)).toMatch(/^PASSED: /m);
 });
 
 test("the package that a clone builds installs in another project", async () => {

@@ -22,8 +22,9 @@ let project: PackedProject;
 let installed: string;
 
 beforeAll(async () => {
-  const runners = ["vitest", "jest"].map(async (name) => {
-    const { devDependencies } = await readJson<Manifest>(`examples/${name}/package.json`);
+  const examples = { vitest: "kill-tests", jest: "jest" };
+  const runners = Object.entries(examples).map(async ([name, example]) => {
+    const { devDependencies } = await readJson<Manifest>(`examples/${example}/package.json`);
     return `${name}@${devDependencies[name]}`;
   });
   project = await PackedProject.install(await Promise.all(runners));
@@ -222,10 +223,13 @@ describe("the library", () => {
 });
 
 describe("the examples", () => {
+  test("the README's kill test passes", async () => {
+    const folder = await project.copyExample("kill-tests");
+    expect(await runTests(folder, "npm", ["test", "kill-leader"])).toMatch(/Tests +1 passed/);
+  });
+
   test.each([
-    ["vitest", /Tests +2 passed \(2\)/],
     ["jest", /Tests: +1 passed, 1 total/],
-    ["node-test", /pass 1\n/],
     ["exactly-once", /pass 1\n/],
     ["security", /pass 1\n/],
   ])("%s passes", async (name, passed) => {

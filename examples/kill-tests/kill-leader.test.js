@@ -1,0 +1,18 @@
+import { startCluster } from "holdfast-kafka";
+import { Kafka } from "kafkajs";
+import { expect, onTestFinished, test } from "vitest";
+
+test("acknowledged orders survive kill -9 of the leader", { timeout: 120_000 }, async () => {
+  const cluster = await startCluster({ topics: { orders: { partitions: 1 } } });
+  onTestFinished(() => cluster.close());
+  const kafka = new Kafka({ brokers: cluster.brokers, retry: { retries: 60, maxRetryTime: 1000 } });
+  const producer = kafka.producer();
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+
+  await producer.send({ topic: "orders", acks: -1, messages: [{ value: "before" }] });
+  await (await cluster.leaderOf("orders", 0)).kill();
+  await producer.send({ topic: "orders", acks: -1, messages: [{ value: "after" }] });
+  const stored = await cluster.readTopic("orders");
+  expect(stored).toMatchObject([{ value: "before" }, { value: "after" }]);
+});

@@ -1,0 +1,39 @@
+import { readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { PackedProject } from "../../support/packed-package.ts";
+
+// Runs examples/kill-tests from the packed package. test/unit/guide.test.ts checks that the documents show those files.
+
+test.for([
+  { name: "the durable profile", profile: "durable", target: "holdfast", result: "16 passed" },
+  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "16 passed" },
+  // The four flush tests need a power loss.
+  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "12 passed | 4 skipped" },
+])(
+  "the guide's tests pass on $name",
+  { timeout: 30 * 60_000 },
+  async ({ profile, target, result }) => {
+    const manifest = await readFile("examples/kill-tests/package.json", "utf8");
+    const { devDependencies } = JSON.parse(manifest) as { devDependencies: { vitest: string } };
+    const project = await PackedProject.install([`vitest@${devDependencies.vitest}`]);
+    onTestFinished(() => project.remove());
+    const folder = await project.copyExample("kill-tests");
+
+    // The README's test does without helpers.js, which reads the variables.
+    const file = join(project.directory, folder, "kill-leader.test.js");
+    const source = await readFile(file, "utf8");
+    const edited = source.replace(
+      "startCluster({",
+      `$& profile: "${profile}", target: "${target}",`,
+    );
+    expect(edited).not.toBe(source);
+    await writeFile(file, edited);
+
+    const args = ["test", "--", "--maxWorkers=1", "--reporter=verbose"];
+    const env = { PROFILE: profile, TARGET: target };
+    const output = await project.outputOf("npm", args, { folder, env });
+    console.log(output); // It has the duration of each test.
+    expect(output).toContain(`Tests  ${result} (`);
+  },
+);
