@@ -71,3 +71,12 @@ test("rejects options for a report instead of ignoring them", () => {
   const report: unknown = auditReport();
   expect(() => expect(report).toHaveNoDataLoss({ failOn: [] })).toThrow("cluster.audit()");
 });
+
+test("a pass says that a topic's flush.ms had no effect", async ({ onTestFinished }) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const script = new Script({ flushMs: 1000 });
+  script.send(["a"]);
+  expect(await script.audit()).toHaveNoDataLoss();
+  expect(write).toHaveBeenLastCalledWith(expect.stringContaining("flush.ms=1000 has no effect"));
+});
