@@ -19,8 +19,8 @@ test("min ISR 2 rejects the write that min ISR 1 loses", async () => {
   await expect(send("min-2", "one copy")).rejects.toThrow("fewer in-sync replicas");
 
   await cluster.node(1).wipeDisk();
-  await cluster.waitForLeaderChange("min-1", 0, { from: 1 });
   await cluster.node(2).start();
+  await cluster.waitForLeaderChange("min-1", 0, { from: 1 });
   await cluster.electUnclean("min-1", 0); // As an operator must: its only in-sync replica is gone.
   await cluster.node(1).start();
 

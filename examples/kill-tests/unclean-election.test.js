@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { connectProducer, startTestCluster, statusOf, TWO_BROKERS, valuesIn } from "./helpers.js";
+import { connectProducer, startTestCluster, TWO_BROKERS, valuesIn } from "./helpers.js";
 
 test("an unclean election loses the record that a clean one waits for", async () => {
   const cluster = await startTestCluster({ nodes: TWO_BROKERS });
@@ -13,10 +13,9 @@ test("an unclean election loses the record that a clean one waits for", async ()
   for (const topic of topics) await producer.send({ topic, messages: [{ value: "order" }] });
 
   await cluster.node(1).kill();
-  await cluster.waitForLeaderChange("clean", 0, { from: 1 });
   await cluster.node(2).start(); // It lacks the order.
   expect((await cluster.leaderOf("unclean", 0)).id).toBe(2);
-  expect((await statusOf(cluster, "clean", 0)).leader).toBeNull();
+  expect((await cluster.waitForLeaderChange("clean", 0, { from: 1 })).leader).toBeNull();
   await cluster.node(1).start();
 
   expect(await valuesIn(cluster, "unclean")).toEqual([]);
