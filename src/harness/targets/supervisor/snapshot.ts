@@ -97,7 +97,7 @@ export class Snapshot {
 
   /** Returns a topic's partitions in order. Throws NOT_FOUND. */
   findPartitions(topic: string): readonly PartitionView[] | Pending {
-    if (this.#newest === undefined) return new Pending("No node is running.");
+    if (this.#newest === undefined) return new Pending("No broker is running and responding.");
     const partitions = this.partitions.filter((partition) => partition.topic === topic);
     if (partitions.length > 0) return partitions;
     const topics = [...new Set(this.partitions.map((partition) => partition.topic))];
