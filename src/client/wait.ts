@@ -24,12 +24,21 @@ export class Pending {
 export class Deadline {
   readonly #signal: AbortSignal;
   readonly #timeoutMs: number;
+  readonly #diagnose: (() => Promise<readonly string[]>) | undefined;
   readonly #startMs = clock.nowMs();
 
-  /** `signal` aborts when the cluster closes. */
-  constructor(signal: AbortSignal, timeoutMs = DEFAULT_TIMEOUT_MS) {
+  /**
+   * `signal` aborts when the cluster closes. `diagnose` runs at a timeout, and returns further sentences for its
+   * message: a cause that would stall any wait, and that the attempt does not know.
+   */
+  constructor(
+    signal: AbortSignal,
+    timeoutMs = DEFAULT_TIMEOUT_MS,
+    diagnose?: () => Promise<readonly string[]>,
+  ) {
     this.#signal = signal;
     this.#timeoutMs = timeoutMs;
+    this.#diagnose = diagnose;
   }
 
   get remainingMs(): number {
@@ -47,9 +56,10 @@ export class Deadline {
       const result = await attempt();
       if (!(result instanceof Pending)) return result;
       if (this.remainingMs === 0) {
+        const reasons = [result.reason, ...((await this.#diagnose?.()) ?? [])];
         throw new ClusterError(
           "TIMEOUT",
-          `Timed out after ${this.#timeoutMs} ms waiting for ${goal}. ${result.reason}`,
+          `Timed out after ${this.#timeoutMs} ms waiting for ${goal}. ${reasons.join(" ")}`,
         );
       }
       const pollMs = Math.max(MIN_POLL_MS, (clock.nowMs() - startMs) / 30);

@@ -90,8 +90,9 @@ function abridged(problems: readonly string[]): readonly string[] {
   return [...problems.slice(0, MAX_PROBLEMS), `More partitions were not audited: ${omitted}.`];
 }
 
-function adviceFor({ timeoutMs }: AuditJob): string {
-  return `The audit waited ${timeoutMs} ms for these partitions. Start or resume the nodes, heal the network and remove the disk faults, then audit again.`;
+function adviceFor({ timeoutMs, quorumProblems = [] }: AuditJob): string {
+  const advice = `The audit waited ${timeoutMs} ms for these partitions. Start or resume the nodes, heal the network and remove the disk faults, then audit again.`;
+  return [advice, ...quorumProblems].join(" ");
 }
 
 function keyOf({ topicId, partition }: CopyAttempt): string {

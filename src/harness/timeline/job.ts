@@ -22,4 +22,6 @@ export interface AuditJob {
   readonly copyDirectory: string;
   /** How long to wait for the partitions whose logs are not final yet. */
   readonly timeoutMs: number;
+  /** If the cluster had no active controller when the audit began, the sentences that say why, and what to do. */
+  readonly quorumProblems?: readonly string[] | undefined;
 }

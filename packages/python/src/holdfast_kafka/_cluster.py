@@ -207,7 +207,7 @@ class Cluster:
         return cast(AuditReport, report)
 
     def status(self) -> Status:
-        """Returns the nodes, and each partition's leader and in-sync replicas."""
+        """Returns the nodes, each partition's leader and ISR, and each replica's offsets."""
         return cast(Status, self.call("status"))
 
     def wait_until_healthy(self, *, timeout_ms: int | None = None) -> Status:

@@ -184,7 +184,7 @@ export class Cluster {
     return this.#findNode("controller", options);
   }
 
-  /** Returns the nodes' states, each partition's leader and ISR, and the active faults. */
+  /** Returns the nodes' states, each partition's leader and ISR, each replica's offsets, and the active faults. */
   status(): Promise<ClusterStatus> {
     return this.#connection.call("status", {});
   }
@@ -200,6 +200,9 @@ export class Cluster {
   /**
    * Resolves with a partition's state when its ISR has exactly `size` members. A follower that is running but cannot
    * reach its leader leaves the ISR only after `replica.lag.time.max.ms`.
+   *
+   * Only the active controller changes an ISR, and by default every node is in its quorum. To kill two of three
+   * brokers, give them only the role `"broker"` in {@link ClusterSpec.nodes}, and add a node with the role `"controller"`.
    *
    * @example await cluster.waitForIsr("orders", 0, { size: 1 });
    */

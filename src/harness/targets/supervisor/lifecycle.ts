@@ -10,7 +10,6 @@ import { DataDirectory } from "../nodes/data-directory.ts";
 import { openHoldfast } from "../holdfast/node.ts";
 import { LOOPBACK, PortReservations } from "../nodes/ports.ts";
 import { Supervisor } from "./supervisor.ts";
-import { Deadline } from "../../../client/wait.ts";
 import { Watchdog } from "../watchdog.ts";
 
 /** The server of the control API and the console, and callbacks for the events of a cluster. */
@@ -72,7 +71,6 @@ export class ClusterLifecycle {
     const backend = await openBackend({ directory, ports, host, signal, onProgress }, spec);
     this.#backend = backend;
     signal.throwIfAborted();
-    const deadline = new Deadline(signal, spec.timeoutMs ?? backend.startTimeoutMs);
     const supervisor = new Supervisor(
       {
         signal,
@@ -87,6 +85,7 @@ export class ClusterLifecycle {
       spec,
     );
     this.#supervisor = supervisor;
+    const deadline = supervisor.deadline({ timeoutMs: spec.timeoutMs ?? backend.startTimeoutMs });
     await supervisor.launch(spec);
     // Load the HTTP server while the nodes are starting.
     const startServer = await this.#host.loadServer();

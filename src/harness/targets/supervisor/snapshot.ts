@@ -5,10 +5,12 @@ import type { NodeView, PartitionView } from "../../../server/process/parent.ts"
 import { ClusterError } from "../../../client/errors.ts";
 import type { CoordinatorKey, LinkFault } from "../../control/api/types.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
-import { Pending } from "../../../client/wait.ts";
+import { Deadline, Pending } from "../../../client/wait.ts";
+import { explainNoController, isBlockedBetween } from "./quorum.ts";
 
 /** Max partitions that `problems` names one by one. */
 const MAX_PARTITION_PROBLEMS = 10;
+const NO_CONTROLLER = "There is no active controller.";
 
 /** The views of all running nodes at about the same time, and what follows from them. */
 export class Snapshot {
@@ -71,26 +73,23 @@ export class Snapshot {
   get connectedBrokers(): readonly SupervisedNode[] {
     const { controller } = this;
     if (controller === undefined) return [];
-    const isCutOff = ({ id }: SupervisedNode): boolean =>
-      this.#links.some(
-        ({ from, to, isBlocked }) =>
-          isBlocked &&
-          ((from === id && to === controller.id) || (from === controller.id && to === id)),
-      );
     return this.#nodes.filter(
-      (node) => node.isBroker && node.state === "running" && !isCutOff(node),
+      (node) =>
+        node.isBroker &&
+        node.state === "running" &&
+        !isBlockedBetween(this.#links, node.id, controller.id),
     );
   }
 
   /** Returns the active controller, or why there is none. */
   findController(): SupervisedNode | Pending {
-    return this.controller ?? new Pending(this.#noController());
+    return this.controller ?? new Pending(NO_CONTROLLER);
   }
 
   /** Returns a running broker that can forward a request to the active controller. */
   findBroker(): SupervisedNode | Pending {
     const { controller } = this;
-    if (controller === undefined) return new Pending(this.#noController());
+    if (controller === undefined) return new Pending(NO_CONTROLLER);
     if (controller.isBroker) return controller;
     return this.connectedBrokers[0] ?? new Pending("No running broker reaches the controller.");
   }
@@ -168,8 +167,7 @@ export class Snapshot {
     const partition = this.findPartition(id);
     if (partition instanceof Pending) return partition;
     if (partition.leader === node.id) {
-      const cause = this.controller === undefined ? this.#noController() : node.describeState();
-      return new Pending(`Node ${node.id} is still the leader. ${cause}`);
+      return new Pending(`Node ${node.id} is still the leader. ${node.describeState()}`);
     }
     return this.#disagreement((view) => partitionIn(view, id)?.leader) ?? partition;
   }
@@ -200,7 +198,7 @@ export class Snapshot {
   /** Returns null if the node serves: it is ready, and every broker lists it in its metadata. */
   checkServing(node: SupervisedNode): Pending | null {
     if (node.state !== "running") {
-      if (this.controller === undefined) return new Pending(this.#noController());
+      if (this.controller === undefined) return new Pending(NO_CONTROLLER);
       return new Pending([node.describeState(), ...this.#blockedLinks()].join(" "));
     }
     const [problem] = this.#problemsOf(node);
@@ -225,10 +223,18 @@ export class Snapshot {
       ...this.#nodes.flatMap((node) => this.#problemsOf(node)),
       ...this.#nodes.filter((node) => this.#isJoiningQuorum(node)).map(notVoter),
       ...this.#blockedLinks(),
-      ...(this.controller === undefined ? ["There is no active controller."] : []),
+      ...(this.controller === undefined ? [NO_CONTROLLER] : []),
       ...this.#partitionProblems(),
       ...(disagreement === null ? [] : [disagreement.reason]),
     ];
+  }
+
+  /** Returns why there is no active controller and what to do, or no sentences if there is one. */
+  quorumProblems(): readonly string[] {
+    if (this.controller !== undefined) return [];
+    const voters = this.#nodes.filter((node) => node.isController);
+    const faults = [...statesOfDown(voters), ...this.#blockedLinks()];
+    return explainNoController(voters, this.#links, faults);
   }
 
   #isJoiningQuorum(node: SupervisedNode): boolean {
@@ -280,16 +286,15 @@ export class Snapshot {
     }
     return null;
   }
+}
 
-  #noController(): string {
-    const voters = this.#nodes.filter((node) => node.isController);
-    const majority = Math.floor(voters.length / 2) + 1;
-    return [
-      `There is no active controller; an election needs ${majority} of the nodes ${voters.map(({ id }) => id).join(", ")}.`,
-      ...statesOfDown(voters),
-      ...this.#blockedLinks(),
-    ].join(" ");
-  }
+/** Returns the deadline of an operation on a cluster. If a wait times out without a quorum, its error says so. */
+export function clusterDeadline(
+  takeSnapshot: () => Promise<Snapshot>,
+  signal: AbortSignal,
+  timeoutMs?: number,
+): Deadline {
+  return new Deadline(signal, timeoutMs, async () => (await takeSnapshot()).quorumProblems());
 }
 
 /** Returns a partition's name as the subject of a sentence. */

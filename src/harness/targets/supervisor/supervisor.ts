@@ -42,9 +42,9 @@ import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "../../wire/request-gate.ts";
 import { SecurityOperations } from "./security.ts";
 import { idsOf, invalidState, nodeWithId, Selection, withProcesses } from "./selectors.ts";
-import { Snapshot } from "./snapshot.ts";
+import { clusterDeadline, Snapshot } from "./snapshot.ts";
 import { StartedScenarios } from "./started-scenarios.ts";
-import { Deadline, Pending, within } from "../../../client/wait.ts";
+import { type Deadline, Pending, within } from "../../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
 import * as topicChanges from "./topic-changes.ts";
 import { ClusterTimeline, type TimelineHost } from "./timeline.ts";
@@ -152,6 +152,11 @@ export class Supervisor implements Operations {
     return this.#timeline.writer.state.faults;
   }
 
+  /** Starts the time limit of one operation. */
+  deadline({ timeoutMs }: WaitOptions): Deadline {
+    return clusterDeadline(() => this.#snapshot(), this.#host.signal, timeoutMs);
+  }
+
   /** Creates the nodes and starts them. Rejects with ClusterError if their configuration is invalid. */
   async launch(spec: ClusterSpec): Promise<void> {
     const listeners: NodeListeners = {
@@ -221,7 +226,7 @@ export class Supervisor implements Operations {
       const snapshot = await this.#snapshot();
       return pendingOn(snapshot.problems()) ?? snapshot;
     };
-    const deadline = this.#deadline(options);
+    const deadline = this.deadline(options);
     const snapshot = await deadline.until("a healthy cluster", attempt);
     await this.#securityOperations.restore(new Admin(() => this.#snapshot(), deadline));
     return this.#statusOf(snapshot);
@@ -239,11 +244,11 @@ export class Supervisor implements Operations {
   }
 
   async findNode({ node, ...options }: InputOf<"findNode">): Promise<NodeInfo> {
-    return (await this.#find(node, this.#deadline(options))).info;
+    return (await this.#find(node, this.deadline(options))).info;
   }
 
   async logs({ node }: InputOf<"logs">): Promise<OutputOf<"logs">> {
-    return { text: await (await this.#find(node, this.#deadline({}))).log.read() };
+    return { text: await (await this.#find(node, this.deadline({}))).log.read() };
   }
 
   async requests(filter: RequestFilter): Promise<OutputOf<"requests">> {
@@ -256,7 +261,7 @@ export class Supervisor implements Operations {
   }
 
   async readTopic(input: InputOf<"readTopic">): Promise<OutputOf<"readTopic">> {
-    const admin = new Admin(() => this.#snapshot(), this.#deadline(input));
+    const admin = new Admin(() => this.#snapshot(), this.deadline(input));
     return { records: await readTopic(admin, input.topic, input.encoding) };
   }
 
@@ -268,13 +273,15 @@ export class Supervisor implements Operations {
       presumedMissing,
     }: { endsRun?: boolean; presumedMissing?: readonly number[] } = {},
   ): Promise<OutputOf<"audit">> {
-    const deadline = this.#deadline({ timeoutMs });
+    const deadline = this.deadline({ timeoutMs });
+    const quorumProblems = (await this.#snapshot()).quorumProblems();
     await this.#backend.refreshLedger?.();
     const job = {
       target: this.currentInfo.target,
       timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun && !presumedMissing },
       brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       timeoutMs: deadline.remainingMs,
+      quorumProblems,
       request: { ...options, presumedMissing },
       evidence: endsRun ? this.#host.evidence : undefined,
     };
@@ -292,7 +299,7 @@ export class Supervisor implements Operations {
   }
 
   async waitForHit({ id, count = 1, ...options }: InputOf<"waitForHit">): Promise<FaultInfo> {
-    return this.#faults.waitForHit(id, count, this.#deadline(options));
+    return this.#faults.waitForHit(id, count, this.deadline(options));
   }
 
   kill({ nodes }: InputOf<"kill">): Promise<AffectedNodes> {
@@ -391,7 +398,7 @@ export class Supervisor implements Operations {
       await this.#respawn(outdated);
       return outdated;
     });
-    await this.#waitUntilServing(restarted, this.#deadline({}));
+    await this.#waitUntilServing(restarted, this.deadline({}));
     return infoOf(changes.map(({ node }) => node));
   }
 
@@ -613,7 +620,7 @@ export class Supervisor implements Operations {
   #mutate<T>(
     selectors: readonly NodeSelector[],
     apply: (selection: Selection) => T | Promise<T>,
-    deadline = this.#deadline({}),
+    deadline = this.deadline({}),
   ): Promise<T> {
     return deadline.until<T>(selectors.join(", "), () =>
       this.#mutations.run("cluster", async () => {
@@ -644,7 +651,7 @@ export class Supervisor implements Operations {
     { config = {}, wait = true, ...options }: StartOptions,
     plan: (selection: Selection) => Launch | Promise<Launch>,
   ): Promise<AffectedNodes> {
-    const deadline = this.#deadline(options);
+    const deadline = this.deadline(options);
     const spawn = async (selection: Selection): Promise<NodeList> => {
       const { nodes, toSpawn } = await plan(selection);
       for (const node of toSpawn) node.validate({ config });
@@ -704,7 +711,7 @@ export class Supervisor implements Operations {
     { to, ...options }: WaitOptions & { readonly to?: NodeSelector | undefined },
     operation: (admin: Admin, to: SupervisedNode | undefined) => Promise<T>,
   ): Promise<T> {
-    const deadline = this.#deadline(options);
+    const deadline = this.deadline(options);
     const begin = async (selection: Selection) => {
       const admin = new Admin(() => this.#snapshot(), deadline);
       const result = operation(admin, to === undefined ? undefined : selection.one(to));
@@ -719,9 +726,7 @@ export class Supervisor implements Operations {
     options: WaitOptions,
     find: (snapshot: Snapshot) => PartitionView | Pending,
   ): Promise<PartitionStatus> {
-    const view = await this.#deadline(options).until(goal, async () =>
-      find(await this.#snapshot()),
-    );
+    const view = await this.deadline(options).until(goal, async () => find(await this.#snapshot()));
     const [status] = await partitionStatusesOf([view], this.nodes);
     assert(status !== undefined, "each partition has a status");
     return status;
@@ -795,10 +800,6 @@ export class Supervisor implements Operations {
       "INVALID_ARGUMENT",
       `Node ${id} is only a controller and accepts no clients; the brokers are ${idsOf(brokers)}`,
     );
-  }
-
-  #deadline({ timeoutMs }: WaitOptions): Deadline {
-    return new Deadline(this.#host.signal, timeoutMs);
   }
 }
 

@@ -51,7 +51,7 @@ import { rebalanceGroup, waitUntilStable } from "./rebalance.ts";
 import type { ReservedFault } from "./request-faults.ts";
 import { SessionRequests, type SessionRequestsDependencies } from "./session-requests.ts";
 import { unlessAborted, unlessTimeout } from "./session-waits.ts";
-import { nameOf, type Snapshot } from "./snapshot.ts";
+import { clusterDeadline, nameOf, type Snapshot } from "./snapshot.ts";
 import { checkTopics } from "./topic-condition.ts";
 
 /** The time limit for nodes to start and catch up. It is generous, because a timeout ends a whole run. */
@@ -200,7 +200,7 @@ export class ClusterSession implements TargetSession {
   async moveLeaders(leaders: readonly PartitionLeader[]): Promise<void> {
     const { history, takeSnapshot, signal } = this.#dependencies;
     history.add("move-leader", `The leaders of ${leaders.length} partitions were moved at once`);
-    await new Admin(takeSnapshot, new Deadline(signal)).moveLeaders(leaders);
+    await new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal)).moveLeaders(leaders);
   }
 
   async lagMetadata(nodeIds: readonly number[]): Promise<void> {
@@ -252,9 +252,11 @@ export class ClusterSession implements TargetSession {
     return new Deadline(signal, Infinity).until<string | null>(
       "a condition on topics",
       async () => {
-        const pending = await checkTopics(await takeSnapshot(), condition, firstEndOffsets);
+        const snapshot = await takeSnapshot();
+        const pending = await checkTopics(snapshot, condition, firstEndOffsets);
         const isOver = clock.nowMs() >= deadlineMs || this.#cancelled.aborted;
-        return pending !== null && isOver ? pending.reason : pending;
+        if (pending === null || !isOver) return pending;
+        return [pending.reason, ...snapshot.quorumProblems()].join(" ");
       },
     );
   }
@@ -269,7 +271,7 @@ export class ClusterSession implements TargetSession {
 
   async overview(): Promise<ClusterOverview> {
     const { takeSnapshot, readRequestLog, signal } = this.#dependencies;
-    const admin = new Admin(takeSnapshot, new Deadline(signal));
+    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal));
     return overviewOf(admin, (await this.#cluster.info({})).nodes, await readRequestLog());
   }
 
@@ -399,7 +401,7 @@ export class ClusterSession implements TargetSession {
   async #rebalance(group: string, options: InjectOptions): Promise<void> {
     const { gate, history, takeSnapshot, signal } = this.#dependencies;
     history.add("rebalance", sentenceOf("rebalance", { group }));
-    const admin = new Admin(takeSnapshot, new Deadline(signal));
+    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal));
     // A scenario that is waiting for a request of the rebalance must not miss it.
     const keepsHolding = options.keepsHolding ?? this.#requests.isWaiting;
     const releaseRequests = (): void => {
