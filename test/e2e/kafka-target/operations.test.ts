@@ -74,6 +74,25 @@ describe.each(VERSIONS)("Apache Kafka %s", (kafkaVersion) => {
     await until(hasOffsets, "the console shows the record", describePartition);
   });
 
+  test("readTopic is complete after a commit and after a kill, and bypasses the proxy", async () => {
+    const topic = await newTopic();
+    const producer = kafkaClient(...cluster.brokers).producer({ transactionalId: topic });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    for (const end of ["abort", "commit"] as const) {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic, messages: [{ value: end }] });
+      await transaction[end]();
+    }
+    const records = [{ partition: 0, offset: 2, key: null, value: "commit", headers: [] }];
+    expect(await cluster.readTopic(topic, SLOW)).toEqual(records);
+    const leader = await cluster.leaderOf(topic);
+    await leader.kill();
+    expect(await cluster.readTopic(topic, SLOW)).toEqual(records);
+    expect(await cluster.requests({ api: "Fetch", topic })).toEqual([]);
+    await leader.start(SLOW);
+  });
+
   test("rejects what needs a Holdfast broker", async () => {
     expect(await owned.target.capabilities()).toEqual([
       "requests",

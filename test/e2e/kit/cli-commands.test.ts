@@ -40,6 +40,16 @@ describe("holdfast cluster", () => {
     expect(JSON.parse(await run("status --json"))).toMatchObject({ controller: id, problems: [] });
   });
 
+  test("read-topic prints a line of JSON for each record", async () => {
+    await run("create-topic letters");
+    await write(kafkaClient(...cluster.brokers), "letters", ["a", "b"]);
+    const lines = (await run("read-topic letters --encoding base64")).split("\n");
+    expect(lines.map((line): unknown => JSON.parse(line))).toMatchObject([
+      { offset: 0, value: "YQ==" },
+      { offset: 1, value: "Yg==" },
+    ]);
+  });
+
   test("partition-network, isolate, degrade and heal", async () => {
     expect(await run("partition-network 1 2,3 --one-way")).toBe(
       "LINK TRAFFIC\n1 -> 2 blocked\n1 -> 3 blocked",

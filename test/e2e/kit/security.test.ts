@@ -54,6 +54,8 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
     const connected = await connectCluster(cluster.controlUrl);
     const { brokers, ssl } = cluster.clientConfig("kafkajs");
     await send(connected.clientConfig("kafkajs"));
+    // No user may read the topic, but the supervisor may.
+    expect(await connected.readTopic("orders")).toMatchObject([{ value: "order" }]);
     await expect(send(connected.clientConfig("kafkajs", { user: "guest" }))).rejects.toThrow(
       DENIED,
     );

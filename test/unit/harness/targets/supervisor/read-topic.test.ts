@@ -1,0 +1,88 @@
+// The races that a real cluster cannot be made to repeat. test/e2e/kit/read-topic.test.ts has the rest.
+import { expect, test } from "vitest";
+import { ZERO_UUID } from "../../../../../src/base/ids.ts";
+import { Deadline } from "../../../../../src/client/wait.ts";
+import { Admin } from "../../../../../src/harness/targets/supervisor/admin.ts";
+import { readTopic } from "../../../../../src/harness/targets/supervisor/read-topic.ts";
+import type { Snapshot } from "../../../../../src/harness/targets/supervisor/snapshot.ts";
+import { APIS } from "../../../../../src/protocol/apis.ts";
+import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
+import { decodeRequestHeader } from "../../../../../src/protocol/header.ts";
+import { buildBatch } from "../../../../../src/protocol/records/batch-builder.ts";
+import { FakeBroker } from "../../../client/fake-broker.ts";
+
+const NOT_LEADER_OR_FOLLOWER = 6;
+const OFFSET_NOT_AVAILABLE = 78;
+
+/** The partition's leader during one attempt. */
+interface Leader {
+  /** One letter for each record below the high watermark. */
+  readonly log: string;
+  readonly lastStableOffset?: number;
+  readonly listOffsetsError?: number;
+  readonly resignsAtOffset?: number;
+}
+
+test.each<[string, Leader, Leader, string]>([
+  [
+    "waits until a new leader's high watermark is current",
+    { log: "a", listOffsetsError: OFFSET_NOT_AVAILABLE },
+    { log: "ab" },
+    "ab",
+  ],
+  [
+    "does not wait for a transaction that began after the read",
+    { log: "a", lastStableOffset: 0 },
+    { log: "ab", lastStableOffset: 1 },
+    "a",
+  ],
+  [
+    "returns only the new leader's log after an unclean election during the read",
+    { log: "abc", resignsAtOffset: 1 },
+    { log: "xy" },
+    "xy",
+  ],
+])("%s", async (_name, first, later, expected) => {
+  expect(await valuesFrom(first, later)).toBe(expected);
+});
+
+async function valuesFrom(first: Leader, later: Leader): Promise<string> {
+  const topic = "orders";
+  let attemptCount = 0;
+  const leader = () => (attemptCount === 1 ? first : later);
+  const broker = await FakeBroker.start();
+  broker
+    .on(APIS.listOffsets, ({ frame, respond }) => {
+      const { apiVersion, bodyOffset } = decodeRequestHeader(frame);
+      const body = codecFor(APIS.listOffsets.request, apiVersion).decode(frame, bodyOffset);
+      const { log, lastStableOffset = log.length, listOffsetsError: errorCode = 0 } = leader();
+      const offset = body.isolationLevel === 0 ? log.length : lastStableOffset;
+      respond({
+        topics: [{ name: topic, partitions: [{ partitionIndex: 0, errorCode, offset }] }],
+      });
+    })
+    .on(APIS.fetch, ({ frame, respond }) => {
+      const { apiVersion, bodyOffset } = decodeRequestHeader(frame);
+      const body = codecFor(APIS.fetch.request, apiVersion).decode(frame, bodyOffset);
+      const { log, resignsAtOffset } = leader();
+      const baseOffset = Number(body.topics[0]!.partitions[0]!.fetchOffset);
+      const records = [{ key: null, value: Buffer.from(log.charAt(baseOffset)) }];
+      const partition = {
+        partitionIndex: 0,
+        errorCode: baseOffset === resignsAtOffset ? NOT_LEADER_OR_FOLLOWER : 0,
+        highWatermark: log.length,
+        abortedTransactions: null,
+        records: buildBatch({ records, baseOffset, timestampMs: 0 }),
+      };
+      respond({ responses: [{ topic, topicId: ZERO_UUID, partitions: [partition] }] });
+    });
+  const takeSnapshot = () => {
+    attemptCount += 1;
+    return Promise.resolve({
+      findPartitions: () => [{ topic, partition: 0, leader: 1, isr: [1] }],
+      findLeader: () => ({ id: 1, endpoint: broker.address }),
+    } as unknown as Snapshot);
+  };
+  const admin = new Admin(takeSnapshot, new Deadline(new AbortController().signal));
+  return (await readTopic(admin, topic)).map(({ value }) => value).join("");
+}
