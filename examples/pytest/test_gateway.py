@@ -24,3 +24,5 @@ def test_acks_all_loses_nothing(holdfast: Cluster) -> None:
     with holdfast.scenario("unreplicated-tail"):
         place_orders(acks="all")
     holdfast.assert_no_data_loss()
+    stored = {record["value"] for record in holdfast.read_topic("orders")}
+    assert stored == {"order-1", "order-2", "order-3"}

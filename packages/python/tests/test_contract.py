@@ -125,6 +125,9 @@ def check_method(document: Schema, name: str) -> None:
         if parameter.kind is parameter.VAR_POSITIONAL:
             schema = {"anyOf": [each["items"] for each in variants_of(schema)]}
         check_type(hints[parameter.name], schema, key, is_input=True)
+    if get_origin(result) is list:
+        # The API wraps a list in an object with one property.
+        (response,) = response["properties"].values()
     if result is not type(None) and get_origin(result) is not Iterator:
         check_type(result, response, name)
 

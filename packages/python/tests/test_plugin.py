@@ -48,6 +48,14 @@ def test_the_waits_follow_a_failover(holdfast: Cluster) -> None:
     assert holdfast.wait_for_isr("pair", 0, size=1)["isr"] == [1]
 
 
+def test_read_topic_returns_the_records(holdfast: Cluster) -> None:
+    produce()
+    assert holdfast.read_topic("orders") == [
+        {"partition": 0, "offset": 0, "key": None, "value": "order-0", "headers": []}
+    ]
+    assert holdfast.read_topic("orders", encoding="base64")[0]["value"] == "b3JkZXItMA=="
+
+
 def test_an_audit_needs_a_record_of_each_named_topic(holdfast: Cluster) -> None:
     produce()
     assert holdfast.audit(topics=["orders"])["verdict"] == "passed"

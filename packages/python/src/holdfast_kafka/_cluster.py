@@ -15,6 +15,7 @@ from ._errors import HoldfastError
 from .types import (
     AuditReport,
     ConfigValue,
+    Encoding,
     Fault,
     FindingKind,
     Guarantee,
@@ -24,6 +25,7 @@ from .types import (
     RequestAction,
     ScenarioName,
     Status,
+    TopicRecord,
 )
 
 # The exit codes of `holdfast audit`.
@@ -258,6 +260,22 @@ class Cluster:
             replicas=None if replicas is None else list(replicas),
             config=None if config is None else dict(config),
         )
+
+    def read_topic(
+        self, topic: str, *, encoding: Encoding | None = None, timeout_ms: int | None = None
+    ) -> list[TopicRecord]:
+        """Returns a topic's committed records, ordered by partition and then by offset.
+
+        It waits for each partition's leader and open transactions, so it can directly follow a
+        kill or a commit. It uses no group, and neither the audit nor a request fault sees it.
+
+        Raises:
+            HoldfastError: The topic is unknown, a partition stays offline, a transaction stays
+                open, the records exceed 64 MiB as JSON, or one is not UTF-8 and needs
+                `encoding="base64"`.
+        """
+        result = self.call("read-topic", topic=topic, encoding=encoding, timeoutMs=timeout_ms)
+        return cast(list[TopicRecord], result["records"])
 
     def kill(self, *nodes: NodeSelector) -> None:
         """Crashes nodes with SIGKILL. Written data survives, fsynced or not."""

@@ -13,6 +13,8 @@ ConfigValue = Union[str, int, float, bool]
 
 Profile = Literal["durable", "kafka"]
 
+Encoding = Literal["utf8", "base64"]
+
 Guarantee = Literal["at-least-once", "exactly-once", "ordered", "idempotent", "skips-invalid"]
 
 ErrorCode = Literal[
@@ -141,6 +143,19 @@ class Status(TypedDict):
     nodes: list[Node]
     controller: Optional[int]
     partitions: list[Partition]
+
+
+class Header(TypedDict):
+    key: str
+    value: Optional[str]
+
+
+class TopicRecord(TypedDict):
+    partition: int
+    offset: int
+    key: Optional[str]
+    value: Optional[str]
+    headers: list[Header]
 
 
 class Fault(TypedDict):

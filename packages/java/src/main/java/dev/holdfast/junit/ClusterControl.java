@@ -72,6 +72,23 @@ public interface ClusterControl {
   }
 
   /**
+   * Reads a topic as a {@code read_committed} consumer without a group, which neither the audit nor
+   * a request fault sees. It waits for each partition's leader and open transactions, so it can
+   * directly follow a kill or a commit.
+   *
+   * @param topic the topic's name
+   * @return the records, ordered by partition and then by offset
+   * @throws HoldfastException if the topic is unknown, a partition stays offline, a transaction
+   *     stays open, the records exceed 64 MiB as JSON, or one is not UTF-8. For binary data, {@link
+   *     #call} {@code read-topic} with the {@code encoding} {@code base64}.
+   */
+  default List<TopicRecord> readTopic(String topic) {
+    List<Map<String, Object>> records =
+        Json.get(call("read-topic", Map.of("topic", topic)), "records");
+    return records.stream().map(TopicRecord::of).toList();
+  }
+
+  /**
    * {@return a topic's partitions, with their leaders and in-sync replicas}
    *
    * @param topic the topic's name

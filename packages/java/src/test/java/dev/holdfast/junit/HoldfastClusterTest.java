@@ -128,6 +128,14 @@ class HoldfastClusterTest {
   }
 
   @Test
+  void readsTheRecordsOfATopic() throws Exception {
+    CLUSTER.createTopic("shipments", 1, Map.of());
+    send(CLUSTER, "shipments");
+    assertEquals(
+        List.of(new TopicRecord(0, 0, null, "order", List.of())), CLUSTER.readTopic("shipments"));
+  }
+
+  @Test
   void errorsHaveTheCodeOfTheApi() {
     assertCode(ErrorCode.NOT_FOUND, () -> CLUSTER.call("no such operation", Map.of()));
     assertCode(ErrorCode.INVALID_ARGUMENT, () -> CLUSTER.call("heal", Map.of("node", 1)));

@@ -99,7 +99,8 @@ class OpenApiTest {
   private static Object exampleOf(JsonNode schema) {
     if (schema.has("oneOf")) return exampleOf(schema.at("/oneOf/0"));
     if (schema.has("anyOf")) return exampleOf(schema.at("/anyOf/0"));
-    return switch (schema.path("type").asText()) {
+    JsonNode type = schema.path("type");
+    return switch ((type.isArray() ? type.get(0) : type).asText()) {
       case "object" -> {
         Map<String, Object> object = new HashMap<>();
         for (JsonNode name : schema.path("required")) {
