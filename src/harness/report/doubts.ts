@@ -106,7 +106,7 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy:
       count > expectedCount
         ? "Check that the application reports every failed write to its caller, and flush the producer before the audit."
-        : "Give each record a unique id. Do not count one that was stored in the end, never reached a broker, or was part of a transaction.",
+        : "Give each record a unique id. Do not count one that was stored in the end, never reached a broker, or was part of a transaction that did not commit.",
   }),
   "ambiguous-retries": ({ kinds, topics, areRecordsEqual }) => ({
     reason:

@@ -14,7 +14,7 @@ import type { Send } from "../evidence/sends.ts";
 import { generalFix } from "./fix.ts";
 import { mainFaultOf } from "./nearby-fault.ts";
 import { fixOf } from "./principles.ts";
-import { lastEventOfSend } from "./writes.ts";
+import { isUncommitted, lastEventOfSend } from "./writes.ts";
 import type { Library } from "../cause.ts";
 import { causeOf, type NonDelivery } from "../non-delivery.ts";
 import type { RecordHistory } from "../evidence/histories.ts";
@@ -77,11 +77,12 @@ function failedRecordsOf(evidence: Evidence, histories: readonly RecordHistory[]
   // If the ledger is incomplete, it may lack a successful retry, so report nothing.
   if (evidence.source.hasMissingEvents) return [];
   return histories.flatMap(({ attempts, copies, key, keyHash }) => {
-    const sends = attempts.map(({ send }) => send);
-    const last = sends.at(-1);
-    if (last?.outcome !== "failed" || copies.length > 0) return [];
-    // Under acks=0 the record is `lost`. In a transaction, the failure aborts the whole transaction.
-    if (last.acks === 0 || last.transactionalId !== null) return [];
+    const last = attempts.at(-1)?.send;
+    if (last?.outcome !== "failed") return [];
+    if (copies.some((copy) => copy.log.slotAt(copy.offset) !== "aborted")) return [];
+    // Under acks=0 the record is `lost`. A transaction that did not commit has promised none of its records.
+    if (last.acks === 0 || isUncommitted(evidence, last)) return [];
+    const sends = attempts.map(({ send }) => send).filter((send) => !isUncommitted(evidence, send));
     const log = evidence.logs.of(last);
     if (log === undefined || !sends.every((send) => send.hasRequestFailed)) return [];
     return isUnwritten(evidence, log, keyHash, sends) ? { key, log, sends, last } : [];
@@ -101,8 +102,9 @@ function isUnwritten(
   return log.retainedFrom() === 0 || wasNeverStored(evidence, sends);
 }
 
-/** Whether the producer of a failed send has gone on with other records. */
-function isGivenUp({ producers, source }: Evidence, send: Send): boolean {
+/** Whether the producer of a failed send has committed its transaction, or has gone on with other records. */
+function isGivenUp({ producers, source, transactions }: Evidence, send: Send): boolean {
+  if (transactions.isCommitted(send, send.arrivalMs)) return true;
   const { lastAcknowledgedSendsMs, hasPendingSend } = producers.activityOf(send);
   const hasGoneOn = (partition: number): boolean =>
     (lastAcknowledgedSendsMs.get(partition) ?? -Infinity) > send.resultMs;

@@ -161,13 +161,21 @@ export function lastEventOfSend(evidence: Evidence, send: Send): LastEvent {
         : { lastSeen: "transaction", event: "rollback", api: "Produce" };
     return { facts, timeMs, clues, fault: null };
   }
-  const lastSeen = transactionalId === null ? "write" : "transaction";
+  const lastSeen = isUncommitted(evidence, send) ? "transaction" : "write";
   return {
     facts: { lastSeen, event: error === null ? "no-response" : "error", api: "Produce", error },
     timeMs,
     clues,
     fault: faultBehindFailure(evidence, send),
   };
+}
+
+/**
+ * Whether a send is part of a transaction that is aborted or still open. A failed send does not imply that: only the
+ * client knows of the failure, and the coordinator commits the other records if the client requests it.
+ */
+export function isUncommitted({ transactions }: Evidence, send: Send): boolean {
+  return send.transactionalId !== null && !transactions.isCommitted(send, send.arrivalMs);
 }
 
 /** Whether a write's transaction was never committed. A `COMMIT` carries the ids of its transaction, so it would follow in `calls`. */

@@ -52,3 +52,43 @@ test("equal records that hide the number of failed writes are inconclusive", asy
     { code: "ambiguous-retries" },
   ]);
 });
+
+describe("a failed write in a transaction", () => {
+  function failOneOfTwo(script = new Script()): Script {
+    script.send(["stored"], { isTransactional: true, partition: 1 });
+    script.send(["failed"], { isTransactional: true, ...REJECTED });
+    return script;
+  }
+
+  test("is abandoned if the transaction commits without it", async () => {
+    const script = failOneOfTwo();
+    script.endTransaction("committed");
+    const { verdict, findings } = await script.audit();
+    expect(verdict).toBe("inconclusive");
+    expect(findings).toMatchObject([{ kind: "abandoned", partition: 0, count: 1 }]);
+    expect(findings[0]?.cause).toMatch(/^The Produce request with these records failed/);
+  });
+
+  test("is abandoned even if an aborted transaction has stored the record before", async () => {
+    const script = new Script();
+    script.send(["failed"], { isTransactional: true });
+    script.endTransaction("aborted");
+    failOneOfTwo(script).endTransaction("committed");
+    expect(await script.findings()).toEqual(["warning abandoned orders-0 1"]);
+  });
+
+  test("is no finding if a retry stores it before the commit", async () => {
+    const script = failOneOfTwo();
+    script.send(["failed"], { isTransactional: true });
+    script.endTransaction("committed");
+    expect(await script.audit()).toMatchObject({ verdict: "passed", findings: [] });
+  });
+
+  test("is no finding if the transaction aborts, and the next one commits", async () => {
+    const script = failOneOfTwo();
+    script.endTransaction("aborted");
+    script.send(["next"], { isTransactional: true });
+    script.endTransaction("committed");
+    expect(await script.audit()).toMatchObject({ verdict: "passed", findings: [] });
+  });
+});
