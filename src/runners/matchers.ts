@@ -8,8 +8,8 @@ export interface HoldfastMatchers<Received> {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
-   * A pass prints what it has assumed, and warns of acks=0 or 1 and of a `flush.ms` without effect.
-   * A test file prints each line once.
+   * A pass prints what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
+   * records that kafkajs may have dropped at a leader change. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
@@ -69,7 +69,7 @@ export function toHaveNoDataLoss(
 }
 
 function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
-  if (!isNegated && report.ok) printAssumptions(report);
+  if (!isNegated && report.ok) printOnce(caveatsOf(report));
   if (!isNegated) return { pass: report.ok, message: () => formatSummary(report) };
   return {
     pass: report.verdict !== "failed",
@@ -77,15 +77,27 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
   };
 }
 
-/** A runner shows no message of a matcher that passes. Jest would add a stack trace to the output of `console`. */
-function printAssumptions({ assumptions, warnings }: AuditReport): void {
+/** Returns the assumptions and warnings that limit what a pass shows. */
+function caveatsOf({ assumptions, warnings }: AuditReport): string[] {
   const assumed = describeAssumptions(assumptions, KAFKA_PROFILE.option);
   // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
   const warned = warnings.filter(
     ({ code }) =>
       code === "flush-ms-ignored" || (code === "acks-below-all" && assumed.length === 0),
   );
-  for (const line of [...assumed, ...warned.map(({ message }) => message)]) {
+  const clientBugs = warnings.filter(({ code }) => code === "kafkajs-skips-partition");
+  return [
+    ...assumed,
+    ...warned.map(({ message }) => message),
+    ...clientBugs.map(
+      ({ message, fix }) => `Warning: ${message}${fix ? `\n  Fix: ${fix.text}` : ""}`,
+    ),
+  ];
+}
+
+/** A runner shows no message of a matcher that passes. Jest would add a stack trace to the output of `console`. */
+function printOnce(lines: readonly string[]): void {
+  for (const line of lines) {
     if (!printedLines.has(line)) process.stderr.write(`holdfast: ${line}\n`);
     printedLines.add(line);
   }

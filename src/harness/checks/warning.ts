@@ -22,6 +22,7 @@ export type CodedWarning = Coded<{
   "min-isr-1": Exposure;
   "no-fsync": Exposure;
   "unclean-election": Exposure;
+  "kafkajs-skips-partition": Exposure;
   /** `fix` is null if the sinks show that no redelivery has left a duplicate. */
   redelivery: Omit<Exposure, "fix"> & { count: number; fix: Fix | null };
   /** `pollMs` is the time that a full poll would take. */

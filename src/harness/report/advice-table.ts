@@ -322,7 +322,11 @@ export const CLIENT_CHANGES = {
   "no-rebootstrap": { scope: "producer", unknown: set("metadata.recovery.strategy", "none") },
   "one-partition-per-send": {
     scope: "producer",
-    unknown: { text: "Give each send() the records of one partition only." },
+    unknown: {
+      text:
+        "Give each send() the records of one partition only. Or, unless the producer is idempotent, create it with retry: { retries: 0 } " +
+        "and repeat a failed send() in your own code. Neither more retries nor idempotence prevents this loss.",
+    },
   },
 } satisfies Record<ClientChange, Row>;
 

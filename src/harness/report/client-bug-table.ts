@@ -5,6 +5,7 @@ import { hasFailed } from "../checks/calls.ts";
 import { type Fix, type Framework, type Library, stallsOf } from "../checks/cause.ts";
 import type { Evidence } from "../checks/evidence/evidence.ts";
 import type { CodedFinding } from "../checks/findings/findings.ts";
+import { skippablePartitionsOf } from "../checks/findings/skipped-partition.ts";
 import type { ClientUse } from "../checks/types.ts";
 import type { RequestEvent } from "../timeline/run-events.ts";
 
@@ -156,8 +157,14 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     symptom:
       "If a leader moves during a send() to several partitions, the retry can leave out the partition that has failed, and the send() resolves.",
     workaround: ["one-partition-per-send", "check-results"],
-    matches: ({ cause }) =>
-      "retries" in cause && cause.retries === "omitted" && cause.error === "NOT_LEADER_OR_FOLLOWER",
+    matches: ({ cause, clientId, topic, partition }, _, evidence) =>
+      "retries" in cause &&
+      cause.retries !== undefined &&
+      // A leader that is killed sends no response.
+      (cause.error === "NOT_LEADER_OR_FOLLOWER" || cause.event === "no-response") &&
+      skippablePartitionsOf(evidence, clientId).some(
+        (log) => log.topic === topic && log.partition === partition,
+      ),
   },
   {
     library: "aiokafka",

@@ -31,6 +31,11 @@ const WORDS: WordsByCode<CodedWarning, string> = {
     "That is Kafka's default, and no change to the application prevents it.",
   "unclean-election": () =>
     "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
+  "kafkajs-skips-partition": ({ topics }) =>
+    `kafkajs may have dropped records for ${list(topics)} that the audit cannot see. ` +
+    "It can resolve a send() to several partitions without the one whose leader has changed, on Apache Kafka too " +
+    "(https://github.com/tulios/kafkajs/issues/1303). " +
+    "This warning stays after the fix, so compare the records that you have sent with those in the topic, which cluster.readTopic() returns.",
   redelivery: ({ count, fix }) =>
     `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
     (fix === null ? " The sinks show no duplicate." : ""),

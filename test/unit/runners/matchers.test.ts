@@ -39,6 +39,22 @@ test.for(["durable", "kafka"] as const)(
   },
 );
 
+test("a pass with assumptions also warns that kafkajs may have skipped a partition", async ({
+  onTestFinished,
+}) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const script = new Script();
+  for (const partition of [0, 1]) script.sendUnique(1, { clientId: "kafkajs", partition });
+  script.elect(2);
+  const assumptions = [{ code: "fsync", topics: ["payments"], message: "" }] as const;
+  expect({ ...(await script.audit()), assumptions }).toHaveNoDataLoss();
+  expect(write.mock.calls.flat()).toEqual([
+    expect.stringContaining("Assumed for payments"),
+    expect.stringMatching(/kafkajs may have dropped .*readTopic.*\n +Fix: Give each send/),
+  ]);
+});
+
 test("fails at once for a report with an error, with the summary as its message", () => {
   const report = auditReport({ findings: [LOST] });
   expect(() => expect(report).toHaveNoDataLoss()).toThrow(formatSummary(report));

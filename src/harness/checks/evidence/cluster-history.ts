@@ -66,6 +66,13 @@ export class ClusterHistory {
     return inForceAt(this.statesOf(partition), timeMs);
   }
 
+  /** Whether more than one broker has been the leader of a partition from `timeMs` on. */
+  hasLeaderChangedSince(partition: PartitionId, timeMs: number): boolean {
+    const led = this.statesOf(partition).filter(({ leader }) => leader !== null);
+    const first = inForceAt(led, timeMs);
+    return led.some((state) => state.timeMs > timeMs && state.leader !== first?.leader);
+  }
+
   /** Returns the state with which a leader epoch began. */
   startOfEpoch(partition: PartitionId, leaderEpoch: number | null): PartitionState | undefined {
     if (leaderEpoch === null) return undefined;

@@ -3,6 +3,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning, Exposure } from "../warning.ts";
 import { clientFix, generalFix } from "./fix.ts";
+import { skippablePartitionsOf } from "./skipped-partition.ts";
 import type { Fix } from "../cause.ts";
 import { groupBy } from "../../../base/group-by.ts";
 
@@ -45,6 +46,16 @@ export function findExposures(evidence: Evidence, areSinksUnique: boolean): Code
     });
   });
   return [...warnings, ...findRedelivery(evidence, areSinksUnique)];
+}
+
+/** Returns a warning if kafkajs may have resolved a send() without the records of one partition. */
+export function findSkippablePartitions(evidence: Evidence): CodedWarning[] {
+  const exposed = [...evidence.clientIds].flatMap((clientId) =>
+    skippablePartitionsOf(evidence, clientId).map(({ topic }) => ({ topic, clientId })),
+  );
+  if (exposed.length === 0) return [];
+  const fix: Fix = { changes: ["one-partition-per-send"], library: "kafkajs" };
+  return [{ code: "kafkajs-skips-partition", fix, ...namesOf(exposed) }];
 }
 
 /** Returns a usage for each producer of the application and each topic to which it has written. */

@@ -5,7 +5,7 @@ import type { Evidence } from "../evidence/evidence.ts";
 import type { ProducerActivity } from "../evidence/producers.ts";
 import type { CodedWarning } from "../warning.ts";
 import type { CheckResults } from "./doubts.ts";
-import { findExposures, usagesOf } from "./exposures.ts";
+import { findExposures, findSkippablePartitions, usagesOf } from "./exposures.ts";
 
 /** Returns the warnings: first those about records that could not be checked, then those about risky configs and redeliveries. */
 export function findWarnings(
@@ -36,6 +36,8 @@ export function findWarnings(
     ...unchecked
       .map(([code, topics]) => ({ code, topics: [...new Set(topics)].sort() }))
       .filter(({ topics }) => topics.length > 0),
+    // A run that follows ids reports such records as `missing`.
+    ...(arrivals === null ? findSkippablePartitions(evidence) : []),
     ...findIgnoredFlushMs(evidence),
     ...findExposures(evidence, areSinksUnique),
   ];
