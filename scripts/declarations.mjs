@@ -2,7 +2,7 @@
 //
 // It emits only the files that the entry points' declarations refer to, and leaves type checking to
 // the linter. That takes a second, where tsc would check and emit the whole broker.
-import { mkdirSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join, relative, resolve } from "node:path";
 import { LAZY_MODULES, LIBRARY_ENTRIES, MODULE_WRAPPERS } from "./library.mjs";
@@ -32,6 +32,16 @@ for (const source of sources) {
 }
 
 for (const { name, text } of MODULE_WRAPPERS) writeFileSync(`dist/lib/${name}.d.mts`, text);
+
+// In a .d.cts file, `declare module "vitest"` extends Vitest's CommonJS types, which an ES module never loads.
+appendFileSync(
+  "dist/lib/runners/matchers.d.mts",
+  `import type { HoldfastMatchers } from "./matchers.cjs";
+declare module "vitest" {
+  interface Matchers extends HoldfastMatchers {}
+}
+`,
+);
 
 function createProgram(rootNames) {
   const { config } = ts.readConfigFile("tsconfig.json", ts.sys.readFile);

@@ -3,33 +3,37 @@ import type { AuditReport } from "../harness/report/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../harness/report/assumptions.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 
-/** The matchers that `holdfast-kafka/matchers` adds to an assertion on a value of type `Received`. */
-export interface HoldfastMatchers<Received> {
+/** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
+export interface HoldfastMatchers {
   /**
    * Asserts that the verdict of an audit is `passed`. For a cluster, it
-   * runs `cluster.audit(options)` and must be awaited. The failure message is the audit's summary.
+   * runs `cluster.audit(options)` and must be awaited. For a report, it takes no options and asserts at once.
+   * The failure message is the audit's summary.
    * A pass prints what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
    * records that kafkajs may have dropped at a leader change. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
    */
-  toHaveNoDataLoss(
-    options?: Received extends AuditReport ? never : AuditOptions,
-  ): Received extends AuditReport ? undefined : Promise<void>;
+  toHaveNoDataLoss(options?: AuditOptions): Promise<void> | undefined;
 }
 
 /* oxlint-disable typescript/no-namespace, typescript/no-empty-object-type -- The runners define these extension points. */
+declare module "vitest" {
+  // Vitest 4 and 5 give this interface different type parameters. A declaration without any merges with both.
+  interface Matchers extends HoldfastMatchers {}
+}
+
 declare global {
-  // Both Vitest and @types/jest include this interface in their assertions.
+  // The extension point of @types/jest.
   namespace jest {
-    interface Matchers<R, T> extends HoldfastMatchers<T> {}
+    interface Matchers<R, T> extends HoldfastMatchers {}
   }
 }
 
 // @ts-expect-error: `expect` comes with @jest/globals. In a declaration file, its absence is no error.
 declare module "expect" {
-  interface Matchers<R, T> extends HoldfastMatchers<T> {}
+  interface Matchers<R, T> extends HoldfastMatchers {}
 }
 /* oxlint-enable typescript/no-namespace, typescript/no-empty-object-type */
 

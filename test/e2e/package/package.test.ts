@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { startCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, startConsole } from "../../support/console-client.ts";
 import { linksOf } from "../../support/markdown.ts";
+import { matcherUsage } from "../../support/matcher-usage.ts";
 import { PackedProject } from "../../support/packed-package.ts";
 import { outputOf } from "../../support/programs.ts";
 
@@ -196,20 +197,7 @@ describe("the library", () => {
     ["vitest", "matcher.mts"],
     ["@jest/globals", "matcher.cts"],
   ])("toHaveNoDataLoss has types in %s", async (runner, file) => {
-    const source = `
-      import type { AuditReport, Cluster } from "holdfast-kafka";
-      import { toHaveNoDataLoss } from "holdfast-kafka/matchers";
-      import { expect } from "${runner}";
-
-      expect.extend({ toHaveNoDataLoss });
-
-      export function usesTypes(cluster: Cluster, report: AuditReport): Promise<void> {
-        expect(report).not.toHaveNoDataLoss();
-        // @ts-expect-error: there is no such kind of finding.
-        expect(cluster).toHaveNoDataLoss({ failOn: ["exploded"] });
-        return expect(cluster).toHaveNoDataLoss({ failOn: ["duplicated"] });
-      }`;
-    await writeFile(join(project.directory, file), source);
+    await writeFile(join(project.directory, file), matcherUsage(runner));
     const options = "--strict --module node16 --noEmit --skipLibCheck".split(" ");
     await project.outputOf(resolve("node_modules/.bin/tsc"), [...options, file]);
   });

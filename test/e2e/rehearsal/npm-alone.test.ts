@@ -1,5 +1,9 @@
 // Runs the scripts of the release workflow for an owner who has configured no other target, and then installs as a new user.
+import { mkdtemp, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { matcherUsage } from "../../support/matcher-usage.ts";
+import { outputOf } from "../../support/programs.ts";
 import { startVerdaccio } from "./registries.ts";
 import { type Rehearsal, startRehearsal, version } from "./rehearsal.ts";
 import { expectStartPageToWork } from "./start-page.ts";
@@ -80,4 +84,21 @@ describe("the tag", () => {
   });
 
   test("lets a user follow the start for Node", () => expectStartPageToWork(rehearsal, "node"));
+
+  test.each([
+    ["vitest@4", "vitest", "matcher.mts"],
+    ["vitest@latest", "vitest", "matcher.mts"],
+    ["@jest/globals@latest", "@jest/globals", "matcher.cts"],
+    ["@types/jest@latest", null, "matcher.cts"],
+  ])("gives the matcher its types if only %s is installed", async (runner, module, file) => {
+    const project = await mkdtemp(join(rehearsal.folder, "types-"));
+    const env = Object.entries(rehearsal.user).map((pair) => pair.join("="));
+    const asUser = (command: string) =>
+      outputOf("env", [`--chdir=${project}`, ...env, ...command.split(" ")]);
+    await writeFile(join(project, "package.json"), "{}");
+    await writeFile(join(project, file), matcherUsage(module));
+    await asUser(`npm install holdfast-kafka typescript @types/node ${runner}`);
+    const options = "--strict --module nodenext --types node --noEmit --skipLibCheck";
+    expect(await asUser(`node_modules/.bin/tsc ${options} ${file}`)).toBe("");
+  });
 });

@@ -8,7 +8,7 @@ expect.extend({ toHaveNoDataLoss });
 
 test("passes for a report that has only warnings", () => {
   const report = auditReport({ findings: [DUPLICATED] });
-  expect(report).toHaveNoDataLoss();
+  void expect(report).toHaveNoDataLoss();
   expect(() => expect(report).not.toHaveNoDataLoss()).toThrow(
     "Expected the audit to find an error",
   );
@@ -18,7 +18,7 @@ test("prints each line of a pass's assumptions once", ({ onTestFinished }) => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   for (const topic of ["orders", "invoices", "orders"])
-    expect(
+    void expect(
       auditReport({ assumptions: [{ code: "fsync", topics: [topic], message: "" }] }),
     ).toHaveNoDataLoss();
   expect(write.mock.calls.flat()).toEqual([
@@ -34,7 +34,7 @@ test.for(["durable", "kafka"] as const)(
     onTestFinished(() => write.mockRestore());
     const script = Object.assign(new Script({ flushMessages: null }), { profile });
     script.send(["a"], { acks: 1 });
-    expect(await script.audit()).toHaveNoDataLoss();
+    void expect(await script.audit()).toHaveNoDataLoss();
     expect(write).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("Kafka can lose"));
   },
 );
@@ -48,7 +48,7 @@ test("a pass with assumptions also warns that kafkajs may have skipped a partiti
   for (const partition of [0, 1]) script.sendUnique(1, { clientId: "kafkajs", partition });
   script.elect(2);
   const assumptions = [{ code: "fsync", topics: ["payments"], message: "" }] as const;
-  expect({ ...(await script.audit()), assumptions }).toHaveNoDataLoss();
+  void expect({ ...(await script.audit()), assumptions }).toHaveNoDataLoss();
   expect(write.mock.calls.flat()).toEqual([
     expect.stringContaining("Assumed for payments"),
     expect.stringMatching(/kafkajs may have dropped .*readTopic.*\n +Fix: Give each send/),
@@ -58,7 +58,7 @@ test("a pass with assumptions also warns that kafkajs may have skipped a partiti
 test("fails at once for a report with an error, with the summary as its message", () => {
   const report = auditReport({ findings: [LOST] });
   expect(() => expect(report).toHaveNoDataLoss()).toThrow(formatSummary(report));
-  expect(report).not.toHaveNoDataLoss();
+  void expect(report).not.toHaveNoDataLoss();
 });
 
 test("fails for an inconclusive audit, also when negated", () => {
@@ -84,7 +84,7 @@ test.each([[undefined], [{ ok: true }], [Promise.resolve(auditReport())]])(
 );
 
 test("rejects options for a report instead of ignoring them", () => {
-  const report: unknown = auditReport();
+  const report = auditReport();
   expect(() => expect(report).toHaveNoDataLoss({ failOn: [] })).toThrow("cluster.audit()");
 });
 
@@ -93,6 +93,6 @@ test("a pass says that a topic's flush.ms had no effect", async ({ onTestFinishe
   onTestFinished(() => write.mockRestore());
   const script = new Script({ flushMs: 1000 });
   script.send(["a"]);
-  expect(await script.audit()).toHaveNoDataLoss();
+  void expect(await script.audit()).toHaveNoDataLoss();
   expect(write).toHaveBeenLastCalledWith(expect.stringContaining("flush.ms=1000 has no effect"));
 });
