@@ -131,6 +131,13 @@ test("does not read from an isolated leader that has been replaced", async () =>
   await cluster.waitForLeaderChange("split", 0, { from: 1 });
   await sendOnce(await cluster.leaderOf("split"), "split", "a");
   expect(await valuesOf("split")).toEqual(["a"]);
+
+  // Now no running node knows of the election.
+  for (const id of [2, 3]) await cluster.node(id).pause();
+  await expect(cluster.readTopic("split", { timeoutMs: 100 })).rejects.toMatchObject(
+    failure("TIMEOUT", "may have missed a leader change"),
+  );
+  for (const id of [2, 3]) await cluster.node(id).resume();
   await cluster.heal();
   await cluster.waitUntilHealthy();
 });

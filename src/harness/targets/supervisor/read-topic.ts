@@ -27,10 +27,10 @@ export async function readTopic(
 ): Promise<TopicRecord[]> {
   const read = new TopicRead(admin, encoding);
   return admin.until<TopicRecord[]>(`the records of topic ${topic}`, async (snapshot) => {
-    const partitions = snapshot.findPartitions(topic);
+    // An isolated leader still serves reads after it has been replaced, without its successor's records.
+    const partitions = snapshot.checkCurrent() ?? snapshot.findPartitions(topic);
     if (partitions instanceof Pending) return partitions;
     for (const partition of partitions.slice(read.partitions.length)) {
-      // One broker's metadata is not enough: an isolated broker names itself after it has been replaced.
       const leader = snapshot.findLeader(partition);
       const pending = leader instanceof Pending ? leader : await read.add(partition, leader);
       if (pending !== null) return pending;

@@ -185,6 +185,19 @@ export class Snapshot {
     return new Pending(`${nameOf({ topic, partition: offline })} has no running leader.`);
   }
 
+  /**
+   * Returns null if no broker can have acted on newer metadata than this snapshot has: all brokers have responded, or
+   * the active controller has committed nothing newer. Otherwise a leader may have been replaced without knowing it.
+   */
+  checkCurrent(): Pending | null {
+    if (this.controller !== undefined && this.#newest?.offset === this.offset) return null;
+    const silent = this.#nodes.find((node) => node.isBroker && !this.#views.has(node));
+    if (silent === undefined) return null;
+    return new Pending(
+      `Node ${silent.id} does not respond, and the other brokers may have missed a leader change.`,
+    );
+  }
+
   /** Returns null if each broker that can catch up has applied the metadata up to `offset`. */
   checkApplied(offset: number): Pending | null {
     const behind = this.connectedBrokers.find(

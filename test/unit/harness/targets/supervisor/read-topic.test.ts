@@ -79,6 +79,7 @@ async function valuesFrom(first: Leader, later: Leader): Promise<string> {
   const takeSnapshot = () => {
     attemptCount += 1;
     return Promise.resolve({
+      checkCurrent: () => null,
       findPartitions: () => [{ topic, partition: 0, leader: 1, isr: [1] }],
       findLeader: () => ({ id: 1, endpoint: broker.address }),
     } as unknown as Snapshot);
