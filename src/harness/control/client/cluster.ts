@@ -250,6 +250,7 @@ export class Cluster {
    *
    * Rejects with `NOT_FOUND` for an unknown topic, `TIMEOUT` if a partition stays offline or a transaction stays open,
    * `INVALID_STATE` if the records exceed 64 MiB as JSON, and `INVALID_ARGUMENT` if one needs `encoding: "base64"`.
+   * While a broker is down, it needs the controller quorum to know the current leaders.
    *
    * @example const values = (await cluster.readTopic("orders")).map(({ value }) => value);
    */
