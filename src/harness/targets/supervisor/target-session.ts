@@ -411,7 +411,8 @@ export class ClusterSession implements TargetSession {
   }
 
   #waitForStartingNodes(): Promise<null> {
-    return new Deadline(this.#dependencies.signal).until("the nodes to start", async () => {
+    const { takeSnapshot, signal } = this.#dependencies;
+    return clusterDeadline(takeSnapshot, signal).until("the nodes to start", async () => {
       const { nodes } = await this.#cluster.info({});
       return nodes.some(({ state }) => state === "starting") ? new Pending("One has not.") : null;
     });
