@@ -99,14 +99,14 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     reason: `${records(count)} failed and ${mayRetry ? "had not been sent again when the audit began" : `${agree(count, "was", "were")} never sent again, and nothing tells whether the application reported that to its caller`}.`,
     remedy: mayRetry
       ? `Flush the producer before the audit. ${STATE_FAILED_WRITES}`
-      : `If no write may fail, use --fail-on abandoned. Otherwise ${DESCRIBE} ${STATE_FAILED_WRITES}`,
+      : `${STATE_FAILED_WRITES} If no write may fail, use --fail-on abandoned. In a run, ${DESCRIBE}`,
   }),
   "failed-writes-differ": ({ count, expectedCount }) => ({
     reason: `${records(count)} failed and ${agree(count, "was", "were")} never stored, but the test expects ${expectedCount}.`,
     remedy:
       count > expectedCount
         ? "Check that the application reports every failed write to its caller, and flush the producer before the audit."
-        : "Give each record a unique id. Do not count one that was stored in the end, never reached a broker, or was part of a transaction that did not commit.",
+        : "Do not count a record that never reached a broker, was stored in the end, or was part of a transaction that did not commit. Give each record a unique id.",
   }),
   "ambiguous-retries": ({ kinds, topics, areRecordsEqual }) => ({
     reason:
