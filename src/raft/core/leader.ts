@@ -125,8 +125,10 @@ export function validateVoterChange(
  */
 export function onProposeVoters(state: RaftState, role: Leader, change: VoterChange): void {
   const rejection = validateVoterChange(state, role, change, state.nowMs);
+  // The clock has advanced since the caller validated the change, so the new voter's last fetch may
+  // just have become too old. Safety does not depend on that check.
   assert(
-    rejection === null,
+    rejection === null || rejection === "notCaughtUp",
     "Voter change is not allowed now (single-voter-change)",
     () => rejection,
   );

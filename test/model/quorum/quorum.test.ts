@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { must } from "../../../src/base/assert.ts";
 import type { Disk, DiskError } from "../../../src/base/disk.ts";
 import { SILENT_LOGGER } from "../../../src/base/logger.ts";
@@ -676,4 +676,20 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8])("converges after the faults of seed %i", asy
   const { ackedCount, faultCount } = await runFaults(seed);
   expect(faultCount).toBeGreaterThan(3);
   expect(ackedCount).toBeGreaterThan(10);
+});
+
+test("adds a voter whose last fetch becomes too old just after the change was validated", async () => {
+  const world = new QuorumWorld({ seed: 1, voterCount: 1, observerCount: 1 });
+  for (const machine of world.machines) world.start(machine);
+  await awaitConvergence(world);
+  const leader = leaderOf(world);
+  const { clock } = leader.process!;
+  // Unlike the simulated clock, a real one advances between two reads in the same tick.
+  const nowMs = clock.nowMs();
+  vi.spyOn(clock, "nowMs")
+    .mockReturnValueOnce(nowMs)
+    .mockReturnValue(nowMs + DEFAULT_TIMING.fetchTimeoutMs + 1);
+  const voter = { ...world.machine(2).key, endpoints: [] };
+  const { lastOffset } = driverOf(leader).changeVoters({ kind: "add", voter });
+  expect(driverOf(leader).nextOffset).toBe(lastOffset + 1);
 });
