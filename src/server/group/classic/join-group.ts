@@ -9,6 +9,7 @@ import {
   type MemberProtocol,
   selectProtocol,
   supportsProtocols,
+  uniqueProtocols,
 } from "../shard/classic-group.ts";
 import type { JoinCommand } from "../shard/commands.ts";
 import type { GroupsState } from "../shard/state.ts";
@@ -62,7 +63,12 @@ export function joinGroup(
   }
   const group =
     existing === undefined ? GroupDraft.create(groupId, context.nowMs) : GroupDraft.of(existing);
-  const join: Join = { context, command, group, protocols: uniqueProtocols(command) };
+  const join: Join = {
+    context,
+    command,
+    group,
+    protocols: uniqueProtocols(command.request.protocols),
+  };
   if (!acceptsJoin(group, memberId, context.options.maxSize)) {
     if (memberId !== "") context.removeMember(group, memberId);
     maybeCompleteJoin(context, group);
@@ -282,12 +288,4 @@ function persistStaticMemberId(
 /** Returns the request's rebalance timeout. JoinGroup v0 has none and uses the session timeout. */
 export function rebalanceTimeoutMsOf({ request, caller }: JoinCommand): number {
   return caller.apiVersion === 0 ? request.sessionTimeoutMs : request.rebalanceTimeoutMs;
-}
-
-export function uniqueProtocols({ request }: JoinCommand): readonly MemberProtocol[] {
-  const byName = new Map<string, MemberProtocol>();
-  for (const { name, metadata } of request.protocols) {
-    if (!byName.has(name)) byName.set(name, { name, metadata: Buffer.from(metadata) });
-  }
-  return [...byName.values()];
 }

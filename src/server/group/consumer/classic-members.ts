@@ -1,8 +1,8 @@
 import { must } from "../../../base/assert.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import type { HeartbeatRequest } from "../../../protocol/messages/12-heartbeat.ts";
-import { joinGroup, rebalanceTimeoutMsOf, uniqueProtocols } from "../classic/join-group.ts";
-import type { MemberProtocol } from "../shard/classic-group.ts";
+import { joinGroup, rebalanceTimeoutMsOf } from "../classic/join-group.ts";
+import { type MemberProtocol, uniqueProtocols } from "../shard/classic-group.ts";
 import { joinError, syncError } from "../shard/command-context.ts";
 import type {
   ClassicCommand,
@@ -98,7 +98,7 @@ function acceptedProtocols(
   command: JoinCommand,
 ): readonly MemberProtocol[] {
   const { allowsUpgrade, allowsDowngrade } = context.options.consumer;
-  const protocols = uniqueProtocols(command);
+  const protocols = uniqueProtocols(command.request.protocols);
   const isAccepted =
     (allowsUpgrade || allowsDowngrade) &&
     command.request.protocolType === "consumer" &&

@@ -60,6 +60,8 @@ function toClassicGroup({ group, context }: GroupUpdate): GroupDraft | null {
   const draft = GroupDraft.create(group.groupId, context.nowMs);
   for (const [memberId, member] of group.members.entries()) {
     if (member.classic === null) return null;
+    // Members share an instance id only if a client has written their records to the topic itself.
+    if (member.instanceId !== null && draft.staticMembers.has(member.instanceId)) return null;
     draft.add({
       memberId,
       groupInstanceId: member.instanceId,

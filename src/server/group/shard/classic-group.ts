@@ -135,6 +135,18 @@ export function groupRebalanceTimeoutMs(group: ClassicGroup): number {
   return timeoutMs;
 }
 
+/**
+ * Returns the first protocol of each name, because a repeated name would count as another member's
+ * support. The metadata is copied, because it points into the read buffer of a socket or a log.
+ */
+export function uniqueProtocols(protocols: readonly MemberProtocol[]): readonly MemberProtocol[] {
+  const byName = new Map<string, MemberProtocol>();
+  for (const { name, metadata } of protocols) {
+    if (!byName.has(name)) byName.set(name, { name, metadata: Buffer.from(metadata) });
+  }
+  return [...byName.values()];
+}
+
 /** Whether a member with this protocol type and these protocols is compatible with the group. */
 export function supportsProtocols(
   group: ClassicGroup,

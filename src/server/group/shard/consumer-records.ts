@@ -9,6 +9,7 @@ import {
   encodeValue,
   keyTypeOf,
 } from "../../coordinator/versioned-record.ts";
+import { uniqueProtocols } from "./classic-group.ts";
 import {
   type ConsumerGroupChange,
   type ConsumerMember,
@@ -188,11 +189,7 @@ function recordCodec<Key extends Message, Stored extends Message, Value>(
 
 function loadMember(stored: schemas.ConsumerGroupMemberMetadataValue): ConsumerMember {
   const { sessionTimeoutMs = 0, supportedProtocols = [] } = stored.classicMemberMetadata ?? {};
-  // Copy the metadata, because it points into the log read buffer.
-  const protocols = supportedProtocols.map(({ name, metadata }) => ({
-    name,
-    metadata: Buffer.from(metadata),
-  }));
+  const protocols = uniqueProtocols(supportedProtocols);
   return {
     instanceId: stored.instanceId,
     rackId: stored.rackId,

@@ -11,6 +11,7 @@ import {
   decodeAssignment,
   encodeAssignment,
 } from "../../../../src/server/group/consumer/embedded-protocol.ts";
+import { encodeGroupRecord } from "../../../../src/server/group/shard/records.ts";
 import { toPartitionKeys } from "../../../../src/server/group/shard/partition-keys.ts";
 import { fc } from "../../../support/fast-check.ts";
 import { type Member, member } from "../coordinator/support/group-world.ts";
@@ -223,4 +224,71 @@ test("a classic member gets its id before its subscription is read, and none wit
     error: "INCONSISTENT_GROUP_PROTOCOL",
     memberId: "",
   });
+});
+
+// With the `kafka` profile, a client that calls itself __admin_client can write such records.
+test.each([
+  ["share an instance id", "pod", { a: ["range"], b: ["range"] }],
+  ["repeat a protocol", null, { a: ["range", "range"], b: ["sticky"] }],
+])("a group whose loaded members %s is not downgraded", async (_name, instanceId, members) => {
+  const world = await ConsumerWorld.start();
+  await world.enter("new");
+  const records = Object.entries(members).map(([memberId, names]) => {
+    const protocols = names.map((name) => ({ ...protocolsOwning([])[0]!, name }));
+    const value = {
+      instanceId,
+      rackId: null,
+      clientId: "client",
+      clientHost: "/10.0.0.7",
+      topicNames: new Set(["topic"]),
+      regex: "",
+      rebalanceTimeoutMs: 10_000,
+      serverAssignor: null,
+      classic: { sessionTimeoutMs: 10_000, protocols },
+    };
+    return encodeGroupRecord({ kind: "member", groupId: "group", memberId, value });
+  });
+  world.log.append(buildBatch({ timestampMs: 0, records }));
+  await world.reload();
+  expect(await world.beat("new", -1)).toEqual({ epoch: -1 });
+  expect((await world.describe())?.members).toHaveLength(2);
+});
+
+test("no sequence of requests with colliding ids and protocols fails an assertion", async () => {
+  const step = fc.record({
+    action: fc.constantFrom("join", "join", "sync", "leave", "enter", "exit", "wait", "reload"),
+    sender: fc.nat(4),
+    instanceId: fc.constantFrom(null, null, "", "pod-1", "pod-2"),
+    names: fc.array(fc.constantFrom("range", "range", "sticky", ""), { maxLength: 3 }),
+    version: fc.constantFrom(3, 9),
+    fault: fc.nat(9),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(step, { maxLength: 40, size: "max" }), async (steps) => {
+      const world = await ConsumerWorld.start();
+      const joins: ReturnType<ConsumerWorld["join"]>[] = [];
+      for (const { action, sender, instanceId, names, version, fault } of steps) {
+        const known = joins.flatMap(({ value }) => (value?.memberId ? [member(value)] : []));
+        const unknown = ["", "a"].map((memberId) => ({ memberId, generationId: 1 }));
+        const from = [...unknown, ...known.reverse()][sender] ?? unknown[0]!;
+        const ids = { memberId: from.memberId, groupInstanceId: instanceId };
+        const protocols = names.map((name) => ({ ...protocolsOwning([0])[0]!, name }));
+        const actions = {
+          join: () => joins.push(world.join({ version, protocols, ...ids })),
+          sync: () => world.sync(from),
+          leave: () => world.leave(ids),
+          enter: () => world.enter(from.memberId, { instanceId }),
+          exit: () => world.beat(from.memberId, instanceId === null ? -1 : -2, { instanceId }),
+          wait: () => world.clock.advance(6_000),
+          reload: () => world.reload(),
+        };
+        world.log.appendError = fault === 9 ? new KafkaError("NOT_ENOUGH_REPLICAS") : null;
+        await actions[action]();
+        await world.clock.runUntilIdle();
+      }
+      world.log.appendError = null;
+      await world.reload();
+      expect(await world.commit(7, { groupId: "other" })).toEqual(["NONE"]);
+    }),
+  );
 });
