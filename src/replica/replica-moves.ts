@@ -150,8 +150,7 @@ export class ReplicaMoves {
       await replicas.replaceLog(id, (replica) => this.#complete(replica, move));
     } catch (error) {
       const reason = expectedError(error);
-      const isIntended = this.#isClosed || reason instanceof CopyAbortedError;
-      if (!isIntended)
+      if (!this.#isIntended(reason))
         logger.error({ topic, partitionIndex, error: reason }, "Log directory move failed");
     }
     // Clean up the copy, if any is left; the topic may also have been deleted. On shutdown, keep it
@@ -192,8 +191,8 @@ export class ReplicaMoves {
       });
     } catch (error) {
       const reason = expectedError(error);
-      if (!this.#isClosed) {
-        await move.abort();
+      if (!this.#isClosed) await move.abort();
+      if (!this.#isIntended(reason)) {
         logger.error(
           { topic, partitionIndex, error: reason },
           "Failed to complete the log directory move; the replica stays in its old directory",
@@ -202,6 +201,11 @@ export class ReplicaMoves {
       const { directoryId } = move.from;
       return await logs.openLog({ topic, partitionIndex, topicId, directoryId }, move.log.config);
     }
+  }
+
+  /** Whether a move has ended because it was cancelled or the broker is shutting down. */
+  #isIntended(reason: Error): boolean {
+    return this.#isClosed || reason instanceof CopyAbortedError;
   }
 }
 
