@@ -91,7 +91,7 @@ export interface VersionRange {
  * Requests on one connection start in order, but Produce requests may overlap, so order-sensitive
  * work (the append) must happen before the function's first await. Expected errors belong in the
  * response. Anything the function throws is treated as a bug and closes the connection (see
- * dispatch.ts).
+ * dispatch.ts). A failed assertion stops the node, so no request may be able to cause one.
  *
  * `checkLimits` bounds the entries of a request, so a function may do constant work for each. If the
  * work for an entry grows with the broker's state, it must not be done again for a repeated entry.

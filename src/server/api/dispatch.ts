@@ -1,3 +1,4 @@
+import { InvariantError } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
@@ -35,7 +36,8 @@ export interface ServedApi {
  * Routes request frames to their API handlers, like Kafka's KafkaApis.
  *
  * This is the error boundary between clients and the process. A request that is malformed,
- * unsupported or hits a bug closes its connection and is logged; nothing else is affected.
+ * unsupported or hits a bug closes its connection and is logged; nothing else is affected. A failed
+ * assertion is the exception: the node's state can no longer be trusted, so the process must exit.
  */
 export class Dispatcher {
   readonly #handlers: ReadonlyMap<number, ServedApi>;
@@ -75,7 +77,7 @@ export class Dispatcher {
     return this.#handlers.values();
   }
 
-  /** Starts processing a request. Never throws or rejects; see StartRequest. */
+  /** Starts processing a request. Throws or rejects only with InvariantError; see StartRequest. */
   start(
     frame: Buffer,
     connection: ConnectionInfo,
@@ -168,6 +170,7 @@ export class Dispatcher {
     { connectionId, clientHost, listenerName }: ConnectionInfo,
     header: DecodedRequestHeader | null,
   ): RequestOutcome {
+    if (error instanceof InvariantError) throw error;
     const { apiKey, apiVersion, clientId } = header ?? {};
     const fields = { connectionId, clientHost, listenerName, apiKey, apiVersion, clientId };
     if (error instanceof ProtocolError && error.kind !== "not-encodable") {

@@ -68,8 +68,8 @@ export interface RequestHooks {
 }
 
 /**
- * Starts processing one request. Order-sensitive work is done by the time it returns. It must never
- * throw or reject.
+ * Starts processing one request. Order-sensitive work is done by the time it returns. If it throws or
+ * rejects, the process exits.
  *
  * The buffer of a Produce request is reused as soon as its outcome is available, so nothing may
  * keep a reference to it beyond that.

@@ -1,3 +1,4 @@
+import { InvariantError } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
@@ -239,6 +240,7 @@ export class ControlServer {
   }
 
   #errorOf(error: unknown): { readonly error: ErrorName; readonly message: string } {
+    if (error instanceof InvariantError) throw error;
     if (error instanceof KafkaError) return { error: error.errorName, message: error.message };
     if (error instanceof ProtocolError) return { error: "INVALID_REQUEST", message: error.message };
     this.#dependencies.logger.error(

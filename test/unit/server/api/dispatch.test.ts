@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { InvariantError } from "../../../../src/base/assert.ts";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../src/intercept/call.ts";
 import { ANONYMOUS } from "../../../../src/server/security/principal.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
@@ -286,5 +287,21 @@ describe("Dispatcher closes the connection and logs once", () => {
     expect(
       (await start(requestFrame(apiVersions, 0, { correlationId: 1, clientId: null }, {}))).kind,
     ).toBe("response");
+  });
+});
+
+describe("Dispatcher passes a failed assertion on to the process", () => {
+  const error = new InvariantError("a bug");
+
+  test("from a handler that throws", () => {
+    const { start } = setUp(() => {
+      throw error;
+    });
+    expect(() => start(heartbeatFrame())).toThrow(error);
+  });
+
+  test("from a handler that rejects", async () => {
+    const { start } = setUp(() => Promise.reject(error));
+    await expect(start(heartbeatFrame())).rejects.toBe(error);
   });
 });

@@ -1,4 +1,5 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { InvariantError } from "../../../../src/base/assert.ts";
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
@@ -183,6 +184,20 @@ describe("the control stream", () => {
     const outcome = await outcomeOf(client.request(request("x"), 5_000));
     expect(outcome).toBeInstanceOf(KafkaError);
     expect(outcome).toMatchObject({ errorName: name, message });
+  });
+
+  test("passes a failed assertion on to the controller's process", async () => {
+    const error = new InvariantError("a bug");
+    const unhandled = new Promise((resolve) => {
+      process.on("unhandledRejection", resolve);
+      onTestFinished(() => void process.off("unhandledRejection", resolve));
+    });
+    const { state } = await controller(1);
+    state.serve = () => Promise.reject(error);
+    const { client } = await broker(9);
+    const outcome = await outcomeOf(client.request(request("x"), 500));
+    expect(outcome).toMatchObject({ errorName: "REQUEST_TIMED_OUT" });
+    expect(await unhandled).toBe(error);
   });
 
   test("times out a request and ignores its late response", async () => {
