@@ -75,13 +75,6 @@ export async function fuzzBroker(
   tally: Tally,
   options: { readonly seed: string; readonly count: number },
 ): Promise<void> {
-  const onRejection = (reason: unknown): void =>
-    tally.violation(
-      `unhandled rejection: ${reason instanceof Error ? reason.stack : String(reason)}`,
-    );
-  const onException = (error: Error): void => tally.violation(`uncaught: ${error.stack ?? ""}`);
-  process.on("unhandledRejection", onRejection);
-  process.on("uncaughtException", onException);
   const bugs = new Set<string>();
   const broker = await startBroker((text) => bugs.add(text));
   try {
@@ -103,8 +96,6 @@ export async function fuzzBroker(
     }
   } finally {
     await broker.close();
-    process.off("unhandledRejection", onRejection);
-    process.off("uncaughtException", onException);
     for (const text of bugs) tally.violation(text);
   }
 }
@@ -308,7 +299,7 @@ class BrokerFuzzer {
 }
 
 /** Yields all error codes in a decoded response, at any depth. */
-function* errorCodes(value: unknown): Generator<number> {
+export function* errorCodes(value: unknown): Generator<number> {
   if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) return;
   for (const [name, field] of Object.entries(value)) {
     if (name === "errorCode") yield Number(field);
@@ -416,7 +407,7 @@ async function checkHealth(broker: LiveBroker, world: World): Promise<void> {
   }
 }
 
-async function call<Req extends Message, Res extends Message>(
+export async function call<Req extends Message, Res extends Message>(
   broker: LiveBroker,
   api: Api<Req, Res>,
   version: number,

@@ -33,24 +33,34 @@ const BROKER_CONFIG: Readonly<Record<string, string>> = {
 /** A complete broker running in this process, with a real disk and port. */
 export interface LiveBroker {
   readonly port: number;
+  readonly logDirs: readonly string[];
   /** Shuts the broker down and deletes its data. */
   close(): Promise<void>;
 }
 
-/** Starts a broker. `onBug` is called for every message logged at error or fatal level. */
+/**
+ * Starts a broker. `onBug` is called for every message logged at error or fatal level, and for every
+ * error that would stop a broker's process, such as a failed assertion.
+ */
 export async function startBroker(onBug: (text: string) => void): Promise<LiveBroker> {
   const directory = await mkdtemp(join(tmpdir(), "holdfast-fuzz-"));
-  const entries = Object.entries({ ...BROKER_CONFIG, "log.dirs": join(directory, "data") });
+  const logDirs = [join(directory, "a"), join(directory, "b")];
+  const entries = Object.entries({ ...BROKER_CONFIG, "log.dirs": logDirs.join() });
   const { config } = resolveConfig(
     entries.map(([key, value]) => ({ key, value, where: "the fuzzer" })),
   );
   const { ports } = await nodePorts(config, bugLogger(onBug));
   const broker: Broker = await createBroker(ports, config);
   await broker.start();
+  const onFatal = (error: unknown): void =>
+    onBug(`the process would exit: ${error instanceof Error ? error.stack : String(error)}`);
+  process.on("unhandledRejection", onFatal).on("uncaughtException", onFatal);
   return {
+    logDirs,
     port: must(broker.listeners[0], "the broker must be listening").port,
     close: async () => {
       await broker.close();
+      process.off("unhandledRejection", onFatal).off("uncaughtException", onFatal);
       await rm(directory, { recursive: true, force: true });
     },
   };

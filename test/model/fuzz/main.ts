@@ -5,6 +5,7 @@ import { fuzzBatches, loadBatches } from "./batches.ts";
 import { fuzzBroker } from "./brokers.ts";
 import { fuzzCodecs } from "./codecs.ts";
 import { growth, heldMemory, type HeldMemory, mib } from "./memory.ts";
+import { fuzzRaces } from "./races.ts";
 import { formatCounts, Tally } from "./tally.ts";
 import { loadGroups } from "./vectors.ts";
 
@@ -15,10 +16,12 @@ import { loadGroups } from "./vectors.ts";
  * broker. Any input must yield a value or an expected error type within bounded memory, and the
  * broker must survive. Exits with 1 otherwise. `--start I --frames 1` reruns frame I.
  * It also checks SASL conversations against a model; the same options rerun conversation I.
+ * Finally, it races valid requests against the deletion and the moves of their topic.
  */
 const BATCH_SHARE = 0.15;
 const BROKER_SHARE = 0.03;
 const CONVERSATIONS_PER_FRAME = 0.03;
+const RACING_REQUESTS_PER_FRAME = 0.015;
 /** Min frames that every API version must receive, per million frames. */
 const MIN_FRAMES_PER_MILLION = 1000;
 /** Frames after which all codecs are compiled and caches are full. Later growth is a leak. */
@@ -80,6 +83,7 @@ async function run(frames: number, seed: string, start: number): Promise<number>
   }
   const violations = [...codecs.violations, ...records.violations, ...live.violations];
   violations.push(...(await runConversations(frames, seed, start)));
+  if (!isRerun) violations.push(...(await runRaces(frames, seed)));
   if (!isRerun) violations.push(...shortfalls(codecs, frames, before, after));
   console.log(`retained memory: ${mib(before.totalBytes)} before, ${mib(after.totalBytes)} after`);
   console.log(`${((performance.now() - startedMs) / 1000).toFixed(1)} s`);
@@ -93,6 +97,14 @@ async function runConversations(frames: number, seed: string, start: number): Pr
   const count = Math.ceil(frames * CONVERSATIONS_PER_FRAME);
   await fuzzAuthentication(tally, { seed, start, count });
   console.log(`authentication: ${count} conversations\n  steps: ${formatCounts(tally.outcomes)}`);
+  return tally.violations;
+}
+
+async function runRaces(frames: number, seed: string): Promise<string[]> {
+  const tally = new Tally();
+  const count = Math.ceil(frames * RACING_REQUESTS_PER_FRAME);
+  await fuzzRaces(tally, { seed, count });
+  console.log(`races: ${count} requests\n  outcomes: ${formatCounts(tally.outcomes)}`);
   return tally.violations;
 }
 
