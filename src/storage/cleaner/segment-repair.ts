@@ -57,7 +57,8 @@ interface FilledGap extends Gap {
  * - "gapless": consecutive batches that cover all offsets of the gap.
  * - "same batch": exactly the corrupt batch, identified by its header including the CRC. In a
  *   compacted log, another replica's batch at the same offsets may still contain records that were
- *   removed here.
+ *   removed here. The batch must end where the gap does: offsets after it may have been lost with
+ *   the file's tail or the next segment, and would then pass for a gap of compaction.
  * - "whole segment": whatever the replica has for those offsets of a compacted log, possibly
  *   nothing.
  */
@@ -138,13 +139,12 @@ async function validateFetched(
   const header = Buffer.alloc(BATCH_OVERHEAD);
   await segment.use(({ file }) => file.read(header, gap.position));
   const sizeBytes = batchSizeBytes(header);
-  // Take only the first batch. The replica's later batches in this range may have been compacted
-  // away here.
   const records = first.records.subarray(0, sizeBytes);
   const isSame =
     sizeBytes === gap.endPosition - gap.position &&
     records.length === sizeBytes &&
-    header.equals(records.subarray(0, BATCH_OVERHEAD));
+    header.equals(records.subarray(0, BATCH_OVERHEAD)) &&
+    batchNextOffset(records, 0) === gap.endOffset;
   return isSame ? { ...gap, first: { ...first, records }, isWhole: true } : null;
 }
 

@@ -350,6 +350,19 @@ describe("repairLog on a compacted log", () => {
     expect(lowerCleanerCheckpoint).not.toHaveBeenCalled();
   });
 
+  test.each(["the next segment", "the rest of its segment"])(
+    "restores a corrupt batch together with %s, which is lost",
+    async (lost) => {
+      const { original, healthy, corrupt, start, dependencies, disk } = await replicas(COMPACTED);
+      if (lost === "the next segment") await disk.remove(pathOf(8));
+      else disk.put(pathOf(0), disk.content(pathOf(0)).subarray(0, 2 * SIZE_BYTES));
+      corrupt(0, disk.content(pathOf(0)).length / SIZE_BYTES - 1);
+      const log = await start({ ...AFTER_CRASH, scanOffset: 0, replicaRole: "follower" });
+      await repairLog(dependencies, log, fetchFrom(healthy));
+      expect(textOf(await readAll(log))).toEqual(original);
+    },
+  );
+
   test("restores no transaction without its purged marker after compaction was turned off", async () => {
     const healthy = await logWorld().open();
     const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true };
