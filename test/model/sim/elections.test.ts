@@ -6,6 +6,7 @@ import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { offsetFileName } from "../../../src/storage/format/file-names.ts";
 import { batch } from "../../unit/replica/support.ts";
 import { electUnclean, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
@@ -117,6 +118,27 @@ describe("after all replicas have crashed", { timeout: 60_000 }, () => {
       await electUnclean(world, 3);
       expect(await electedEndOffset(world)).toBe(2);
     }));
+
+  // The limit of the promise: a log that cannot be opened is already the one faulty replica.
+  test.for([
+    { outcome: "survives if the other copy can be opened", canOpen: true, endOffset: 2 },
+    { outcome: "is lost if the other copy cannot be opened", canOpen: false, endOffset: 1 },
+  ])("a record that one replica loses unnoticed $outcome", ({ canOpen, endOffset }) =>
+    run("unopenable and short", async (world) => {
+      await append(world);
+      await world.node(3).stop();
+      await append(world);
+      for (const id of [1, 2]) world.node(id).powerOff();
+      // The batch is above the checkpointed recovery point, so its loss looks like a torn tail.
+      const { disk, options } = world.node(2);
+      const path = `${options.logDirectory}/${topic}-${partitionIndex}/${offsetFileName(0, ".log")}`;
+      await (await disk.durable.open(path)).truncate(batch().length);
+      if (canOpen) world.start(world.node(1));
+      else startWithUnopenableLog(world, world.node(1));
+      for (const id of [2, 3]) world.start(world.node(id));
+      expect(await electedEndOffset(world)).toBe(endOffset);
+    }),
+  );
 
   test("the partition waits while no log with the committed records can be opened", () =>
     run("two unopenable logs", async (world) => {
