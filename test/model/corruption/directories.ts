@@ -72,7 +72,6 @@ const HISTORIES: readonly History[] = [
       await writer.settle();
       writer.write("g").roll().write("b");
       await writer.settle();
-      assert(writer.log.purgedEndOffset > 0, "the cleaner must have purged the tombstone");
     },
     afterCheckpoint: (writer) => writer.write("h").roll().elect(7).write("i"),
   },
@@ -93,28 +92,42 @@ const HISTORIES: readonly History[] = [
 /** Returns each history after a crash and after a clean shutdown, and a directory with a journal. */
 export async function buildDirectories(): Promise<Directory[]> {
   const directories: Directory[] = [];
-  for (const { name, config, beforeCheckpoint, afterCheckpoint } of HISTORIES) {
-    const machine = new Machine();
-    const logs = await machine.openLogs({ cleaner: CLEANER });
-    logs.finishStart();
-    const log = await logs.openLog(PARTITION, config);
-    const save = (ending: string, recoveryPoint: number): void => {
-      const files = machine.files();
-      const paths = [...files.keys()].filter((path) => name === "plain" || !COMMON_FILE.test(path));
-      directories.push({ name: `${name}/${ending}`, files, paths, config, recoveryPoint });
-    };
-    const writer = new Writer(machine, log);
-    await beforeCheckpoint(writer);
-    await writer.settle();
-    const recoveryPoint = log.logEndOffset;
-    afterCheckpoint(writer);
-    await log.flush();
-    await machine.clock.runUntilIdle();
-    save("crash", recoveryPoint);
-    await logs.close(BROKER_EPOCH);
-    save("clean", log.logEndOffset);
-  }
+  for (const history of HISTORIES) directories.push(...(await play(history, CLEANER)));
   return [...directories, await buildJournaledDirectory()];
+}
+
+/** Returns the compacted history on a replica whose cleaner has not run yet. */
+export function buildUncleanedDirectories(): Promise<Directory[]> {
+  const history = HISTORIES.find(({ name }) => name === "compacted")!;
+  return play({ ...history, name: "uncleaned" }, { ...CLEANER, initialDelayMs: 10 * SETTLE_MS });
+}
+
+async function play(
+  { name, config, beforeCheckpoint, afterCheckpoint }: History,
+  cleaner: typeof CLEANER,
+): Promise<Directory[]> {
+  const directories: Directory[] = [];
+  const machine = new Machine();
+  const logs = await machine.openLogs({ cleaner });
+  logs.finishStart();
+  const log = await logs.openLog(PARTITION, config);
+  const save = (ending: string, recoveryPoint: number): void => {
+    const files = machine.files();
+    const paths = [...files.keys()].filter((path) => name === "plain" || !COMMON_FILE.test(path));
+    directories.push({ name: `${name}/${ending}`, files, paths, config, recoveryPoint });
+  };
+  const writer = new Writer(machine, log);
+  await beforeCheckpoint(writer);
+  await writer.settle();
+  assert.equal(log.purgedEndOffset > 0, name === "compacted", "only that log purges a tombstone");
+  const recoveryPoint = log.logEndOffset;
+  afterCheckpoint(writer);
+  await log.flush();
+  await machine.clock.runUntilIdle();
+  save("crash", recoveryPoint);
+  await logs.close(BROKER_EPOCH);
+  save("clean", log.logEndOffset);
+  return directories;
 }
 
 /** After this power loss, only the journal has the batches on both sides of the recovery point. */

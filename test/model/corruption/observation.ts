@@ -83,7 +83,7 @@ export function describeBatches(bytes: Buffer): string {
   return `[${batches.join(", ")}]`;
 }
 
-function describeProducers(log: Log): string {
+export function describeProducers(log: Log): string {
   const firstUnstableOffset = log.firstUnstableOffset(log.logEndOffset);
   const latest = new Map(log.producerEntries().map((entry) => [entry.producerId, entry]));
   const producers = [...latest.values()].map(
