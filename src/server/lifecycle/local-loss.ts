@@ -11,7 +11,10 @@ import { isReplicaLost } from "../metadata/image-queries.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
 
 /** The part of LogManager that knows which logs have lost records. */
-export type LostLogs = Pick<LogManager, "vanishedLogs" | "setLossListener" | "deleteLog">;
+export type LostLogs = Pick<
+  LogManager,
+  "partitionsOnDisk" | "vanishedLogs" | "setLossListener" | "deleteLog"
+>;
 
 export interface LossReporterDependencies {
   readonly logs: LostLogs;
@@ -43,17 +46,22 @@ export class LossReporter {
    * registration. Call it before any log is opened, which assigns them to a new directory.
    */
   logLostDirectories(image: MetadataImage): void {
-    const { nodeId, logger } = this.#dependencies;
+    const { logs, nodeId, logger } = this.#dependencies;
     const lost = [...image.topicsById.values()].flatMap(({ name: topic, topicId, partitions }) =>
       partitions
         .filter((partition) => isReplicaLost(image, partition, nodeId))
         .map(({ partitionIndex }) => ({ topic, topicId, partitionIndex })),
     );
-    const byRole = groupBy(lost, (id) => replicaRoleOf(image, nodeId, id) === "sole");
-    for (const [isSole, partitions] of byRole) {
-      const consequence = isSole
-        ? "They have no other replica, so all their records are lost and they start empty"
-        : "Each replica leaves the ISR until it has fetched the records from another replica";
+    const stored = new Set(logs.partitionsOnDisk().map(keyOf));
+    const byConsequence = groupBy(lost, (id) => {
+      if (replicaRoleOf(image, nodeId, id) !== "sole")
+        return "Each replica leaves the ISR until it has fetched the records from another replica";
+      return stored.has(keyOf(id))
+        ? "They have no other replica, and continue from the logs found in another directory, such as " +
+            "a volume that has returned. Records that were written only to the missing directory are lost"
+        : "They have no other replica, so they start empty, without the records in that directory";
+    });
+    for (const [consequence, partitions] of byConsequence) {
       logger.warn(
         logFieldsOf(partitions),
         `The log directory of these partitions no longer exists on this broker. ${consequence}`,

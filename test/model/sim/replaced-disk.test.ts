@@ -1,5 +1,8 @@
+import { dirname } from "node:path/posix";
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import {
@@ -8,7 +11,14 @@ import {
   SECOND_DIRECTORY,
 } from "../../../src/sim/cluster/plan.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { expectEverywhere, leaderOf, logOf, run, write } from "./support/three-brokers.ts";
+import {
+  expectEverywhere,
+  leaderOf,
+  logOf,
+  offsetsOn,
+  run,
+  write,
+} from "./support/three-brokers.ts";
 import {
   collectFindings,
   electUnclean,
@@ -33,6 +43,42 @@ function collectWarnings(world: ClusterWorld): readonly string[] {
   const warnings: string[] = [];
   world.observer = { onWarning: (text) => warnings.push(text) };
   return warnings;
+}
+
+/** Restarts a node with `files` on its second disk, and returns the files that were there. */
+async function swapSecondDisk(
+  node: ClusterNode,
+  files: Map<string, Buffer>,
+): Promise<Map<string, Buffer>> {
+  await node.stop();
+  node.powerOff();
+  const { durable } = node.disk;
+  const removed = [...durable.files()].filter(([path]) => path.startsWith(`${SECOND_DIRECTORY}/`));
+  for (const name of durable.namesIn(SECOND_DIRECTORY))
+    await durable.remove(`${SECOND_DIRECTORY}/${name}`);
+  for (const [path, content] of files) {
+    await durable.mkdir(dirname(path));
+    durable.openNow(path, { create: true }).writeNow([content], 0);
+  }
+  await node.start();
+  return new Map(removed);
+}
+
+/** Starts a reassignment of the partition through a broker, or cancels it with null. */
+async function reassign(
+  world: ClusterWorld,
+  node: ClusterNode,
+  replicas: number[] | null,
+): Promise<void> {
+  const { topic, partitionIndex } = PARTITION;
+  const client = new ClusterClient(world.clientWorld("operator"), "operator");
+  await client.refresh([topic]);
+  const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
+  await client.request(await client.broker(node.id), APIS.alterPartitionReassignments, {
+    version: 1,
+    body: { topics, timeoutMs: 5_000 },
+  });
+  client.close();
 }
 
 describe("a partition with one replica", { timeout: 60_000 }, () => {
@@ -70,14 +116,43 @@ describe("a partition with one replica", { timeout: 60_000 }, () => {
     }),
   );
 
+  test("has its old records again when its disk returns, and logs that", () =>
+    runUnreplicated(ON_SECOND_DISK, async (world, node) => {
+      const original = await swapSecondDisk(node, new Map());
+      await until(world, isInSync, "the partition to have a leader");
+      await write(world, ["c"]);
+      expect(logOf(world, node).logEndOffset).toBe(1);
+
+      const warnings = collectWarnings(world);
+      await swapSecondDisk(node, original);
+      await until(world, isInSync, "the partition to have a leader");
+      expect(await offsetsOn(world, node)).toEqual([0, 1]);
+      expect(warnings.filter((text) => text.includes("no longer exists"))).toEqual([
+        expect.stringContaining("continue from the logs found in another directory"),
+      ]);
+    }));
+
+  test("needs a forced election if its disk was replaced during a reassignment", () =>
+    runUnreplicated(ON_SECOND_DISK, async (world, node) => {
+      const target = world.brokers.find((each) => each !== node)!;
+      await target.stop();
+      await reassign(world, node, [target.id]);
+      const original = await swapSecondDisk(node, new Map());
+      await target.start();
+      await reassign(world, node, null);
+      await swapSecondDisk(node, original);
+      await world.sleep(40_000);
+      expect(world.partition(PARTITION)).toMatchObject({ leader: -1, replicas: [node.id] });
+
+      collectFindings(world, "unclean-election-opt-in");
+      await electUnclean(world, node.id);
+      await until(world, isInSync, "the partition to have a leader");
+      expect(await offsetsOn(world, node)).toEqual([0, 1]);
+    }));
+
   test("starts empty if only its own disk was replaced, after a clean shutdown", () =>
     runUnreplicated(ON_SECOND_DISK, async (world, node) => {
-      await node.stop();
-      node.powerOff();
-      const { durable } = node.disk;
-      for (const name of durable.namesIn(SECOND_DIRECTORY))
-        await durable.remove(`${SECOND_DIRECTORY}/${name}`);
-      await node.start();
+      await swapSecondDisk(node, new Map());
       await until(world, isInSync, "the partition to have a leader");
       expect(logOf(world, node).logEndOffset).toBe(0);
     }));

@@ -62,6 +62,7 @@ async function registered() {
     publisher: { apply: () => Promise.resolve(), finish: () => Promise.resolve() },
     directoryOf: () => null,
     lostLogs: {
+      partitionsOnDisk: () => [],
       vanishedLogs: () => [],
       setLossListener: () => undefined,
       deleteLog: () => Promise.resolve(),

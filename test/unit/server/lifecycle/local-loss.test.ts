@@ -12,6 +12,7 @@ function reporterOf(partitions: readonly { leader: number; replicas: number[] }[
   const topicsByName = new Map([["t", { topicId: TOPIC_ID, partitions }]]);
   const reporter = new LossReporter({
     logs: {
+      partitionsOnDisk: () => [],
       vanishedLogs: () => [],
       setLossListener: () => undefined,
       deleteLog: () => Promise.resolve(),

@@ -216,6 +216,7 @@ export async function startNode(
     publisher: over.publisher ?? publisher,
     directoryOf: over.directoryOf ?? (() => null),
     lostLogs: {
+      partitionsOnDisk: () => [],
       vanishedLogs: () => [],
       setLossListener: () => undefined,
       deleteLog: () => Promise.resolve(),
