@@ -42,12 +42,19 @@ const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 /** Each node needs about three connections. The limit keeps file descriptors free for the logs. */
 const MAX_CONNECTIONS = 4_096;
 
+/**
+ * The flow control window from server to client, the direction in which records travel. It is small
+ * so that a slow link does not look dead (decision 0017): the ack of a ping waits behind at most one
+ * window, however large the message, and the listener receives window updates in the meantime.
+ *
+ * The other direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops
+ * reading while a write is pending, so two ends that both filled their socket buffers would deadlock.
+ */
+const WINDOW_BYTES = 128 * 1024;
+
 const CLIENT_OPTIONS: ChannelOptions = {
   "grpc.max_receive_message_length": -1,
-  // The flow control window from server to client, the direction in which records travel. The other
-  // direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops reading
-  // while a write is pending, so two ends that both filled their socket buffers would deadlock.
-  "grpc-node.flow_control_window": 8 * 1024 * 1024,
+  "grpc-node.flow_control_window": WINDOW_BYTES,
   // Each stream has its own connection, so that heartbeats never queue behind records.
   "grpc.use_local_subchannel_pool": 1,
   // A channel serves one connection attempt. `PeerLink` decides when to try again.

@@ -5,6 +5,7 @@ import { addressText } from "../base/address.ts";
 import {
   ENDED,
   OPEN_TIMEOUT_MS,
+  PING_MS,
   type Rpc,
   type RpcAddress,
   type RpcEnd,
@@ -170,6 +171,7 @@ export class PeerLink {
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
     if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
+    this.#maybeLogLoss(end);
     this.#stream = null;
     this.#peer = null;
     const hasReachedItself = end.kind === "rejected" && end.message === REACHED_ITSELF;
@@ -201,6 +203,18 @@ export class PeerLink {
     this.#backoffMs = Math.min(MAX_BACKOFF_MS, Math.max(MIN_BACKOFF_MS, 2 * this.#backoffMs));
     const jitter = 0.5 + random.uint32() / 2 ** 33;
     this.#retry = clock.after(delayMs * jitter, () => this.start());
+  }
+
+  /** grpc-js reports a ping timeout like any other broken connection, so the line names both causes. */
+  #maybeLogLoss({ kind, message }: RpcEnd): void {
+    if (this.#peer === null || kind !== "lost") return;
+    const { nodeId } = this.#peer;
+    const { address, service } = this.#options;
+    this.#dependencies.logger.info(
+      { peerId: nodeId, address, service, cause: message },
+      `Lost the connection to node ${nodeId}: it was closed, or a ping got no response within ${PING_MS} ms. ` +
+        "If this repeats while both nodes run, check for an overloaded node or a link below 1 Mbit/s.",
+    );
   }
 
   #warnOnce(message: string): void {

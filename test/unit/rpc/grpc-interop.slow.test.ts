@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { createServer as createHttp2Server, type ServerHttp2Stream } from "node:http2";
 import { type AddressInfo, connect, createServer, type Server as NetServer } from "node:net";
+import { PassThrough } from "node:stream";
 import { promisify } from "node:util";
 import {
   Client,
@@ -14,7 +15,7 @@ import {
 } from "@grpc/grpc-js";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Clock } from "../../../src/base/clock.ts";
-import { PING_MS, type RpcEnd, type RpcService } from "../../../src/base/rpc.ts";
+import { PING_MS, type RpcEnd, type RpcService, type RpcStream } from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -49,18 +50,19 @@ function open(port: number, options: { clock?: Clock; host?: string } = {}) {
 /** Starts a `GrpcRpc` listener that echoes every message. */
 async function echo(clock: Clock = new ManualClock()) {
   const ends: RpcEnd[] = [];
+  const streams: RpcStream[] = [];
   const service: RpcService = ({ bytes }) => ({
     kind: "admitted",
     response: Buffer.from(`welcome ${bytes.toString()}`),
-    onStream: (stream) => ({
-      onMessage: (message) => stream.send(message),
-      onEnd: (end) => void ends.push(end),
-    }),
+    onStream: (stream) => {
+      streams.push(stream);
+      return { onMessage: (message) => stream.send(message), onEnd: (end) => void ends.push(end) };
+    },
   });
   const rpc = new GrpcRpc({ clock }, { tls: null });
   const listener = await rpc.listen({ host: "127.0.0.1", port: 0 }, new Map([[SERVICE, service]]));
   onTestFinished(() => listener.close());
-  return { port: listener.port, ends };
+  return { port: listener.port, streams, ends };
 }
 
 async function portOf(server: NetServer): Promise<number> {
@@ -200,22 +202,30 @@ test("a stream that is destroyed right after opening leaves no connection", asyn
 });
 
 describe("keepalive", () => {
-  /** Opens a stream through a proxy that can drop all traffic. The test controls the timers of grpc-js. */
+  /**
+   * Opens a stream through a proxy that can drop all traffic, or queue the server's bytes as a slow link does.
+   * The test controls the timers of grpc-js.
+   */
   async function openThroughProxy() {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
     const clock = new ManualClock();
     const server = await echo(clock);
-    const network = { isDown: false };
-    const proxy = createServer((socket) => {
-      const upstream = connect(server.port, "127.0.0.1");
+    const network = { isDown: false, isSlow: false, queue: Buffer.alloc(0) };
+    const toClient = new PassThrough();
+    const proxy = createServer({ noDelay: true }, (socket) => {
+      const upstream = connect({ port: server.port, host: "127.0.0.1", noDelay: true });
       onTestFinished(() => void upstream.destroy());
       socket
         .on("data", (chunk) => network.isDown || upstream.write(chunk))
         .on("error", () => undefined);
       upstream
-        .on("data", (chunk) => network.isDown || socket.write(chunk))
+        .on("data", (chunk: Buffer) => {
+          if (network.isSlow) network.queue = Buffer.concat([network.queue, chunk]);
+          else if (!network.isDown) toClient.write(chunk);
+        })
         .on("error", () => undefined);
+      toClient.pipe(socket);
     });
     const client = open(await portOf(proxy), { clock: new ManualClock() });
     await spinUntil(() => client.received.length > 0);
@@ -230,8 +240,36 @@ describe("keepalive", () => {
       vi.advanceTimersByTime(ms);
       await clock.advance(ms);
     };
-    return { client, server, network, roundTrips, advance };
+    /** Lets 100 ms pass on a link of 1 Mbit/s. An empty queue waits for the server, so a busy machine costs no time. */
+    const trickle = async (): Promise<void> => {
+      const stepBytes = 12_500;
+      await spinUntil(() => network.queue.length > 0 || isSettled());
+      toClient.write(network.queue.subarray(0, stepBytes));
+      network.queue = network.queue.subarray(stepBytes);
+      await loopbackRoundTrip();
+      await advance(100);
+    };
+    /** Whether a message has arrived after the handshake, or a side has lost the stream. */
+    const isSettled = (): boolean =>
+      client.received.length > 1 || client.ends.length > 0 || server.ends.length > 0;
+    return { client, server, network, roundTrips, advance, trickle, isSettled };
   }
+
+  /** Completes a handshake on another connection, in which time bytes on loopback reach their readers. */
+  async function loopbackRoundTrip(): Promise<void> {
+    const { stream, received } = open((await echo()).port);
+    await spinUntil(() => received.length > 0);
+    stream.destroy();
+  }
+
+  test("keeps a stream open while a message takes 8 seconds to cross a slow link", async () => {
+    const { client, server, network, trickle, isSettled } = await openThroughProxy();
+    network.isSlow = true;
+    server.streams[0]!.send(Buffer.alloc(1_000_000));
+    while (!isSettled()) await trickle();
+    expect([client.ends, server.ends]).toEqual([[], []]);
+    expect(client.received[1]).toHaveLength(1_000_000);
+  });
 
   test("keeps a stream open while the peer acknowledges pings", async () => {
     const { client, server, roundTrips, advance } = await openThroughProxy();

@@ -60,3 +60,29 @@ test("logs an unreachable peer once a minute, with the config that supplied its 
   await nodes.runFor(20_000);
   expect(logger.lines).toHaveLength(2);
 });
+
+test("logs the loss of an open stream, but not each failed attempt to replace it", async () => {
+  const nodes = new SimNodes();
+  const logger = new RecordingLogger();
+  const listener = { onMessage: () => undefined, onEnd: () => undefined };
+  const admission = {
+    kind: "admitted",
+    response: encodeHello(helloOf(1)),
+    onStream: () => listener,
+  } as const;
+  const server = await nodes
+    .process("there")
+    .rpc.listen(ADDRESS, new Map([["s", () => admission]]));
+  const { rpc, clock } = nodes.process("here");
+  new PeerLink(
+    { rpc, clock, random: nodes.random, logger },
+    { service: "s", address: ADDRESS, nodeId: 1, hello: () => helloOf(2) },
+    listener,
+  ).start();
+  await nodes.runFor(1_000);
+  await server.close();
+  await nodes.runFor(4_000);
+  expect(logger.lines.map(({ message }) => message)).toEqual([
+    expect.stringMatching(/^Lost the connection to node 1: .* ping .* 1 Mbit/),
+  ]);
+});
