@@ -7,6 +7,7 @@ import {
   list,
   long,
   optionalString,
+  withKafkaDefault,
   withoutDefault,
 } from "./spec.ts";
 import { LONG_MAX_TEXT, type LongSetting } from "./types.ts";
@@ -64,10 +65,14 @@ export const QUORUM_KEYS = {
     { min: 1 },
     "How long a follower may go without catching up to the leader's log end before it is removed from the ISR.",
   ),
-  "controller.quorum.fetch.max.bytes": int(
-    1048576,
-    { min: 1 },
-    "The maximum size of the metadata records or snapshot chunk in one fetch response. At least one batch is always sent.",
+  "controller.quorum.fetch.max.bytes": withKafkaDefault(
+    "1048576",
+    int(
+      65536,
+      { min: 1 },
+      "The maximum size of the metadata records or snapshot chunk in one fetch response. At least one batch is always sent. " +
+        "A response must cross the network within controller.quorum.fetch.timeout.ms.",
+    ),
   ),
   "metadata.log.max.record.bytes.between.snapshots": long(
     20971520,

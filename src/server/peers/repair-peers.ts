@@ -20,8 +20,11 @@ export interface RepairPeersParts {
   readonly clock: Clock;
 }
 
-/** How long to wait for another replica to return the missing batches. */
-const FETCH_TIMEOUT_MS = 10_000;
+/**
+ * How long to wait for another replica to return the missing batches, which may be a megabyte on a
+ * slow link. It is the default of Kafka's replica.socket.timeout.ms. Pings detect a dead replica sooner.
+ */
+const FETCH_TIMEOUT_MS = 30_000;
 const RESIGN_TIMEOUT_MS = 10_000;
 
 /**

@@ -10,6 +10,8 @@ interface LinksListener {
 
 /** The network links between machines. Each direction can be delayed or blocked independently. */
 export class SimLinks {
+  /** The bandwidth of each connection in each direction. It applies to later messages. */
+  bitsPerSecond = Infinity;
   readonly #random: Random;
   readonly #listener: LinksListener;
   /** Blocked directions, each with an id that distinguishes this block from earlier ones. */

@@ -412,7 +412,7 @@ class Pipe {
   push(bytes: number, deliver: () => void): void {
     this.#packets.push({ bytes, deliver });
     this.#queuedBytes += bytes;
-    this.#schedule();
+    this.#schedule((8_000 * bytes) / this.#dependencies.links.bitsPerSecond);
   }
 
   resume(): void {
@@ -439,9 +439,10 @@ class Pipe {
     this.#queuedBytes = this.#packets.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  #schedule(): void {
+  #schedule(transferMs = 0): void {
     const { clock, links } = this.#dependencies;
-    const dueMs = Math.max(clock.nowMs + links.latencyMs(this.from, this.#to), this.#lastDueMs);
+    const dueMs =
+      Math.max(clock.nowMs + links.latencyMs(this.from, this.#to), this.#lastDueMs) + transferMs;
     this.#lastDueMs = dueMs;
     clock.schedule("io", dueMs - clock.nowMs, () => this.#onDue());
   }

@@ -28,6 +28,10 @@ export const DELIBERATE: readonly KnownDifference[] = [
   },
   { row: "Broker-level `min.insync.replicas`", cases: /^configs\/.*: min\.insync\.replicas$/ },
   { row: "`holdfast.*` configs", cases: /^configs\/broker: holdfast\./ },
+  {
+    row: "`controller.quorum.fetch.max.bytes`",
+    cases: /^configs\/broker: controller\.quorum\.fetch\.max\.bytes$/,
+  },
   { row: "`queued.max.request.bytes`", cases: /^configs\/broker: queued\.max\.request\.bytes$/ },
 ];
 

@@ -63,23 +63,27 @@ function reporter(value: string) {
   return { ...entry, value, readOnly: false, configSource: 3, synonyms: [synonym], configType: 7 };
 }
 
-const queued = "268435456";
+const OWN_DEFAULTS = {
+  "controller.quorum.fetch.max.bytes": "65536",
+  "queued.max.request.bytes": "268435456",
+};
 
-/** Kafka's broker description, with the one default that Holdfast changes. */
+/** Kafka's broker description, with the defaults that Holdfast changes. */
 const OWN_BROKER = firstConfigs((configs) => ({
   ...configs,
-  "queued.max.request.bytes": {
-    ...configs["queued.max.request.bytes"],
-    value: queued,
-    synonyms: [{ name: "queued.max.request.bytes", value: queued, source: 5 }],
-  },
+  ...Object.fromEntries(
+    Object.entries(OWN_DEFAULTS).map(([name, value]) => [
+      name,
+      { ...configs[name], value, synonyms: [{ name, value, source: 5 }] },
+    ]),
+  ),
 }));
 
 /** Intentional differences from Kafka, by case name (see docs/reference/differences.md). */
 const DIFFERENCES: Readonly<Record<string, Difference>> = {
-  "describe a broker": { why: "queued.max.request.bytes is bounded by default", ours: OWN_BROKER },
+  "describe a broker": { why: "two defaults differ", ours: OWN_BROKER },
   "describe a broker, whole, after all that": {
-    why: "the same default, plus the metric reporter that was accepted",
+    why: "the same defaults, plus the metric reporter that was accepted",
     ours: (theirs) =>
       firstConfigs((configs) => ({
         ...configs,
@@ -184,7 +188,7 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
     }
   });
 
-  test("describe the same broker keys, and only one default differs", () => {
+  test("describe the same broker keys, and only two defaults differ", () => {
     const recorded = RECORDED.find(({ name }) => name === "describe a broker");
     const { results } = comparable(recorded?.response) as {
       readonly results: { configs: Configs }[];
@@ -195,7 +199,7 @@ describe("config APIs compared with responses recorded from Kafka 4.3.1", () => 
     );
     expect(new Set(ours.map(([key]) => key))).toEqual(kafkaKeys);
     const unlike = ours.filter(([, { kafkaDefaultText }]) => kafkaDefaultText !== undefined);
-    expect(unlike.map(([key]) => key)).toEqual(["queued.max.request.bytes"]);
+    expect(unlike.map(([key]) => key).sort()).toEqual(Object.keys(OWN_DEFAULTS));
   });
 });
 

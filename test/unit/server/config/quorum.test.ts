@@ -98,7 +98,7 @@ describe("multi-node config", () => {
         fetchTimeoutMs: 2000,
         requestTimeoutMs: 2000,
       },
-      fetchMaxBytes: 1048576,
+      fetchMaxBytes: 65536,
       autoJoin: "after-disk-replacement",
       clusterId: null,
     });
