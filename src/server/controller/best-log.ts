@@ -98,15 +98,40 @@ export function chooseBestLeader(
   });
 }
 
-/** Returns the replica with the most complete of the reported logs, or null if none can lead. */
+/**
+ * Chooses the winner of a forced election from the reported logs, or returns null if none can lead.
+ *
+ * An intact replica that has received every committed record is preferred. A replica that has missed
+ * a commit could otherwise win with an uncommitted record of a later epoch (Figure 8 of the Raft paper).
+ */
 export function chooseBestAvailable(
   image: MetadataImage,
   partition: PartitionImage,
   logEnds: ReadonlyMap<number, ReportedLogEnd>,
 ): number | null {
   const current = currentLogEnds(image, partition, logEnds);
-  const best = chooseBestLog(partition.replicas, current, { copyCount: 1, isUnclean: true });
+  const completeCopy = mostComplete(
+    partition.completeReplicas.flatMap((id) => current.get(id) ?? []).filter(isIntactLog),
+  );
+  const candidates = partition.replicas.filter((id) => {
+    const logEnd = current.get(id);
+    return logEnd !== undefined && (completeCopy === null || mayReplace(logEnd, completeCopy));
+  });
+  const best = chooseBestLog(candidates, current, { copyCount: 1, isUnclean: true });
   return best.kind === "elect" ? best.brokerId : null;
+}
+
+/**
+ * Whether a log may be elected in place of a complete replica's, which may have lost unsynced
+ * records. The log must either contain all of the complete replica's records, or prove such a loss.
+ */
+function mayReplace(log: ReportedLogEnd, { lastEpoch, endOffset }: ReportedLogEnd): boolean {
+  if (endOffset === 0 || log.highWatermark > endOffset) return true;
+  return isIntactLog(log) && log.lastEpoch === lastEpoch && log.endOffset >= endOffset;
+}
+
+function isIntactLog({ isCorrupt, isOffline }: ReportedLogEnd): boolean {
+  return !isCorrupt && !isOffline;
 }
 
 /**

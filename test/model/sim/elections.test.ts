@@ -81,6 +81,24 @@ async function crashAll(world: ClusterWorld): Promise<void> {
   expect(state().lastKnownElr).toEqual([1, 2]);
 }
 
+/**
+ * Leaves all brokers down. Brokers 1 and 3 have 21 committed records. Broker 2 has only the first,
+ * and an uncommitted one of a later epoch (Figure 8 of the Raft paper).
+ */
+async function crashAllWithStaleLeader(world: ClusterWorld): Promise<void> {
+  await append(world);
+  world.rpc.links.partition([[world.node(1).machine], [world.node(2).machine]]);
+  await appendOn(world, 1, 20);
+  await new TopicAdmin(world, "operator").moveLeadership(PARTITION, [2, 1, 3]);
+  await appendOn(world, 2, 1);
+  expect(openLeader(world)?.logEndOffset).toBe(2);
+  world.node(2).kill();
+  const isCommitted = () => openLeader(world)?.highWatermark === 21;
+  await until(world, isCommitted, "broker 1 commits the records of its first epoch");
+  for (const id of [1, 3]) world.node(id).kill();
+  world.rpc.links.healAll();
+}
+
 describe("after all replicas have crashed", { timeout: 60_000 }, () => {
   test("the partition stays offline until the replicas with the committed records return", () =>
     run("stale replica", async (world) => {
@@ -92,20 +110,9 @@ describe("after all replicas have crashed", { timeout: 60_000 }, () => {
       expect(await electedEndOffset(world)).toBe(2);
     }));
 
-  // Figure 8 of the Raft paper.
   test("a former leader's uncommitted record of a later epoch does not replace committed ones", () =>
     run("stale leader", async (world) => {
-      await append(world);
-      world.rpc.links.partition([[world.node(1).machine], [world.node(2).machine]]);
-      await appendOn(world, 1, 20);
-      await new TopicAdmin(world, "operator").moveLeadership(PARTITION, [2, 1, 3]);
-      await appendOn(world, 2, 1);
-      expect(openLeader(world)?.logEndOffset).toBe(2);
-      world.node(2).kill();
-      const isCommitted = () => openLeader(world)?.highWatermark === 21;
-      await until(world, isCommitted, "broker 1 commits the records of its first epoch");
-      for (const id of [1, 3]) world.node(id).kill();
-      world.rpc.links.healAll();
+      await crashAllWithStaleLeader(world);
       await Promise.all(world.brokers.map((node) => node.start()));
       expect(await electedEndOffset(world)).toBe(21);
     }));
@@ -139,6 +146,16 @@ describe("after all replicas have crashed", { timeout: 60_000 }, () => {
       expect(await electedEndOffset(world)).toBe(endOffset);
     }),
   );
+
+  test("an operator's unclean election prefers the committed records to a later epoch", () =>
+    run("stale leader", async (world) => {
+      await crashAllWithStaleLeader(world);
+      await Promise.all([1, 2].map((id) => world.node(id).start()));
+      await world.sleep(15_000);
+      expect(world.partitionLeader(PARTITION)).toBeNull();
+      await electUnclean(world, 1);
+      expect(await electedEndOffset(world)).toBe(21);
+    }));
 
   test("the partition waits while no log with the committed records can be opened", () =>
     run("two unopenable logs", async (world) => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import {
+  chooseBestAvailable,
   chooseBestLog,
   electBestLog,
   needsBestLogElection,
@@ -153,6 +154,26 @@ function changed(fields: object, image = IMAGE): MetadataImage {
 }
 
 const partitionOf = (image: MetadataImage) => image.topicsById.get(topicId)!.partitions[0]!;
+
+describe("chooseBestAvailable, when broker 2 has received every committed record and broker 1 has not", () => {
+  const image = changed({ leader: -1, isr: [], lastKnownElr: [2, 3], completeReplicas: [2, 3] });
+
+  test.each([
+    [2, "broker 1 has a shorter log of a later epoch", log(1, 6), log(0, 25)],
+    [2, "broker 1 has a longer log of a later epoch", log(1, 30), log(0, 25)],
+    [2, "broker 1 has a longer log that is corrupt", log(0, 30, { isCorrupt: true }), log(0, 25)],
+    [1, "it has a longer log of the same epoch", log(0, 30), log(0, 25)],
+    [1, "its high watermark proves a loss", log(1, 30, { highWatermark: 26 }), log(0, 25)],
+    [1, "broker 2 has lost all records", log(1, 6), log(-1, 0)],
+    [1, "the log of broker 2 is corrupt", log(1, 6), log(0, 25, { isCorrupt: true })],
+    [1, "the log of broker 2 is offline", log(1, 6), log(0, 25, { isOffline: true })],
+  ])("chooses broker %i if %s", (winner, _, first, second) => {
+    const report = (id: number, end: ReportedLogEnd) =>
+      [id, { ...end, brokerEpoch: image.brokers.get(id)!.brokerEpoch }] as const;
+    const logEnds = new Map([report(1, first), report(2, second)]);
+    expect(chooseBestAvailable(image, partitionOf(image), logEnds)).toBe(winner);
+  });
+});
 
 describe("electBestLog", () => {
   const leaderless = changed({
