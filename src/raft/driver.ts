@@ -546,8 +546,32 @@ export class RaftDriver implements RaftClient {
     const { leadingEpoch } = this.#node;
     if (leadingEpoch !== null || this.#ledEpoch !== null) this.#filter?.onLeading();
     if (leadingEpoch === this.#ledEpoch) return;
-    if (this.#ledEpoch !== null) this.#delivery.leadershipLost();
+    const { logger } = this.#ports;
+    if (this.#ledEpoch !== null) {
+      logger.info(
+        { leaderEpoch: this.#ledEpoch },
+        `Resigned as the active controller: ${this.#describeResignation()}`,
+      );
+      this.#delivery.leadershipLost();
+    }
+    if (leadingEpoch !== null)
+      logger.info({ leaderEpoch: leadingEpoch }, "Elected as the active controller");
     this.#ledEpoch = leadingEpoch;
+  }
+
+  #describeResignation(): string {
+    switch (this.#node.resignationReason) {
+      case "requested":
+        return this.#isClosed ? "this node is shutting down" : "the metadata log has failed";
+      case "noMajority":
+        return "a majority of the voters has not fetched from this node in time";
+      case "diskStalled":
+        return "an fsync of the metadata log has stalled";
+      case "notVoter":
+        return "this node is no longer a voter";
+      case null:
+        return "a newer epoch has begun";
+    }
   }
 
   /**

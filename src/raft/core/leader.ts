@@ -1,6 +1,6 @@
 import { assert, must } from "../../base/assert.ts";
 import type { FetchRequest, FetchSnapshotRequest } from "./messages.ts";
-import type { Leader, Progress } from "./roles.ts";
+import type { Leader, Progress, ResignationReason } from "./roles.ts";
 import type { RaftState } from "./state.ts";
 import {
   isSameReplica,
@@ -284,7 +284,7 @@ function maybeAdvanceHighWatermark(state: RaftState, role: Leader): void {
   if (endOffset <= state.highWatermark) return;
   state.commit(endOffset);
   // A removed leader stays in office, without counting itself, only until its removal is committed.
-  if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role);
+  if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role, "notVoter");
   else completeParkedFetches(state, role);
 }
 
@@ -353,8 +353,15 @@ export function leadsUntilMs(state: RaftState, role: Leader): number {
       : must(role.replicas.get(replicaKeyString(voter)), "Leader has no progress for a voter")
           .fetchedAtMs,
   );
-  const stalledAtMs = (role.unflushedSinceMs ?? Infinity) + timing.diskStallTimeoutMs;
-  return Math.min(majorityFetchedAtMs + CHECK_QUORUM_FACTOR * timing.fetchTimeoutMs, stalledAtMs);
+  return Math.min(
+    majorityFetchedAtMs + CHECK_QUORUM_FACTOR * timing.fetchTimeoutMs,
+    stalledAtMs(state, role),
+  );
+}
+
+/** Returns the time at which the leader's pending fsync counts as stalled, or Infinity if it has none. */
+function stalledAtMs({ timing }: RaftState, role: Leader): number {
+  return (role.unflushedSinceMs ?? Infinity) + timing.diskStallTimeoutMs;
 }
 
 export function leaderDeadlineMs(state: RaftState, role: Leader): number {
@@ -367,7 +374,7 @@ export function leaderDeadlineMs(state: RaftState, role: Leader): number {
 
 export function onLeaderTick(state: RaftState, role: Leader): void {
   if (state.nowMs >= leadsUntilMs(state, role)) {
-    resign(state, role);
+    resign(state, role, state.nowMs >= stalledAtMs(state, role) ? "diskStalled" : "noMajority");
     return;
   }
   if (state.nowMs >= role.announceAtMs) {
@@ -386,7 +393,7 @@ export function onLeaderTick(state: RaftState, role: Leader): void {
  * Steps down and sends EndQuorumEpoch, listing the voters with the longest logs as preferred
  * successors.
  */
-export function resign(state: RaftState, role: Leader): void {
+export function resign(state: RaftState, role: Leader, reason: ResignationReason): void {
   const { electionTimeoutMs } = state.timing;
   const voters = [...role.replicas.values()].filter(({ key }) => state.voters.has(key));
   const preferredSuccessors = voters
@@ -396,7 +403,7 @@ export function resign(state: RaftState, role: Leader): void {
   state.sendToOtherVoters(() => ({ kind: "endQuorumEpoch", epoch, preferredSuccessors }));
   rejectParkedFetches(state, role);
   const untilMs = state.nowMs + electionTimeoutMs + state.randomBelow(electionTimeoutMs);
-  state.role = { kind: "resigned", untilMs };
+  state.role = { kind: "resigned", reason, untilMs };
 }
 
 /**

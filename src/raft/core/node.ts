@@ -44,7 +44,7 @@ import type {
   SnapshotId,
   FetchSnapshotRequest,
 } from "./messages.ts";
-import type { Progress, Role } from "./roles.ts";
+import type { Progress, ResignationReason, Role } from "./roles.ts";
 import {
   onLogStart,
   onSnapshotChunk,
@@ -104,6 +104,12 @@ export class RaftNode {
   get leadingEpoch(): number | null {
     const { role, epoch } = this.#state;
     return role.kind === "leader" && role.epochStartOffset !== null ? epoch : null;
+  }
+
+  /** Why this node has stepped down as the leader, or null unless its role is "resigned". */
+  get resignationReason(): ResignationReason | null {
+    const { role } = this.#state;
+    return role.kind === "resigned" ? role.reason : null;
   }
 
   /** The voter set of the last Voters record in the log, committed or not (KIP-853). */
@@ -248,7 +254,7 @@ export class RaftNode {
 
   #resign(): void {
     const state = this.#state;
-    if (state.role.kind === "leader") resign(state, state.role);
+    if (state.role.kind === "leader") resign(state, state.role, "requested");
   }
 
   #onSnapshotEvent(event: SnapshotEvent): void {

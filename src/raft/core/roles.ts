@@ -109,5 +109,9 @@ export function hasFetched({ leaderEndOffset }: Readonly<Progress>): boolean {
 /** The role of a node that has stepped down as the leader of the current epoch. */
 export interface Resigned {
   readonly kind: "resigned";
+  readonly reason: ResignationReason;
   readonly untilMs: number;
 }
+
+/** Why a leader has stepped down. "requested" stands for the driver's `resign` event. */
+export type ResignationReason = "requested" | "noMajority" | "diskStalled" | "notVoter";

@@ -287,6 +287,39 @@ describe("a quorum of three voters and an observer", () => {
   });
 });
 
+describe("a leader logs its election, and that it resigns because", () => {
+  const causes: Record<string, (world: QuorumWorld, leader: Machine) => unknown> = {
+    "this node is shutting down": (world, leader) => world.close(leader),
+    "the metadata log has failed": (world, leader) => world.breakDisk(leader),
+    "an fsync of the metadata log has stalled": (world, leader) => world.stallDisk(leader, 60_000),
+    "a majority of the voters has not fetched from this node in time": (world, leader) =>
+      world.isolate(leader),
+    "this node is no longer a voter": (world, { key }) =>
+      changeVoters(world, { kind: "remove", voter: key }),
+    "a newer epoch has begun": (world, leader) => {
+      const epoch = driverOf(leader).leader.leaderEpoch + 1;
+      const rejection = { kind: "rejection", epoch, leaderId: null } as const;
+      leader.process!.transport.listener!.onMessage(follower(world).key, rejection);
+    },
+  };
+
+  test.each(Object.entries(causes))("%s", async (reason, cause) => {
+    const { world, leader } = await formed(1);
+    const { logger } = leader.process!;
+    await offer(world, 5);
+    await cause(world, leader);
+    world.offer();
+    await world.until(() => world.leader !== leader, "the leader to resign");
+    const messages = logger.lines
+      .filter(({ level }) => level === "info")
+      .map(({ message }) => message);
+    expect(messages.filter((text) => text.includes("active controller"))).toEqual([
+      "Elected as the active controller",
+      `Resigned as the active controller: ${reason}`,
+    ]);
+  });
+});
+
 describe("a voter that has lost its vote (no-vote-without-state)", () => {
   test.each([
     ["quorum-state is missing", (disk: Disk) => disk.remove(`${METADATA_DIRECTORY}/quorum-state`)],

@@ -24,6 +24,7 @@ import {
   SimLoop,
   type SimProcess,
 } from "../../support/sim-world.ts";
+import { RecordingLogger } from "../../unit/server/support/recording-logger.ts";
 
 export const CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ";
 export const METADATA_DIRECTORY = `${LOG_DIRECTORY}/__cluster_metadata-0`;
@@ -74,6 +75,7 @@ class Application implements RaftListener {
 }
 
 interface Process extends SimProcess {
+  readonly logger: RecordingLogger;
   readonly faults: FaultyDisk;
   readonly transport: SimTransport;
   readonly application: Application;
@@ -188,6 +190,7 @@ export class QuorumWorld extends SimLoop {
     const ports = machine.host.startProcess(this.random.fork(name));
     const process: Process = {
       ...ports,
+      logger: new RecordingLogger(),
       faults: new FaultyDisk({ disk: this.wrapDisk(ports.disk), clock: ports.clock }),
       transport: new SimTransport(this, machine),
       application: new Application(machine, this.checks),

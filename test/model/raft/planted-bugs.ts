@@ -185,8 +185,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "removed leader does not resign",
     file: "leader.ts",
-    from: "if (!state.isVoter && endOffset >= log.votersEndOffset) resign(state, role);",
-    to: "if (false) resign(state, role);",
+    from: "if (!state.isVoter && endOffset >= log.votersEndOffset) resign(",
+    to: "if (false) resign(",
   },
   {
     name: "voter with an uncommitted removal does not run for election",
