@@ -45,3 +45,15 @@ describe("rolling faults on three nodes, under producers and a committing group"
     });
   });
 });
+
+test("the kafka profile loses and duplicates nothing at kill -9 of a leader and of the active controller", async () => {
+  await using cluster = await startCluster({
+    profile: "kafka",
+    config: { "holdfast.disk.page.cache": "os" },
+    timeoutMs: START_TIMEOUT_MS,
+  });
+  const rounds: Round[] = [{ victim: "leader" }, { victim: "controller" }];
+  const report = await killClusterRounds(serversOf(cluster), { ...PLAN, rounds });
+  printReport("kafka profile", report);
+  expectNothingLost(report, rounds.length);
+});
