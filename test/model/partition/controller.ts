@@ -5,9 +5,11 @@ import { assignReplicasToDirs } from "../../../src/server/controller/assign-repl
 import { electBestLog, type ReportedLogEnd } from "../../../src/server/controller/best-log.ts";
 import { registerIncarnation } from "../../../src/server/controller/broker-registration.ts";
 import { electLeaders, type ElectionType } from "../../../src/server/controller/elect-leaders.ts";
+import { brokerHeartbeat } from "../../../src/server/controller/fencing/heartbeat.ts";
 import {
   type BrokerIncarnation,
   fenceDeadBroker,
+  startControlledShutdown,
   unfenceBroker,
 } from "../../../src/server/controller/fencing/operations.ts";
 import { assertInvariants } from "../../../src/server/controller/invariants.ts";
@@ -60,6 +62,8 @@ export class Metadata {
   readonly partition: PartitionImage;
   readonly minIsr: number;
   readonly fenced: readonly number[];
+  /** The brokers that have begun a controlled shutdown, and have not registered again. */
+  readonly shuttingDown: readonly number[];
   readonly #image: MetadataImage;
   readonly #outcomes = new Map<Operation, Outcome>();
 
@@ -83,6 +87,9 @@ export class Metadata {
     this.minIsr = partitionRules(image, topicConfigs)(topicOf(image)).minInsyncReplicas;
     this.fenced = [...image.brokers.values()].flatMap((broker) =>
       broker.isFenced ? broker.brokerId : [],
+    );
+    this.shuttingDown = [...image.brokers.values()].flatMap((broker) =>
+      broker.isInControlledShutdown ? broker.brokerId : [],
     );
   }
 
@@ -113,6 +120,7 @@ export class Metadata {
       adding: partition.addingReplicas,
       removing: partition.removingReplicas,
       fenced: sorted(this.fenced),
+      "shutting down": sorted(this.shuttingDown),
     };
     const shown = Object.entries(lists).flatMap(([name, ids]) =>
       ids.length > 0 ? `${name} [${ids.join()}]` : [],
@@ -127,6 +135,32 @@ export function fence(brokerId: number): Operation {
 
 export function unfence(brokerId: number): Operation {
   return (image) => unfenceBroker(image, brokerId, topicConfigs);
+}
+
+/**
+ * Sends a heartbeat that requests a controlled shutdown. The broker hands over its leadership if it
+ * can, and is fenced otherwise. The controller does not wait for other brokers to learn of a handover.
+ */
+export function requestShutdown(brokerId: number): Operation {
+  const heartbeatManager = { isShutdownPropagated: () => true, fencingOffset: () => 0 };
+  return (image) => {
+    const command = {
+      ...incarnation(image, brokerId),
+      currentMetadataOffset: image.offset,
+      wantFence: false,
+      wantShutDown: true,
+      offlineLogDirs: [],
+    };
+    return brokerHeartbeat(image, command, { heartbeatManager, topicConfigs });
+  };
+}
+
+/** Starts a controlled shutdown whatever the broker's role is, as when it leads some other partition. */
+export function startShutdown(brokerId: number): Operation {
+  return (image) =>
+    image.brokers.get(brokerId)!.isFenced
+      ? { records: [] }
+      : startControlledShutdown(image, brokerId, topicConfigs);
 }
 
 /** Registers a new incarnation of the broker. With a new disk, it also assigns the replica to that disk. */

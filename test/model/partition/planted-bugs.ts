@@ -1,7 +1,7 @@
 import type { PlantedBug } from "../sim/planted-quorum-bugs.ts";
 import type { SearchName } from "./searches.ts";
 
-/** Bugs that a search must find. All but the last three were once in the broker. */
+/** Bugs that a search must find. All but the last four were once in the broker. */
 export const PLANTED_ELECTION_BUGS: readonly (PlantedBug & { readonly search: SearchName })[] = [
   {
     name: "the best-log election stops waiting for a candidate at its deadline",
@@ -93,5 +93,12 @@ export const PLANTED_ELECTION_BUGS: readonly (PlantedBug & { readonly search: Se
     file: "replica/partition/high-watermark.ts",
     from: "if (!hasEnoughInsyncReplicas(sizes)) return highWatermark;",
     to: "",
+  },
+  {
+    name: "a controlled shutdown hands over to a replica that is out of sync",
+    search: "controlled-shutdown",
+    file: "server/controller/fencing/operations.ts",
+    from: '{ isr: partition.isr.filter((id) => id !== brokerId), election: { kind: "clean" } }',
+    to: '{ isr: partition.replicas.filter((id) => id !== brokerId), election: { kind: "clean" } }',
   },
 ];

@@ -55,7 +55,7 @@ export function search(bounds: Bounds): SearchResult {
 
 /** Throws InvariantError unless the leader has every committed record, and a healed cluster has or elects one. */
 function checkPromise(state: State): void {
-  const { partition, fenced } = state.metadata;
+  const { partition, fenced, shuttingDown } = state.metadata;
   if (partition.leader !== NO_LEADER) {
     const log = logOf(state, partition.leader);
     assert(
@@ -64,7 +64,7 @@ function checkPromise(state: State): void {
       ),
       "committed-never-lost: the leader has every committed record",
     );
-  } else if (fenced.length === 0 && state.offlineId === null) {
+  } else if (fenced.length + shuttingDown.length === 0 && state.offlineId === null) {
     assert(
       electBestLog(state).metadata.partition.leader !== NO_LEADER,
       "a healed cluster elects a leader",

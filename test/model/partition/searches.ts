@@ -11,6 +11,10 @@ const FILE_LOSSES = ["file loss", "unnoticed file loss"] as const;
  */
 export const SEARCHES = {
   kill: { recordCount: 3, events: ["long outage", "clean restart"] },
+  "controlled-shutdown": {
+    recordCount: 2,
+    events: ["controlled shutdown", "long outage", "clean restart", ...FILE_LOSSES],
+  },
   "power-loss": {
     recordCount: 2,
     waitsForFsync: true,

@@ -6,7 +6,9 @@ import {
   reassign,
   register,
   reportLoss,
+  requestShutdown,
   setMinIsr,
+  startShutdown,
   unfence,
 } from "./controller.ts";
 import { ModelLog } from "./log.ts";
@@ -27,6 +29,8 @@ export type Event =
   /** A broker stays fenced for any time. Otherwise it is unfenced at once, though it may do nothing for long. */
   | "long outage"
   | "clean restart"
+  /** A broker hands over, keeps running for any time, and is fenced. Use it with "long outage". */
+  | "controlled shutdown"
   /** A log loses any part of what is not fsynced. */
   | "power loss"
   /** One replica at a time gets an empty disk, or loses the end of its log and reports that. */
@@ -123,6 +127,10 @@ function* processSteps(id: number, bounds: Bounds): Generator<Step> {
   );
   if (events.includes("clean restart"))
     yield step(`Broker ${id} restarts cleanly.`, restartOf(id, bounds, register(id, "clean")));
+  if (events.includes("controlled shutdown")) {
+    yield operationStep(`Broker ${id} begins a controlled shutdown.`, startShutdown(id));
+    yield operationStep(`Broker ${id} requests permission to stop.`, requestShutdown(id));
+  }
   if (events.includes("long outage"))
     yield step(`The controller unfences broker ${id}.`, unfencingOf(id));
   if (events.includes("late metadata"))
@@ -240,7 +248,12 @@ function returnOf(id: number, { events }: Bounds): Step["apply"] {
 
 function unfencingOf(id: number): Step["apply"] {
   const unfencing = unfence(id);
-  return (state) => (state.metadata.fenced.includes(id) ? afterOperation(state, unfencing) : state);
+  return (state) => {
+    const { fenced, shuttingDown } = state.metadata;
+    // A broker in controlled shutdown returns only by registering again.
+    const mayReturn = fenced.includes(id) && !shuttingDown.includes(id);
+    return mayReturn ? afterOperation(state, unfencing) : state;
+  };
 }
 
 /** Allows the next file loss once the faulty replica is back in the ISR. */
