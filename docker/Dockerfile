@@ -19,20 +19,22 @@ LABEL org.opencontainers.image.title="Holdfast" \
 # The data directory of Apache Kafka's image. It is world-writable because the platform may run the container as another
 # user, and because a tmpfs mounted here is owned by root and inherits this mode.
 RUN install -d -o node -g node -m 777 /var/lib/kafka/data
+# Many Compose files check the broker's health with `nc -z`.
 RUN apt-get update -qq \
-  && apt-get install -y -qq --no-install-recommends tini \
+  && apt-get install -y -qq --no-install-recommends netcat-openbsd tini \
   && rm -rf /var/lib/apt/lists/* \
-  && ln -s /opt/holdfast/bin/holdfast /usr/local/bin/holdfast \
-  && install -d /etc/kafka/docker \
-  && ln -s /opt/holdfast/docker/start.sh /etc/kafka/docker/run
+  && ln -s /opt/holdfast/bin/holdfast /usr/local/bin/holdfast
 WORKDIR /opt/holdfast
 COPY package.json LICENSE ./
 COPY --from=build /opt/external/node_modules node_modules
 COPY bin bin
-COPY docker/start.sh docker/cluster.sh docker/health.sh docker/*.properties docker/
+COPY docker/*.sh docker/*.properties docker/
+RUN docker/link-kafka-paths.sh
 COPY --from=build /opt/holdfast/dist/bin dist/bin
 COPY --from=build /opt/holdfast/dist/console dist/console
 
+# As in Apache Kafka's image, where health checks call ./opt/kafka/bin/kafka-topics.sh.
+WORKDIR /
 USER node
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9644

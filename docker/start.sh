@@ -1,6 +1,6 @@
 #!/bin/sh
 # Starts the broker with the same configuration sources as Apache Kafka's image: a mounted server.properties,
-# overridden by KAFKA_* and CLUSTER_ID variables. It is also installed as /etc/kafka/docker/run, Kafka's start script.
+# overridden by KAFKA_* and CLUSTER_ID variables. The start scripts of Apache's and Confluent's images link to it.
 set -eu
 
 case ${1-} in
