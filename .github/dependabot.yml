@@ -18,6 +18,7 @@ updates:
       - { dependency-name: commander, update-types: ["version-update:semver-major"] }
       - { dependency-name: log-update, update-types: ["version-update:semver-major"] }
       - { dependency-name: testcontainers, update-types: ["version-update:semver-major"] }
+      - { dependency-name: "@testcontainers/*", update-types: ["version-update:semver-major"] }
       - { dependency-name: undici, update-types: ["version-update:semver-major"] }
       - { dependency-name: vitest, update-types: ["version-update:semver-major"] }
       - { dependency-name: "@vitest/*", update-types: ["version-update:semver-major"] }
