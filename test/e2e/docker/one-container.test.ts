@@ -94,7 +94,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
     const exec = ["exec", "--env", `HOLDFAST_CONTROL_TOKEN=${token}`, container];
     await docker(...exec, "holdfast", "cluster", "kill", "2");
     expect((await cluster.status()).nodes[1]).toMatchObject({ id: 2, state: "killed" });
-    await docker(...exec, "docker/health.sh");
+    await docker(...exec, "/opt/holdfast/docker/health.sh");
     await cluster.node(2).start();
   });
 
