@@ -22,6 +22,7 @@ import type { AutoJoinPolicy } from "./config/peer-options.ts";
 import { AutoJoin } from "./lifecycle/auto-join.ts";
 import { BrokerLifecycle, type BrokerLifecycleOptions } from "./lifecycle/broker-lifecycle.ts";
 import { registerAsController } from "./lifecycle/controller-registration.ts";
+import { warnWhileObserver } from "./lifecycle/observer-warning.ts";
 import { activeBrokers } from "./metadata/image-queries.ts";
 import { MetadataManager, type MetadataManagerOptions } from "./lifecycle/metadata-manager.ts";
 import { listenError } from "./network/listeners.ts";
@@ -121,7 +122,7 @@ export async function openNodeMetadata(
       ? await announceController(dependencies, options.quorum, { raft, metadata, peers })
       : null;
   const lifecycle = new BrokerLifecycle(
-    { metadata, clock, timers, logger, random: random.fork("broker") },
+    { metadata, autoJoin, clock, timers, logger, random: random.fork("broker") },
     options.lifecycle,
   );
   node.lifecycle = lifecycle;
@@ -134,7 +135,10 @@ export async function openNodeMetadata(
   return { metadata, lifecycle, peers, hasQuorum, autoJoin, raftStats: () => raft.stats() };
 }
 
-/** Starts this controller's background requests: its registration, and joining the voter set. */
+/**
+ * Starts this controller's background tasks. A controller-only node registers and then joins the
+ * voter set. On a node with both roles, `BrokerLifecycle` takes those two steps.
+ */
 async function announceController(
   { ports: { disk, logger, random }, logs, timers, signal }: NodeMetadataDependencies,
   { nodeId, controllerListenerName: name, ...options }: QuorumOptions,
@@ -142,18 +146,23 @@ async function announceController(
 ): Promise<AutoJoin | null> {
   const dependencies = { raft, metadata, disk, timers, logger, signal };
   const address = must(peers.hello().address, "the peer listener must have an address");
+  const { path: logDirectory, directoryId } = logs.metadataDirectory;
+  const self = { nodeId, directoryId, endpoints: [{ name, ...address }] };
+  const policy = options.autoJoin;
+  const autoJoin =
+    policy === "never" ? null : await AutoJoin.open(dependencies, { self, logDirectory, policy });
+  if (policy === "always" || options.voters.some((voter) => voter.nodeId === nodeId)) {
+    warnWhileObserver({ raft, autoJoin, timers, logger }, self);
+  }
   // The broker registration of a node with both roles already lists its features.
   if (!options.isBroker) {
     void registerAsController(dependencies, {
       controllerId: nodeId,
       incarnationId: randomUuid(random.fork("controller")),
       endPoints: [{ name, securityProtocol: options.tls === null ? 0 : 1, ...address }],
-    });
+    }).then(() => autoJoin?.start());
   }
-  if (options.autoJoin === "never") return null;
-  const { path: logDirectory, directoryId } = logs.metadataDirectory;
-  const self = { nodeId, directoryId, endpoints: [{ name, ...address }] };
-  return await AutoJoin.open(dependencies, { self, logDirectory, policy: options.autoJoin });
+  return autoJoin;
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Uuid } from "../../base/ids.ts";
 import type { Logger } from "../../base/logger.ts";
 import { offsetFileName } from "../../storage/format/file-names.ts";
 import { listUnlessMissing } from "../../storage/format/log-files.ts";
-import { isSameReplica, type ReplicaKey } from "../core/voters.ts";
+import type { ReplicaKey } from "../core/voters.ts";
 import {
   Formation,
   type FormationEffect,
@@ -53,6 +53,14 @@ export interface FormQuorumOptions {
   /** Whether this node has the controller role, and so is a voter or may become one at any time. */
   readonly isController: boolean;
 }
+
+/**
+ * The remedy, for log messages, when a quorum can never elect a leader. A node that kept running
+ * would pass the old voter set on to the emptied ones.
+ */
+export const NEW_CLUSTER_REMEDY =
+  "stop all nodes, empty their log directories (in Docker, use new volumes), and start them as a " +
+  "new cluster. That deletes all topics.";
 
 /** Interval at which formation messages are resent. */
 const INTERVAL_MS = 500;
@@ -112,23 +120,14 @@ async function runFormation(
   signal: AbortSignal,
 ): Promise<FormedQuorum> {
   const { logger } = ports;
-  const { self, voterIds } = options;
+  const { voterIds } = options;
   const formation = new Formation({ ...options, state });
   logger.info(
     { voterIds, isFounder: formation.isFounder },
     "Waiting for the metadata quorum to form",
   );
   const formed = await new FormationDriver(ports, options, formation).run(signal);
-  const { voters } = formed;
-  logger.info({ voters }, "Metadata quorum formed");
-  if (voterIds.includes(self.nodeId) && !voters.some((voter) => isSameReplica(voter, self))) {
-    logger.warn(
-      { ...self },
-      "This node is an observer and cannot vote: its directory id is not in the voter set. It replaces its " +
-        "old directory id by itself, unless controller.quorum.auto.join.enable=false or that voter " +
-        "was removed. In those cases, change the voters with kafka-metadata-quorum.",
-    );
-  }
+  logger.info({ voters: formed.voters }, "Metadata quorum formed");
   return formed;
 }
 
@@ -249,12 +248,20 @@ class FormationDriver {
 
   #warnStillWaiting(): void {
     const { logger } = this.#ports;
-    const { isFounder, missingIds } = this.#formation;
+    const { isFounder, missingIds, promisedToOldDiskIds } = this.#formation;
     if (this.#options.voterIds.length === 0) {
       logger.warn(
         {},
         "No quorum found at controller.quorum.bootstrap.servers. A new quorum can only be formed by controllers that " +
           "set controller.quorum.voters.",
+      );
+      return;
+    }
+    if (promisedToOldDiskIds.length > 0) {
+      logger.warn(
+        { voterIds: promisedToOldDiskIds },
+        "This node cannot form the metadata quorum: its disk was replaced after other voters had " +
+          `agreed to form one with it. If this persists while all voters are running, ${NEW_CLUSTER_REMEDY}`,
       );
       return;
     }

@@ -66,6 +66,7 @@ export class Formation {
   #persisting: FormationState | null = null;
   /** On the founder, the voters that have promised to join, by node id. */
   readonly #promises = new Map<number, ReplicaKey>();
+  readonly #promisedToOldDiskIds = new Set<number>();
   #effects: FormationEffect[] = [];
   #isDone = false;
 
@@ -83,6 +84,11 @@ export class Formation {
   /** Ids of the voters whose promise the founder is still waiting for. Used for logging. */
   get missingIds(): readonly number[] {
     return this.#otherIds.filter((id) => !this.#promises.has(id));
+  }
+
+  /** Those of `missingIds` whose promise names a previous disk of the founder. Used for logging. */
+  get promisedToOldDiskIds(): readonly number[] {
+    return this.missingIds.filter((id) => this.#promisedToOldDiskIds.has(id));
   }
 
   /**
@@ -172,9 +178,12 @@ export class Formation {
   }
 
   #onPromised(from: ReplicaKey, founder: ReplicaKey): void {
+    if (!this.isFounder || !this.#otherIds.includes(from.nodeId)) return;
     // The promise may name a previous disk of this node, which may already have founded a cluster.
-    if (!isSameReplica(founder, this.#options.self) || !this.isFounder) return;
-    if (!this.#otherIds.includes(from.nodeId)) return;
+    if (!isSameReplica(founder, this.#options.self)) {
+      this.#promisedToOldDiskIds.add(from.nodeId);
+      return;
+    }
     this.#promises.set(from.nodeId, from);
     this.#foundIfPromised();
   }

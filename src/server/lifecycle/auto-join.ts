@@ -57,27 +57,42 @@ export class AutoJoin {
   readonly #dependencies: AutoJoinDependencies;
   readonly #options: AutoJoinOptions;
   #hasMarker = false;
+  #isStarted = false;
 
   private constructor(dependencies: AutoJoinDependencies, options: AutoJoinOptions) {
     this.#dependencies = dependencies;
     this.#options = options;
   }
 
-  /** Starts to watch the voter set, until the signal is aborted. Rejects with DiskError. */
+  /** Reads whether an earlier process had begun to join. Rejects with DiskError. */
   static async open(
     dependencies: AutoJoinDependencies,
     options: AutoJoinOptions,
   ): Promise<AutoJoin> {
     const autoJoin = new AutoJoin(dependencies, options);
     autoJoin.#hasMarker = (await dependencies.disk.list(options.logDirectory)).includes(MARKER);
-    void autoJoin.#run();
     return autoJoin;
   }
 
-  /** Whether this node is going to become a voter by itself, and is not a committed one yet. */
+  /**
+   * Starts to watch the voter set, until the signal is aborted. Resolves once this node is not
+   * joining, which for a voter is at once. Stays pending if the signal is aborted first.
+   *
+   * Call it when this process's registration is committed in the local log, which proves that a
+   * majority runs without the old disk. A leader that has just lost its majority would still append
+   * the removal, and that takes effect uncommitted: the old disk could no longer restore the majority.
+   */
+  start(): Promise<void> {
+    this.#isStarted = true;
+    return new Promise((resolve) => void this.#run(resolve));
+  }
+
+  /** Whether this node may become a voter by itself, and is not a committed one yet. */
   get isJoining(): boolean {
     const { voters } = this.#dependencies.raft.quorum;
     const voter = voters.find(({ nodeId }) => nodeId === this.#options.self.nodeId);
+    // A node that is still catching up may be between the two changes of an earlier replacement.
+    if (voter === undefined && !this.#isStarted) return true;
     return this.#hasMarker || this.#shouldJoin(voter?.directoryId);
   }
 
@@ -88,17 +103,24 @@ export class AutoJoin {
     return directoryId !== self.directoryId;
   }
 
-  async #run(): Promise<void> {
-    const { raft, timers, logger, signal } = this.#dependencies;
+  async #run(onJoined: () => void): Promise<void> {
+    const { timers, signal } = this.#dependencies;
     while (!signal.aborted) {
-      try {
-        if (this.isJoining) await (raft.quorum.isCommittedVoter ? this.#finish() : this.#join());
-      } catch (error) {
-        // There may be no active controller, another voter change in progress, or no disk space.
-        if (!(error instanceof KafkaError || error instanceof DiskError)) throw error;
-        logger.debug({ error }, `Cannot join the controller quorum yet: ${error.message}`);
-      }
-      await delay(timers, this.isJoining ? RETRY_BACKOFF_MS : INTERVAL_MS);
+      const { isJoining } = this;
+      if (isJoining) await this.#attempt();
+      else onJoined();
+      await delay(timers, isJoining ? RETRY_BACKOFF_MS : INTERVAL_MS);
+    }
+  }
+
+  async #attempt(): Promise<void> {
+    const { raft, logger } = this.#dependencies;
+    try {
+      await (raft.quorum.isCommittedVoter ? this.#finish() : this.#join());
+    } catch (error) {
+      // There may be no active controller, another voter change in progress, or no disk space.
+      if (!(error instanceof KafkaError || error instanceof DiskError)) throw error;
+      logger.debug({ error }, `Cannot join the controller quorum yet: ${error.message}`);
     }
   }
 

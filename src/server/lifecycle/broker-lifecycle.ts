@@ -16,6 +16,7 @@ import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
 import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-directories.ts";
 import { SUPPORTED_FEATURES } from "../controller/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
+import type { AutoJoin } from "./auto-join.ts";
 import { LossReporter, type LostLogs } from "./local-loss.ts";
 import type { MetadataManager, PublicationTarget } from "./metadata-manager.ts";
 import type { Uuid } from "../../base/ids.ts";
@@ -24,6 +25,8 @@ import { UNRESTRICTED } from "../security/acl/access.ts";
 
 export interface BrokerLifecycleDependencies {
   readonly metadata: MetadataManager;
+  /** Present if this node is also a controller that makes itself a voter. */
+  readonly autoJoin?: Pick<AutoJoin, "start"> | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly timers: TimerQueue;
@@ -164,19 +167,23 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers the broker, applies the cluster metadata and waits to be unfenced. Resolves with the
-   * broker epoch once the partitions that it leads are open. Waits indefinitely for a controller.
+   * Registers the broker, lets it join the quorum if it has to, applies the cluster metadata and
+   * waits to be unfenced. Resolves with the broker epoch once the partitions that it leads are open.
+   * Waits indefinitely for a controller.
    * Rejects with KafkaError if the registration is permanently rejected or `close` is called first.
    */
   async start(registration: BrokerRegistration): Promise<number> {
     assert(this.#brokerEpoch === null, "broker must be registered only once per process");
-    const { metadata, logger } = this.#dependencies;
+    const { metadata, autoJoin, logger } = this.#dependencies;
     const { nodeId } = this.#options;
     const brokerEpoch = await this.#register(registration);
     this.#brokerEpoch = brokerEpoch;
     this.#offlineDirectories = registration.broker.offlineDirectories ?? this.#offlineDirectories;
     await metadata.whenCommitted(brokerEpoch);
     logger.info({ brokerId: nodeId, brokerEpoch }, "Registered with the controller");
+    // An operator who sees this node serve may replace the next disk. Unless this node votes by
+    // then, that ends the quorum for good (rule `quorum-bootstrap`).
+    await autoJoin?.start();
     const assignDirectories = (replicas: readonly ReplicaDirectory[]): Promise<void> =>
       this.#retry("Failed to assign replicas to log directories; will retry", isDefiniteError, () =>
         this.assignDirectories(replicas),

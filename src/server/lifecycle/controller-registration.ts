@@ -9,7 +9,7 @@ import type { ControllerImage } from "../metadata/image.ts";
 import type { MetadataManager } from "./metadata-manager.ts";
 
 export interface ControllerRegistrationDependencies {
-  readonly metadata: Pick<MetadataManager, "submit">;
+  readonly metadata: Pick<MetadataManager, "submitWithOffset" | "whenCommitted">;
   readonly timers: TimerQueue;
   readonly logger: Logger;
   /** Stops the retries when aborted. */
@@ -21,7 +21,7 @@ const RETRY_BACKOFF_MS = 500;
 
 /**
  * Registers a controller-only node, so that the active controller knows which features it supports
- * (KIP-919). Retries until the registration is committed.
+ * (KIP-919). Retries until the registration is committed in the local log, or the signal is aborted.
  */
 export async function registerAsController(
   { metadata, timers, logger, signal }: ControllerRegistrationDependencies,
@@ -36,7 +36,12 @@ export async function registerAsController(
   };
   while (!signal.aborted) {
     try {
-      await metadata.submit(CONTROLLER_REGISTRATION, request, TIMEOUT_MS);
+      const { lastOffset } = await metadata.submitWithOffset(
+        CONTROLLER_REGISTRATION,
+        request,
+        TIMEOUT_MS,
+      );
+      await metadata.whenCommitted(lastOffset ?? -1);
       return;
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error;

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { FORMATION_FILE } from "../../../src/raft/bootstrap/formation-state.ts";
 import { must } from "../../../src/base/assert.ts";
 import type { Cluster } from "../../../src/index.ts";
 import { portOf, startNodes, stopCleanly, waitForLog } from "../../support/clusters.ts";
@@ -38,6 +39,15 @@ async function createTopicVia(cluster: Cluster, nodeId: number, topic: string): 
   await admin.close();
 }
 
+const REMEDY = "stop all nodes, empty their log directories";
+
+async function followRemedy(cluster: Cluster): Promise<void> {
+  for (const node of cluster.nodes) await node.stop();
+  for (const node of cluster.nodes) await node.wipeDisk();
+  await startNodes(cluster.nodes);
+  await createTopicVia(cluster, 3, "in-new-cluster");
+}
+
 describe("quorum formation", () => {
   test("a node waits for the other voters and logs which are missing", async () => {
     await using cluster = await startQuorum();
@@ -48,6 +58,28 @@ describe("quorum formation", () => {
     await waitForLog(first, '"waitsFor":[2,3]', length);
     expect((await first.logs()).slice(length)).not.toContain("Metadata quorum formed");
     await startNodes(cluster.nodes);
+  });
+
+  test("two empty voters of three do not serve, and log a remedy that works", async () => {
+    await using cluster = await startQuorum({ "controller.quorum.auto.join.enable": true });
+    const replaced = [cluster.node(2), cluster.node(3)];
+    for (const node of replaced) await node.wipeDisk();
+    for (const node of replaced) await node.start({ wait: false });
+    for (const node of replaced) await waitForLog(node, `cannot recover: ${REMEDY}`);
+    await expect(describeQuorum(portOf(cluster.node(2)))).rejects.toThrow();
+    await followRemedy(cluster);
+  });
+
+  test("a founder that lost its disk during the first start logs a remedy that works", async () => {
+    await using cluster = await startQuorum();
+    await Promise.all(cluster.nodes.map((node) => node.wipeDisk()));
+    for (const nodeId of [1, 2]) await cluster.node(nodeId).start({ wait: false });
+    const promise = join(cluster.node(2).dataDir, FORMATION_FILE);
+    await until(() => existsSync(promise), "node 2 has promised to join");
+    await cluster.node(1).wipeDisk();
+    for (const nodeId of [1, 3]) await cluster.node(nodeId).start({ wait: false });
+    await waitForLog(cluster.node(1), `all voters are running, ${REMEDY}`);
+    await followRemedy(cluster);
   });
 
   test("exits with 78 and one log line if the directory belongs to another cluster", async () => {
