@@ -19,3 +19,4 @@ for tool in $implemented $unimplemented; do
   ln -s /opt/holdfast/docker/kafka-tool.sh "/opt/kafka/bin/kafka-$tool.sh" # Apache's path
   ln -s /opt/holdfast/docker/kafka-tool.sh "/usr/bin/kafka-$tool"          # Confluent's path
 done
+ln -s /opt/holdfast/docker/kafka-tool.sh /usr/bin/cub # Init containers wait with Confluent's `cub kafka-ready`.

@@ -44,13 +44,14 @@ describe.skipIf(inject("dockerProblem") !== "")("commands for Kafka's images", (
     expect(stdout).toContain("Partition: 2\tLeader: 1");
   });
 
-  test.for(["/opt/kafka/bin/kafka-configs.sh", "kafka-configs"])(
-    "%s fails, and refers to Kafka's image",
-    async (script) => {
-      const { exitCode, stderr } = await exec(`${script} ${BOOTSTRAP}`);
-      expect(exitCode).toBe(1);
-      expect(stderr).toContain("kafka-configs");
-      expect(stderr).toContain("apache/kafka");
-    },
-  );
+  test.for([
+    ["/opt/kafka/bin/kafka-configs.sh", /kafka-configs.*apache\/kafka/],
+    ["kafka-configs", /kafka-configs.*apache\/kafka/],
+    ["kafka-storage format", /kafka-storage.*Remove this call/],
+    ["cub kafka-ready", /cub.*To wait for a broker/],
+  ] as const)("%s fails with a remedy", async ([script, message]) => {
+    const { exitCode, stderr } = await exec(`${script} ${BOOTSTRAP}`);
+    expect(exitCode).toBe(1);
+    expect(stderr).toMatch(message);
+  });
 });
