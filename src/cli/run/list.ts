@@ -57,15 +57,17 @@ function stepsOf(config: RunConfig): ListedStep[] {
   const share = split(scenariosOf(schedule.names, config), 1, shard).flat();
   const hasStages = situation.isService && !share.some(({ isNamed }) => isNamed);
   return share
-    .map(({ name, isNamed, topicFilter }) => {
+    .map(({ name, isNamed, topicFilter, preferred }) => {
       const { stage = "ordinary" } = scenarios.get(name) ?? {};
       // Even without stages, the steps of a set that cannot be undone come last.
       const keepsOrder = !hasStages && (isNamed || stage !== "irreversible");
       const step = listed({ scenario: name, outageMs }, config);
       const limit = topicFilter === undefined ? "" : ` ${ONLY_UNSAFE_TOPICS}`;
+      const fallback = preferred === undefined ? "" : ` Only if ${preferred} does not hit.`;
+      const description = step.description + limit + fallback;
       return {
         rank: keepsOrder ? 0 : STAGES.indexOf(stage),
-        step: { ...step, stage: hasStages ? stage : null, description: step.description + limit },
+        step: { ...step, stage: hasStages ? stage : null, description },
       };
     })
     .sort((a, b) => a.rank - b.rank)

@@ -94,6 +94,8 @@ export interface Selected {
   readonly name: string;
   /** Whether the user has named it. One of a set is planned only if the application sends its requests. */
   readonly isNamed: boolean;
+  /** If present, the scenario is planned only if the one of this name, which is selected too, does not hit. */
+  readonly preferred?: string | undefined;
   /** If present, the scenario is planned only for writes to the topics that pass it. */
   readonly topicFilter?: TopicFilter;
   /** Whether a fault on calls gets only one step for each dependency, and none for each SQL keyword or HTTP method. */
@@ -150,11 +152,12 @@ export function timeoutOf(interval: Interval | null): number {
   return Math.ceil(Math.max(MIN_REQUEST_TIMEOUT_MS, 2 * (interval?.maxGapMs ?? 0)));
 }
 
-/** Expands the names of sets, and drops repetitions. Throws INVALID_ARGUMENT for an unknown name. */
+/** Expands the names of sets, and drops repetitions and the names in `leftOut`. Throws INVALID_ARGUMENT for an unknown name. */
 export function selectScenarios(
   names: readonly string[],
   scenarios: Scenarios,
   situation: Situation,
+  leftOut: readonly string[] = [],
 ): Selected[] {
   const stageOf = (name: string): number =>
     STAGES.indexOf(scenarios.get(name)?.stage ?? "ordinary");
@@ -178,9 +181,11 @@ export function selectScenarios(
   );
   const distinct = Array.from(new Set(selected), (name) => {
     const isNamed = names.includes(name);
-    return { name, isNamed, isOncePerDependency: !isNamed && isQuickRun(names) };
+    const { fallbackFor } = isNamed || names.includes("all") ? {} : (scenarios.get(name) ?? {});
+    const preferred = selected.find((each) => each === fallbackFor && !leftOut.includes(each));
+    return { name, isNamed, preferred, isOncePerDependency: !isNamed && isQuickRun(names) };
   });
-  return [...distinct, ...forTopics];
+  return [...distinct, ...forTopics].filter(({ name }) => !leftOut.includes(name));
 }
 
 /** Returns the error for a name that is no scenario. `origin` is such as "--skip", and `others` are further choices there. */

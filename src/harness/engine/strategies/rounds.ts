@@ -35,9 +35,7 @@ const LATER_PAUSE = { minMs: 1_000, maxMs: 2_500 };
 /** Returns the list of a run: the scenarios that `names` select, except those that are skipped or impossible. */
 export function scenariosOf(names: readonly string[], config: RunConfig): Selected[] {
   const leftOut = [...config.unsupportedScenarios, ...config.skip];
-  return selectScenarios(names, config.scenarios, config.situation).filter(
-    ({ name }) => !leftOut.includes(name),
-  );
+  return selectScenarios(names, config.scenarios, config.situation, leftOut);
 }
 
 /** The strategy of a run: plays each chosen scenario once in a round. A round grows as new traffic appears. */
@@ -55,6 +53,8 @@ export class Rounds implements Strategy {
   readonly #begun = new Set<string>();
   /** The ids of the planned points that have missed, and have got a second try. */
   readonly #retried = new Set<string>();
+  /** For each scenario that has been played, whether it has ever hit. */
+  readonly #hasHit = new Map<string, boolean>();
   readonly #config: RunConfig;
   /** The scenarios and sets of the whole run, of which this may be a part. */
   readonly #names: readonly string[];
@@ -84,11 +84,12 @@ export class Rounds implements Strategy {
     config: RunConfig,
     share?: readonly string[],
   ) {
-    const selected = scenariosOf(names, config).filter(({ name }) => share?.includes(name) ?? true);
+    const others = [...config.scenarios.keys()].filter((name) => share?.includes(name) === false);
+    const selected = scenariosOf(names, { ...config, skip: [...config.skip, ...others] });
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
-    // Most applications never call the schema registry, and their reports must not mention it.
-    this.fromSets = selected.flatMap(({ name, isNamed }) =>
-      isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
+    // Most applications need no fallback and never call the schema registry, and their reports must not mention either.
+    this.fromSets = selected.flatMap(({ name, isNamed, preferred }) =>
+      isNamed || preferred || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
     );
     this.#traffic = traffic;
     this.#config = config;
@@ -117,8 +118,10 @@ export class Rounds implements Strategy {
     else if (event.kind === "sink-read") {
       const { firstInput, reachedSinks } = this.#step;
       if (event.arrived.some((input) => input >= firstInput)) reachedSinks.add(event.sink);
-    } else if (event.kind === "step-end" && event.outcome === "missed") this.#onMiss(event.name);
-    else if (event.kind === "given-up") this.#withdrawLast();
+    } else if (event.kind === "step-end") {
+      if (!this.#hasHit.get(event.name)) this.#hasHit.set(event.name, event.outcome === "hit");
+      if (event.outcome === "missed") this.#onMiss(event.name);
+    } else if (event.kind === "given-up") this.#withdrawLast();
   }
 
   /**
@@ -276,8 +279,6 @@ export class Rounds implements Strategy {
   /** Only the first round, and the scenarios that follow the last, are played to their end after the duration. */
   #open(): ScenarioPoint[] {
     if (this.#count > 0 && !this.#isOver && this.#nowMs >= this.#endMs) return [];
-    const isAlive = ({ steps: [step] }: ScenarioPoint): boolean =>
-      this.#sourcesOf(step).some(([source, lastMs]) => lastMs > (this.#ceased.get(source) ?? 0));
     const points = this.#order.flatMap((selected) =>
       [...this.#pointsOf(selected), ...this.#errorPaths.pointsOf(selected.name)].map(
         (point, repetition) => ({ point, repetition, stage: this.#stageOf(selected) }),
@@ -289,8 +290,18 @@ export class Rounds implements Strategy {
     if (this.#count === 0)
       points.sort((a, b) => a.stage - b.stage || (isNamed ? 0 : a.repetition - b.repetition));
     return points.flatMap(({ point }) =>
-      isAlive(point) && !this.#begun.has(point.id) ? point : [],
+      this.#isAlive(point) && !this.#begun.has(point.id) ? point : [],
     );
+  }
+
+  #isAlive({ steps: [step] }: ScenarioPoint): boolean {
+    return this.#sourcesOf(step).some(([name, lastMs]) => lastMs > (this.#ceased.get(name) ?? 0));
+  }
+
+  /** Whether a scenario of a set has hit, or is yet to be played and has traffic to aim at. */
+  #hits(name: string): boolean {
+    const points = this.#pointsOf({ name, isNamed: false });
+    return this.#hasHit.get(name) ?? points.some((point) => this.#isAlive(point));
   }
 
   /** A command is never restarted, so it has no stages. */
@@ -300,7 +311,8 @@ export class Rounds implements Strategy {
   }
 
   #pointsOf(selected: Selected): ScenarioPoint[] {
-    const { name, isNamed } = selected;
+    const { name, isNamed, preferred } = selected;
+    if (preferred !== undefined && !this.#hasHit.has(name) && this.#hits(preferred)) return [];
     const scenario = this.#scenarioOf(selected.name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     return aimsOf(selected, scenario, this.#traffic, this.#config.situation).map(

@@ -56,8 +56,8 @@ export const SHORT_OUTAGE: Scenario = {
   estimatedMs: SHORT_OUTAGE_MS + RESTART_MS,
   apis: [...WRITES, ...FETCHES],
   needs: ["processes"],
-  // In the other profile, power-loss-all is such an outage.
-  isDefault: ({ isService, profile }) => isService && profile === "kafka",
+  isDefault: true,
+  fallbackFor: "power-loss-all",
   play: (run) => keepAllDown(run, SHORT_OUTAGE_MS),
 };
 
