@@ -4,6 +4,7 @@ import type { Deliveries } from "./deliveries.ts";
 import { failingKindsOf } from "./findings/doubts.ts";
 import type { Liveness } from "./liveness/liveness.ts";
 import { TIMES } from "./times.ts";
+import type { Traffic } from "./traffic.ts";
 import type { AuditOptions, FindingKind } from "./types.ts";
 import type { KnownEntry } from "../timeline/known-entry.ts";
 import { mayBeKnown } from "./known.ts";
@@ -36,6 +37,7 @@ export class LikelyFindings implements EventReader {
   current: LikelyFinding | null = null;
   readonly #deliveries: Deliveries;
   readonly #liveness: Liveness;
+  readonly #traffic: Traffic;
   readonly #failingKinds: readonly FindingKind[];
   readonly #isIdempotent: boolean;
   readonly #onChange: (finding: LikelyFinding | null) => void;
@@ -52,14 +54,15 @@ export class LikelyFindings implements EventReader {
    */
   #maxDelayMs = 0;
 
-  /** `liveness` must read each event before this does. */
+  /** The views must read each event before this does. */
   constructor(
-    liveness: Liveness,
+    { liveness, traffic }: { liveness: Liveness; traffic: Traffic },
     options: AuditOptions,
     onChange: (finding: LikelyFinding | null) => void,
   ) {
     this.#deliveries = liveness.deliveries;
     this.#liveness = liveness;
+    this.#traffic = traffic;
     this.#failingKinds = failingKindsOf(options);
     this.#isIdempotent = options.guarantee?.includes("idempotent") === true;
     this.#onChange = onChange;
@@ -106,13 +109,21 @@ export class LikelyFindings implements EventReader {
     const graceMs = Math.max(TIMES.likelyLossMs, 2 * this.#maxDelayMs);
     for (const { steps, timeMs, inputs } of this.#overtaken) {
       if (nowMs < timeMs + graceMs) break;
-      const passed = inputs.filter(
-        (input) => this.#deliveries.irregular.isCommitted(input) !== false,
-      );
+      const { irregular } = this.#deliveries;
+      // Only a `topic:` feed knows the offsets of its inputs. Those of another may be among any records that are uncommitted.
+      const exceedsLag = inputs.length > this.#lagSince(timeMs);
+      const passed = inputs.filter((input) => irregular.isCommitted(input) ?? exceedsLag);
       const awaited = { inputs: passed, timeoutMs: this.#liveness.timeoutMs };
       if (passed.length > 0) return { kind: "missing", count: passed.length, steps, awaited };
     }
     return null;
+  }
+
+  /** Returns the number of records that the groups have not committed, or Infinity if that was not measured since `timeMs`. */
+  #lagSince(timeMs: number): number {
+    const lags = [...this.#traffic.lags.values()];
+    if (lags.length === 0 && this.#deliveries.fetchedTopics.size > 0) return Infinity;
+    return lags.reduce((sum, lag) => sum + (lag.startMs < timeMs ? Infinity : lag.pending), 0);
   }
 
   #findSurplus(event: SinkReadEvent): LikelyFinding | null {

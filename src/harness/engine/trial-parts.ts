@@ -249,9 +249,7 @@ function likelyFindingsOf(
     return groupFindings(errors.filter((each) => each.kind === kind))[0]?.findings[0];
   };
   return timeline.follow(
-    new LikelyFindings(views.liveness, config.audit, (finding) =>
-      announcer.suspect(finding, explain),
-    ),
+    new LikelyFindings(views, config.audit, (finding) => announcer.suspect(finding, explain)),
   );
 }
 

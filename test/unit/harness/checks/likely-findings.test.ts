@@ -14,10 +14,11 @@ class Pipeline extends ScriptedRun {
 
   constructor(options: AuditOptions = {}) {
     super();
-    this.#findings = new LikelyFindings(this.liveness, options, (each) => {
+    this.#findings = new LikelyFindings(this.views, options, (each) => {
       this.likely.push(each);
     });
     this.sendSteadily("Fetch");
+    this.lags.set("billing", { pending: 0, committed: 0 });
     this.work();
   }
 
@@ -70,6 +71,26 @@ describe("a likely finding", () => {
       { kind: "missing", count: 1, steps: ["application-crash"], awaited: { inputs: [1] } },
       null,
     ]);
+  });
+
+  test("is no input with an unknown offset that may be among a group's uncommitted records", () => {
+    const run = new Pipeline();
+    run.lags.set("billing", { pending: 1, committed: 0 });
+    run.lose("invalid-input");
+    run.workFor(30);
+    expect(run.likely).toEqual([]);
+    run.lags.set("billing", { pending: 0, committed: 1 });
+    run.workFor(1);
+    expect(run.likely).toMatchObject([{ kind: "missing", count: 1 }]);
+  });
+
+  test("does not rest on a lag that was measured before the step", () => {
+    const run = new Pipeline();
+    run.workFor(1);
+    run.lags.clear();
+    run.lose();
+    run.workFor(30);
+    expect(run.likely).toEqual([]);
   });
 
   test("comes later once such an input has arrived late", () => {

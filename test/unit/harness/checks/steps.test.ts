@@ -218,7 +218,7 @@ describe("the steps of a saved run", () => {
     const source = sourceOf("commit-before-write");
     const views = new RunViews();
     const found = [] as (LikelyFinding | null)[];
-    const likely = new LikelyFindings(views.liveness, {}, (each) => void found.push(each));
+    const likely = new LikelyFindings(views, {}, (each) => void found.push(each));
     const events = [...source.runEvents()];
     const count = events.findIndex((event) => {
       for (const reader of [views, likely]) reader.read(event);

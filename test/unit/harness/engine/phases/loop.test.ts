@@ -30,7 +30,7 @@ async function play({
   const run = new ScriptedRun({ known });
   const { liveness, nowMs: startMs } = run;
   const { signal } = new AbortController();
-  const likely = new LikelyFindings(liveness, {}, ignore);
+  const likely = new LikelyFindings(run.views, {}, ignore);
   const dueMs = new Map<number, number>();
   let stepCount = 0;
   let isStalled = false;

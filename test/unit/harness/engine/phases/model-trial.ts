@@ -103,7 +103,7 @@ function scenarioOf(
 function dependenciesOf(model: ModelApplication, state: ScriptedState, config: typeof CONFIG) {
   const { run } = model;
   const { liveness } = model.run;
-  const likely = new LikelyFindings(liveness, {}, ignore);
+  const likely = new LikelyFindings(run.views, {}, ignore);
   const append = run.append.bind(run);
   state.append = run.append = (fact) => {
     if (fact.kind === "engine-error") throw new Error(fact.error);
