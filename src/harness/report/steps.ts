@@ -7,7 +7,7 @@ import type { StateName } from "../faults/combinations/states.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.ts";
 import type { SCENARIOS } from "../faults/scenarios/table.ts";
 import { type Line, wrap } from "./layout.ts";
-import { formatList, formatSeconds, records } from "./text.ts";
+import { formatSeconds, records } from "./text.ts";
 import type { Step } from "./types.ts";
 import { titlesOf } from "./verdict.ts";
 
@@ -21,7 +21,7 @@ const RESULT_WORDS: Readonly<
   passed: { mark: "✓", word: "passed" },
   failed: { mark: "✗", style: "error", word: "failed" },
   known: { mark: "!", style: "warning", word: "with a known finding" },
-  undecided: { mark: "✗", style: "warning", word: "undecided" },
+  undecided: { mark: "?", style: "warning", word: "undecided" },
   missed: { mark: "-", style: "warning", word: "did not hit" },
   skipped: { mark: "-", word: "had nothing to test" },
 };
@@ -159,7 +159,7 @@ export interface RowLayout {
   readonly margin: string;
 }
 
-/** For example `  ✗  1/24  Killed before its commit    application-crash-before-commit   1.3 s  5 records not there yet`. */
+/** For example `  ?  1/24  Killed before its commit    application-crash-before-commit   1.3 s  5 records not there yet`. */
 export function stepLines(step: Step, layout: RowLayout): Line[] {
   const { mark, style } = RESULT_WORDS[step.result];
   const { number, name, title, note } = step;
@@ -195,18 +195,12 @@ export function labelOfResult(result: StepResult): string {
   return `${mark} ${word}`;
 }
 
-/** Whether the final result of a step contradicts the mark that it got during the run. */
-export function isCorrected(shown: Step, final: Step): boolean {
-  return RESULT_WORDS[shown.result].mark !== RESULT_WORDS[final.result].mark;
-}
-
-/** For example "21 passed, 2 failed, 1 undecided (backlog)". An undecided step is named, because it has the mark of a failed one. */
+/** For example "21 passed, 2 failed, 1 undecided". */
 export function formatStepTotals(steps: readonly Step[], verdict: Verdict): string {
   const totals = Object.entries(RESULT_WORDS)
     .flatMap(([result, { word }]) => {
-      const names = steps.filter((step) => step.result === result).map(({ name }) => name);
-      if (names.length === 0) return [];
-      return `${names.length} ${word}${result === "undecided" ? ` (${formatList(names)})` : ""}`;
+      const { length } = steps.filter((step) => step.result === result);
+      return length === 0 ? [] : `${length} ${word}`;
     })
     .join(", ");
   const isUnblamed = verdict === "failed" && steps.every(({ result }) => result !== "failed");

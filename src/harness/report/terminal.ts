@@ -4,14 +4,7 @@ import type { LikelyFinding } from "../checks/likely-findings.ts";
 import { describeLikelyFinding } from "./findings.ts";
 import { formatLines, formatScreen, type Line, type Pointer, SCREEN, wrap } from "./layout.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
-import {
-  formatStepTotals,
-  isCorrected,
-  type RowLayout,
-  rowLines,
-  stepLines,
-  titleOfStep,
-} from "./steps.ts";
+import { formatStepTotals, type RowLayout, rowLines, stepLines, titleOfStep } from "./steps.ts";
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
@@ -104,7 +97,7 @@ export function terminalReporter(
   };
 }
 
-/** Lists the steps of a run, or of its part with this number. In the end, it repeats those whose marks were wrong. */
+/** Lists the steps of a run, or of its part with this number. In the end, it repeats those whose results have changed. */
 function stepReporter(log: ProgressLog, part: number | null): Reporter {
   const [prefix, margin] = part === null ? ["", "  "] : [`Part ${part}: `, `${part} `];
   const layoutOf = (count: number | null) => ({ count, margin, columns: log.columns ?? Infinity });
@@ -140,7 +133,7 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
       log.showStatus(part, null);
       const corrected = steps.flatMap((step) => {
         const earlier = shown.get(step.number);
-        if (earlier === undefined || !isCorrected(earlier, step)) return [];
+        if (earlier === undefined || earlier.result === step.result) return [];
         const note = step.note || "no finding is blamed on this step";
         return stepLines({ ...step, note }, layoutOf(steps.length));
       });

@@ -36,7 +36,7 @@ test("shows the result of each planned step under its state, and nothing else", 
   expect(tableOf(runOf(steps, { coverage }))).toEqual([
     ["Fault", "steady", "waiting", "retrying", "starting"],
     ["kill", "", "✓ passed", "", ""],
-    ["sigterm", "✗ undecided", "", "✗ failed", ""],
+    ["sigterm", "? undecided", "", "✗ failed", ""],
     ["Other steps"],
     ["lost-ack", "- did not hit", "", "", ""],
     ["schema-registry-error", "", "", "", "- had nothing to test"],

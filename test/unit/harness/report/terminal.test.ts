@@ -50,7 +50,7 @@ function setUp(columns: number | null, isVerbose = false, bails = false) {
 }
 
 test("a step is one line in a log, and its note goes below it in a narrow terminal", () => {
-  const row = "  ✗  1/24  Killed while output is unacknowledged      application-crash   1.3 s";
+  const row = "  ?  1/24  Killed while output is unacknowledged      application-crash   1.3 s";
   const log = setUp(null);
   const narrow = setUp(80);
   for (const { reporter } of [log, narrow]) reporter.onStepResult!(LATE, 24);
@@ -73,7 +73,7 @@ test("nothing is cut off in a terminal that is too narrow for a step", () => {
   reporter.onStepResult!(LATE, 24);
   expect(screen.lines.filter((line) => line.length > 40)).toEqual([]);
   expect(screen.lines.join(" ").replaceAll(/ +/g, " ")).toBe(
-    ` ✗ 1/24 ${LATE.title} application-crash 1.3 s ${LATE.note}`,
+    ` ? 1/24 ${LATE.title} application-crash 1.3 s ${LATE.note}`,
   );
 });
 
@@ -101,9 +101,10 @@ test("the end of a run repeats the steps whose marks the audit has changed, and 
     "",
     "The audit has changed these results:",
     expect.stringMatching(/^ {2}✓ +1\/5 .* no finding is blamed on this step$/),
+    expect.stringMatching(/^ {2}✗ +2\/5 .* 1 record duplicated$/),
     expect.stringMatching(/^ {2}✗ +3\/5 .* 1 record duplicated$/),
     "",
-    "Steps: 1 passed, 2 failed, 1 undecided (application-crash), 1 did not hit",
+    "Steps: 1 passed, 2 failed, 1 undecided, 1 did not hit",
   ]);
 });
 

@@ -14,7 +14,7 @@ const SHOWN = {
   passed: { mark: "✓", word: "passed", junit: "system-out" },
   failed: { mark: "✗", word: "failed", junit: "failure" },
   known: { mark: "!", word: "with a known finding", junit: "skipped" },
-  undecided: { mark: "✗", word: "undecided", junit: "skipped" },
+  undecided: { mark: "?", word: "undecided", junit: "skipped" },
   missed: { mark: "-", word: "did not hit", junit: "skipped" },
   skipped: { mark: "-", word: "had nothing to test", junit: "skipped" },
 } as const;
