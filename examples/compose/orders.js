@@ -16,8 +16,23 @@ const insert = (ids) =>
 const buffer = [];
 setInterval(() => insert(buffer.splice(0)), 2_000);
 
-async function store({ message }) {
-  const { id } = JSON.parse(message.value);
+/** Returns the id of an order, or null if the text is not a valid order. */
+function idOf(json) {
+  try {
+    const { id } = JSON.parse(json);
+    return Number.isSafeInteger(id) ? id : null;
+  } catch {
+    return null;
+  }
+}
+
+async function store({ partition, message }) {
+  const id = idOf(message.value);
+  if (id === null) {
+    // An exception would bring the same record back for ever, and block the orders behind it.
+    console.warn(`Skipped an invalid order at offset ${message.offset} of partition ${partition}`);
+    return;
+  }
   // The bug: the offset is committed when this function returns, while the order is only in memory.
   if (WRITES === "buffered") buffer.push(id);
   else await insert([id]);

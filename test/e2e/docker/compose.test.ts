@@ -48,20 +48,17 @@ async function remainsOf(run: CliProcess, folder: string): Promise<string[]> {
   ];
 }
 
-/** Starts an HTTP proxy that notes the ids for which the service has responded with success, until the first invalid input. */
+/** Starts an HTTP proxy that notes the ids for which the service has responded with success. */
 async function startWitness(port: number, onFinished: TestContext["onTestFinished"]) {
   const accepted: string[] = [];
-  let isBlocked = false;
   const server = createServer((request, response) => {
     const forward = async (body: string): Promise<number> => {
       const id = /^\{"id":(\d+)\}$/.exec(body)?.[1];
-      // The example passes it on to its consumer, which stops there.
-      isBlocked ||= id === undefined;
       const { ok, status } = await fetch(`http://127.0.0.1:${port}/orders`, {
         method: "POST",
         body,
       });
-      if (ok && id !== undefined && !isBlocked) accepted.push(id);
+      if (ok && id !== undefined) accepted.push(id);
       return status;
     };
     void text(request)
@@ -95,6 +92,7 @@ describe.skipIf(isSkipped)("the example under the default faults", () => {
       const run = startRun(folder, options, { PORT: String(port), WRITES: writes });
       const result = await run.exited;
       expect(result.code, result.stdout + result.stderr).toBe(code);
+      expect(/✗|Likely finding/.test(result.stderr)).toBe(isLossy);
 
       const rows = new Set(readFileSync(join(folder, "rows"), "utf8").split("\n"));
       const lost = witness.accepted.filter((id) => !rows.has(id));
