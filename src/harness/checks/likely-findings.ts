@@ -75,11 +75,6 @@ export class LikelyFindings implements EventReader {
     else if (event.kind === "sink-read") this.#readSink(event);
   }
 
-  /** Whether a loss is likely, or will be unless the inputs that the last step has left behind arrive within a moment. */
-  expectsLoss(nowMs: number): boolean {
-    return (this.current ?? this.#findMissing(nowMs + TIMES.likelyLossMs))?.kind === "missing";
-  }
-
   #addOvertaken(timeMs: number): void {
     const inputs: number[] = [];
     for (; this.#firstUnpassed < this.#liveness.firstUnpassed; this.#firstUnpassed += 1)

@@ -180,6 +180,12 @@ export class Liveness {
     return doubt.code === "input-rejected" && !doubt.isLockedOut && this.#work.inputTopic === null;
   }
 
+  /** Whether an input that the application has passed is absent, and no wait has timed out on it yet. */
+  get hasLeftInputBehind(): boolean {
+    const pending = this.deliveries.pendingInputs();
+    return pending.some((input) => input < this.firstUnpassed && !this.#hasHadTime(input));
+  }
+
   get deliveries(): Deliveries {
     return this.#work.deliveries;
   }
@@ -243,9 +249,7 @@ export class Liveness {
 
   #goalOf(event: WaitGoal, beginMs: number): Goal {
     const work = this.#work;
-    const hasHadTime = (input: number): boolean =>
-      this.#overdueInputs.has(input) ||
-      this.#stuckPartitions.includes(work.deliveries.partitionOf(input));
+    const hasHadTime = (input: number): boolean => this.#hasHadTime(input);
     switch (event.goal) {
       case "recovery":
       case "input":
@@ -263,6 +267,11 @@ export class Liveness {
           ? allInput(work, beginMs, hasHadTime, (input) => this.#isDueAtStop(input))
           : allCommits(work, beginMs);
     }
+  }
+
+  #hasHadTime(input: number): boolean {
+    const partition = this.deliveries.partitionOf(input);
+    return this.#overdueInputs.has(input) || this.#stuckPartitions.includes(partition);
   }
 
   #awaitsOnlyOvertakenInput(goal: Goal): boolean {

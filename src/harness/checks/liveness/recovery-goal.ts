@@ -16,9 +16,8 @@ import type { Work } from "./work.ts";
 
 /**
  * The goal between two steps: on each partition, an input that was sent after the wait began reaches the expected sinks,
- * and each instance is in its consumer group. The arrival of older input restarts the timeout but is not required, or each
- * step would wait out the delay of a retry topic. If the run lacks a feed or a sink, the clients' Fetch and Produce
- * requests must show the recovery.
+ * and each instance is in its consumer group. The arrival of older input restarts the timeout, but only a `catch-up` wait
+ * requires it. If the run lacks a feed or a sink, the clients' Fetch and Produce requests must show the recovery.
  */
 export class RecoveryGoal implements Goal {
   readonly backlog: Backlog;

@@ -22,7 +22,7 @@ export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenar
   readonly state: LiveState;
   readonly recovery: Recovery;
   readonly strategy: Strategy;
-  readonly likely: Pick<LikelyFindings, "current" | "expectsLoss">;
+  readonly likely: Pick<LikelyFindings, "current">;
   /** Resolves with whether the option `check` passes, if there is one. */
   readonly waitForCheck: (signal: AbortSignal) => Promise<boolean>;
 }
@@ -198,6 +198,8 @@ export class FaultPhase {
 
   /** Plays the points that the strategy has for now, with a wait after each. Resolves with whether the faults go on. */
   async #playKnownPoints(signal: AbortSignal): Promise<boolean> {
+    const { likely } = this.#dependencies;
+    const { bails, catchUp } = this.#config;
     while (!signal.aborted) {
       const points = (this.#upcoming = this.#takePoints());
       if (points.length === 0) break;
@@ -208,7 +210,9 @@ export class FaultPhase {
       );
       await this.#play(points);
       if (!(await this.#waitOrRestart("recovery", signal))) return false;
-      if (!(await this.#lookForHarm(signal))) return false;
+      // An output cannot be taken back, but a missing input may still arrive.
+      if (bails && likely.current && likely.current.kind !== "missing") return this.#bail();
+      if (catchUp && !(await this.#endStage(signal))) return false;
     }
     return true;
   }
@@ -245,13 +249,15 @@ export class FaultPhase {
   }
 
   /**
-   * Whether the harm of all earlier steps must be known before these. An irreversible one may block the application for
-   * good, and an input that waits for its retry then looks the same as a lost one. A restart would deliver the input that
-   * an earlier step has stranded, as after a fatal error, or in a plan or a later round.
+   * Whether the harm of all earlier steps must be known before these (rule `harm-stays`):
+   * - Any step may crash the application, whose next start would deliver the input that it has left behind.
+   * - An irreversible step may block it for good, and an input that waits for its retry then looks the same as a lost one.
+   * - A restart would also cure the harm that no sink shows, but only the option `check`.
    */
   #mayHideHarm(steps: readonly PlanStep[]): boolean {
     const { scenarios, situation } = this.#config;
     const mayHide = (step: PlanStep): boolean =>
+      this.#dependencies.recovery.liveness.hasLeftInputBehind ||
       stageOfStep(step, scenarios) === "irreversible" ||
       (this.#hasCurableStep && mayRedeliver(step, scenarios));
     return situation.isService && !this.isArmed && steps.some(mayHide);
@@ -274,16 +280,6 @@ export class FaultPhase {
     if (catchUp && liveness.expiredWaitCount > 0) return false;
     if (bails && liveness.hasFailed) return works && this.#bail();
     return works || (await recovery.restart(signal));
-  }
-
-  /** Ends the stage after this step if the plan or the option `bail` asks for it. Resolves with whether the faults go on. */
-  async #lookForHarm(signal: AbortSignal): Promise<boolean> {
-    const { likely, state } = this.#dependencies;
-    const { bails, catchUp } = this.#config;
-    // An output cannot be taken back, but a missing input may still arrive.
-    if (bails && likely.current !== null && likely.current.kind !== "missing") return this.#bail();
-    if (catchUp || (bails && likely.expectsLoss(state.nowMs))) return await this.#endStage(signal);
-    return true;
   }
 
   #bail(): false {

@@ -18,6 +18,7 @@ const PLAN = [...Array<string>(20).fill("lost-ack"), "invalid-input"];
 
 /** Plays the plan against a pipeline. Each step delays one input by `delayMs`, and the first `stallCount` stall it. */
 async function play({
+  plan = PLAN,
   delayMs = 0,
   stallCount = 0,
   restartHelps = true,
@@ -58,7 +59,7 @@ async function play({
     application: null,
     onResult: ignore,
     strategy: new FixedPlan(
-      PLAN.map((scenario) => ({ scenario, pauseMs: 0 })),
+      plan.map((scenario) => ({ scenario, pauseMs: 0 })),
       1_000,
     ),
     target: new FakeTarget([]),
@@ -74,20 +75,29 @@ async function play({
     durationMs: 0,
   }).play(signal);
   await recovery.waitFor("end", signal);
-  return { stepCount, seconds: (state.nowMs - startMs) / 1_000, ...run.finish() };
+  const catchUps = run.events.filter((each) => "goal" in each && each.goal === "catch-up");
+  return { stepCount, catchUps, seconds: (state.nowMs - startMs) / 1_000, ...run.finish() };
 }
 
-test.for([
-  { bail: false, waitCount: 1 },
-  { bail: true, waitCount: 2 },
-])(
-  "one-wait: a retry after a minute is awaited $waitCount times with bail=$bail",
-  async ({ bail, waitCount }) => {
-    const result = await play({ delayMs: 60_000, bail });
-    expect(result).toMatchObject({ stepCount: PLAN.length, stalls: [], doubts: [] });
-    expect(Math.floor(result.seconds / 60)).toBe(waitCount);
+test.for([false, true])(
+  "harm-stays: with bail=%s, each step waits for the retry that the previous one has caused",
+  async (bail) => {
+    const result = await play({ plan: PLAN.slice(0, 3), delayMs: 60_000, bail });
+    expect(result).toMatchObject({ stepCount: 3, stalls: [], doubts: [] });
+    expect(Math.floor(result.seconds / 60)).toBe(3);
   },
 );
+
+test.for([
+  ["no input is left behind", {}, 0],
+  ["an input is lost", { delayMs: Infinity }, 1],
+  ["its loss may be known", { delayMs: Infinity, principle: "acks-all" }, 1],
+] as const)("one-wait: later steps do not wait if %s", async ([, options, count]) => {
+  const plan = ["lost-ack", "leader-move", "leader-move", "leader-move"];
+  const { stepCount, catchUps } = await play({ plan, ...options });
+  // The final catch-up follows every plan.
+  expect([stepCount, catchUps.length]).toEqual([plan.length, count + 1]);
+});
 
 test.for([false, true])(
   "one-wait: lost input costs one timeout, and bail=%s decides whether steps follow",
@@ -117,9 +127,13 @@ test.for([
   expect([stepCount, stalls.length, doubts]).toEqual([steps, count, []]);
 });
 
-test("an irreversible step follows only a check that passes", async () => {
-  expect((await play({ checkPasses: false })).stepCount).toBe(PLAN.length - 1);
-});
+test.for(["invalid-input", "application-restart", "write-rejection"])(
+  "%s follows only a check that passes",
+  async (name) => {
+    const plan = ["lost-ack", "lost-ack", name];
+    expect((await play({ plan, checkPasses: false })).stepCount).toBe(2);
+  },
+);
 
 test("a set has its restarts and rebalances first", () => {
   const names = scenariosOf(["default"], configOf(OPTIONS)).map(({ name }) => name);

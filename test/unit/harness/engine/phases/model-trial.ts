@@ -16,10 +16,12 @@ import { ScriptedState } from "./support.ts";
 export interface Step {
   /** A `restarting` step restarts the application at its end. */
   readonly stage: NonNullable<Scenario["stage"]>;
-  /** Whether the application exits at the step's error, and is restarted. */
-  readonly isFatal?: true;
+  /** Whether the application crashes during the step, and is restarted. The engine cannot foresee that. */
+  readonly crashes?: true;
   /** How long the fault keeps the application from writing. */
   readonly outageSeconds: number;
+  /** Whether the application also drops an input, just before its reaction. */
+  readonly losesInput?: boolean;
   readonly reaction: Reaction;
 }
 
@@ -84,15 +86,15 @@ function scenarioOf(
     apis: ["Produce"],
     needs: [],
     stage: step.stage,
-    isFatal: step.isFatal,
     async play(run) {
       model.isCutOff = true;
       state.tick(step.outageSeconds);
       model.isCutOff = false;
-      if (step.stage === "restarting" || step.isFatal) model.restart();
+      if (step.stage === "restarting" || step.crashes) model.restart();
       // A start would end these at once, or leave no process to react.
       if (["leave", "invalid"].includes(step.reaction.kind))
         await state.until(() => !model.isStarting);
+      if (step.losesInput === true) model.react({ kind: "lose", sink: null });
       model.react(step.reaction);
       run.log("The fault has ended.");
       if (step.reaction.kind === "invalid") await unblock();

@@ -1,5 +1,5 @@
 // Runs of the model application that are too rare to leave to the random cases of verdict.property.slow.test.ts.
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Design, Reaction } from "./model-application.ts";
 import { playModel, type Step } from "./model-trial.ts";
 
@@ -58,17 +58,32 @@ test("harm-stays: input that only the last stop delivers is a stall", async () =
   expect((await playModel(design, [step({ kind: "strand" })])).errorKinds).toEqual(["stalled"]);
 });
 
-test.for([
-  ["a later step's restart", step({ kind: "none" }, "restarting")],
-  ["an exit at a later step's fatal error", { ...step({ kind: "none" }), isFatal: true }],
-] as const)("harm-stays: %s does not cure stranded input", async ([, later]) => {
-  const plan = [step({ kind: "strand" }), later];
-  const { errorKinds } = await playModel({ ...DESIGN, commitsEarly: true }, plan);
-  expect(errorKinds).toEqual(["stalled"]);
+describe.for([
+  ["the next step's restart", step({ kind: "none" }, "restarting")],
+  ["a crash during the next step", { ...step({ kind: "none" }), crashes: true }],
+] as const)("harm-stays: %s", ([, next]) => {
+  describe.for([
+    { commitsEarly: false, bails: false },
+    { commitsEarly: false, bails: true },
+    { commitsEarly: true, bails: false },
+    { commitsEarly: true, bails: true },
+  ])("with commitsEarly=$commitsEarly and bail=$bails", ({ commitsEarly, bails }) => {
+    const play = (reaction: Reaction) =>
+      playModel({ ...DESIGN, commitsEarly }, [step(reaction, "restarting"), next], bails);
+
+    test("does not cure input that a restart has stranded", async () => {
+      expect((await play({ kind: "strand" })).errorKinds).toEqual(["stalled"]);
+    });
+
+    test("follows once the application has delivered that input by itself", async () => {
+      const result = await play({ kind: "delay", seconds: 60 });
+      expect(result).toMatchObject({ verdict: "passed", stepCount: 2 });
+    });
+  });
 });
 
 test("harm-stays: a sink error in a later wait excuses only the input that has not had its time", async () => {
-  const plan = [step(LOSS), step(LOSS, "irreversible"), step({ kind: "hide" })];
+  const plan = [step(LOSS), { ...step({ kind: "hide" }), losesInput: true }];
   const { verdict, missingIds, lostIds } = await playModel({ ...DESIGN, hasKnownLoss: true }, plan);
   expect(lostIds).toHaveLength(2);
   expect([verdict, missingIds]).toEqual(["failed", lostIds.slice(0, 1)]);
@@ -136,8 +151,9 @@ test("one-wait: a run that has failed has no doubt if all later input arrives", 
 });
 
 test("one-wait: input that was lost before a stall gets no second timeout after it", async () => {
-  const stall = step({ kind: "pause", seconds: Infinity, partition: null, sink: null });
-  const result = await playModel({ ...DESIGN, hasKnownLoss: true }, [step(LOSS), stall]);
+  const stall = step({ kind: "pause", seconds: Infinity, partition: 1, sink: null });
+  const plan = [{ ...stall, losesInput: true }];
+  const result = await playModel({ ...DESIGN, hasKnownLoss: true }, plan);
   expect(result).toMatchObject({ missingIds: result.lostIds, timeoutCount: 1 });
 });
 
