@@ -18,7 +18,7 @@ import { type Replay, retargeted, withTimeLimits } from "../../harness/engine/re
 import { replayRun } from "../../harness/engine/run.ts";
 import { mainCommandOf, processesOf } from "../../harness/application/processes/spec.ts";
 import { readSavedRun } from "../../harness/engine/saved-run.ts";
-import { type Redact, redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
+import { Redactor } from "../../harness/engine/secrets.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
@@ -154,9 +154,9 @@ function stdioOf({ json, verbose }: OutputFlags): RunOptions["stdio"] {
 
 export function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal {
   // The redactor is created on first use, when the run has validated the options.
-  let redact: Redact | undefined;
+  let redactor: Redactor | undefined;
   return {
-    redact: (text) => (redact ??= redactorOf(secretsOf(options), process.env))(text),
+    redact: (text) => (redactor ??= new Redactor([options], process.env)).redact(text),
     hasColor: hasColor(),
     printResult: (result) => printResult(result, isJson),
     printDiagnostic,

@@ -5,7 +5,7 @@ import { ClusterError, messageOf } from "../../client/errors.ts";
 import { type Observation, observe } from "../../harness/engine/observation.ts";
 import type { RunOptions } from "../../harness/engine/options.ts";
 import { filesIn } from "../../harness/engine/output-search.ts";
-import { HIDDEN, redactorOf, secretsOf } from "../../harness/engine/secrets.ts";
+import { HIDDEN, Redactor } from "../../harness/engine/secrets.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import type { Reporter } from "../../harness/report/reporter.ts";
 import { OutputTail } from "../../harness/report/terminal.ts";
@@ -30,6 +30,9 @@ const SCHEMA_FILE = /\.(avsc|proto|schema\.json)$/;
 /** These stand where a secret may, but are none: `$TOKEN`, and the user in postgres://app@db. */
 const VARIABLE = /(?:Bearer )?\$\{?[A-Z_][A-Z\d_]*\}?/g;
 const DATABASE_USER = /(?<=(?:postgres|mysql|mariadb)[\w+]*:\/\/)[\w.-]+@/g;
+/** A header whose token is a variable. The redactor would hide the rest of its line. */
+const HEADER_OF_VARIABLE =
+  /authorization[\\"':= ]+(?:(?:Basic|Token|ApiKey) )?\[hidden\](?![^\s\\"'])/gi;
 
 /** Watches the application, and creates or continues holdfast.yaml in the working directory. */
 export async function initInTerminal(flags: RunOptions): Promise<void> {
@@ -67,11 +70,14 @@ export async function initInTerminal(flags: RunOptions): Promise<void> {
 export function checkHasNoSecret(flags: RunOptions): void {
   const { command = [], dependencies = [], feed, expect = [], headers = {} } = flags;
   const headerLines = Object.entries(headers).map(([name, value]) => `${name}=${value}`);
-  const redact = redactorOf(secretsOf({ command }), {});
+  const { redact } = new Redactor([{ command }], {});
   // Only the argument before it shows that an argument is a password.
   for (const text of [command.join(" "), ...dependencies, feed, ...expect, ...headerLines]) {
     if (typeof text !== "string") continue;
-    const literal = text.replaceAll(VARIABLE, HIDDEN).replaceAll(DATABASE_USER, "");
+    const literal = text
+      .replaceAll(VARIABLE, HIDDEN)
+      .replaceAll(DATABASE_USER, "")
+      .replaceAll(HEADER_OF_VARIABLE, "");
     if (redact(literal) === literal) continue;
     throw new ClusterError(
       "INVALID_ARGUMENT",
@@ -98,7 +104,7 @@ function withApplication(options: RunOptions): RunOptions {
 
 /** `warnings` has those that any trial has printed. */
 function reporterOf(options: RunOptions, tail: OutputTail, warnings: Set<string>): Reporter {
-  const redact = redactorOf(secretsOf(options), process.env);
+  const { redact } = new Redactor([options], process.env);
   return {
     onOutput: (text) => tail.push(text),
     onWarning(sentence) {
@@ -111,7 +117,7 @@ function reporterOf(options: RunOptions, tail: OutputTail, warnings: Set<string>
 /** Writes the file, and says what to do next. */
 function finish(before: RunOptions, attempt: Attempt, gap: readonly string[]): void {
   const { options: after, seen } = attempt;
-  const redact = redactorOf(secretsOf(after), process.env);
+  const { redact } = new Redactor([after], process.env);
   const hints = hintsOf(attempt);
   const notes = [...gap, ...hints].map(redact);
   const unfilled = [hasInput(after) ? [] : "feed", hasOutput(after) ? [] : "expect"].flat();

@@ -28,7 +28,7 @@ import type { Situation } from "../faults/types.ts";
 import { brokerCountOf, profileOf } from "../targets/nodes/default-config.ts";
 import type { RunOptions } from "./options.ts";
 import { filled, type Job } from "./placeholders.ts";
-import { type Secrets, secretsOf } from "./secrets.ts";
+import { Redactor } from "./secrets.ts";
 
 /** One job's copy of the application, with its input, its output and the servers that it calls. */
 export interface Description {
@@ -36,7 +36,7 @@ export interface Description {
   readonly delivery: DeliverySpec;
   readonly dependencies: readonly DependencySpec[];
   readonly schemaRegistry: SchemaRegistrySpec;
-  readonly secrets: Secrets;
+  readonly redactor: Redactor;
   /** The job's cluster. */
   readonly spec: ClusterSpec;
 }
@@ -65,14 +65,13 @@ export function descriptionOf(given: RunOptions, job: Job): Description {
   // The programs of a Compose project are checked when it has been read.
   if (application.compose === null) checkFeedIsReadable(schemaRegistry, application.processes);
   else checkComposeFeed(delivery);
-  const secrets = secretsOf(options);
   return {
     application,
     delivery,
     dependencies: withWebhooks(servers, delivery),
     schemaRegistry,
     // A report shows the command with its placeholders.
-    secrets: { ...secrets, values: [...secrets.values, ...secretsOf(given).values] },
+    redactor: new Redactor([options, given], process.env),
     spec: clusterSpecOf(options),
   };
 }

@@ -2,7 +2,6 @@ import { SystemClock } from "../../base/clock.ts";
 import { stepNameOf } from "../faults/target-limits.ts";
 import type { RunReport } from "../report/reporter.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
-import { redactorOf } from "./secrets.ts";
 
 /** Returns the report of a call that has played no trial yet. */
 export function emptyReportOf(config: RunConfig): RunReport {
@@ -29,7 +28,7 @@ export function emptyReportOf(config: RunConfig): RunReport {
       acknowledged: [],
     },
     run: {
-      command: config.command.map(redactorOf(config.secrets, process.env)),
+      command: config.command.map(config.redactor.redact),
       seed: schedule.kind === "plan" ? null : schedule.seed,
       faults: [...new Set(requestedStepsOf(config).map(stepNameOf))],
       shard: config.shard,

@@ -16,7 +16,6 @@ import { emptyReportOf } from "./empty-report.ts";
 import { partPathOf } from "./saved-run.ts";
 import { Scheduler, type SchedulerDependencies } from "./scheduler.ts";
 import { Rounds, scenariosOf } from "./strategies/rounds.ts";
-import { redactorOf } from "./secrets.ts";
 import { failedPlanOfParts } from "./phases/failed-steps.ts";
 
 /**
@@ -62,7 +61,7 @@ export async function playParts(
   const isInterrupted =
     signal.aborted &&
     (unplayed.length > 0 || [...reports.values()].some(({ run }) => run.isInterrupted));
-  const problem = redactorOf(config.secrets, process.env)(messageOf(error));
+  const problem = config.redactor.redact(messageOf(error));
   const whole = reportOfParts([...reports.values()], {
     run: { ...emptyReportOf(config).run, faults, isInterrupted },
     parts,

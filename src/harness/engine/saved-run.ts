@@ -39,7 +39,6 @@ import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
 import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
-import { credentialRedactorOf } from "./secrets.ts";
 import { trialsOf } from "../report/verdict.ts";
 
 const FORMAT = "holdfast-run";
@@ -356,7 +355,7 @@ function readRunFile(directory: string) {
 }
 
 /** Picks what a replay needs. It keeps `{job}` and `{port}`. */
-function savedOptionsOf({ given: options, secrets }: RunConfig, project: Environment) {
+function savedOptionsOf({ given: options, redactor }: RunConfig, project: Environment) {
   const table: Readonly<Record<string, RunOptionDefinition>> = RUN_OPTIONS;
   const given = new Map<string, unknown>(Object.entries(options));
   const omitted: string[] = [];
@@ -368,11 +367,11 @@ function savedOptionsOf({ given: options, secrets }: RunConfig, project: Environ
         definition.save(given.get(name), (part) => omitted.push(name + part)),
       ]),
   );
-  const redact = credentialRedactorOf(secrets, process.env, project);
+  const trialRedactor = redactor.forTrial({}, project);
   function hide(this: Readonly<Record<number, unknown>>, key: string, value: unknown): unknown {
     if (typeof value !== "string") return value;
     const previous = this[Number(key) - 1];
-    const shown = redact(value, typeof previous === "string" ? previous : undefined);
+    const shown = trialRedactor.redactOption(value, typeof previous === "string" ? previous : "");
     if (shown !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
     return shown;
   }

@@ -35,7 +35,8 @@ import { Phases } from "./phases/phases.ts";
 import { Recovery } from "./phases/recovery.ts";
 import { soleBootstrapNodeOf } from "./ports.ts";
 import type { Reporters } from "./reporters.ts";
-import { type Redact, redactReport, savedRedactorOf } from "./secrets.ts";
+import { redactReport } from "./redacted.ts";
+import type { Redactor } from "./secrets.ts";
 import { ADDED_PARTITION_STEP, startAtEndWarningOf } from "./start-at-end.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
@@ -96,9 +97,7 @@ export interface TrialOutputs {
   readonly timeline: Pick<TimelineWriter, "append" | "follow" | "nowMs">;
   readonly views: RunViews;
   readonly announcer: Announcer;
-  readonly redact: Redact;
-  /** Also hides the long values of `env`. */
-  readonly redactOutput: Redact;
+  readonly redactor: Redactor;
   readonly outputLog: OutputLog | undefined;
   readonly saved: Saved;
 }
@@ -239,13 +238,13 @@ function earlyCommitsOf(
 
 function likelyFindingsOf(
   { config, owned }: TrialCluster,
-  { timeline, announcer, views, saved }: TrialOutputs,
+  { timeline, announcer, views, redactor }: TrialOutputs,
 ): LikelyFindings {
   const explain = async ({ kind, awaited }: LikelyFinding): Promise<Finding | undefined> => {
     const audit = await owned.auditSoFar(config.audit, awaited?.inputs ?? []);
     // A log that could not be copied would look like a loss by the cluster.
     if (audit.doubts.some(({ code }) => code === "incomplete-evidence")) return undefined;
-    const errors = errorsIn(redactReport(audit, savedRedactorOf(saved.secrets)));
+    const errors = errorsIn(redactReport(audit, redactor.redactSaved));
     return groupFindings(errors.filter((each) => each.kind === kind))[0]?.findings[0];
   };
   return timeline.follow(
@@ -332,15 +331,14 @@ function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
 
 function applicationOf(
   { config, owned, clientEnvironment, stack }: TrialCluster,
-  { timeline, announcer, redactOutput, outputLog, saved }: TrialOutputs,
+  { timeline, announcer, redactor, outputLog, saved }: TrialOutputs,
   routes: Routes,
   onLine: (line: OutputLine) => void,
 ): Application {
   const { bootstrapServers, controlUrl } = owned.cluster;
-  const recordLine = outputRecorderOf(timeline, redactOutput);
+  const recordLine = outputRecorderOf(timeline, redactor.redactOutput);
   const emit = (text: string, stream: OutputLine["stream"]): void =>
     announcer.reporters.emit((each) => each.onOutput?.(text, stream));
-  const hideSaved = savedRedactorOf(saved.secrets);
   const isPrinted = ["inherit", "stderr"].includes(config.application.stdio);
   return new Application({
     timeline,
@@ -361,7 +359,7 @@ function applicationOf(
     },
     onOutput: isPrinted
       ? emit
-      : (text, stream) => saved.whenKnown(() => emit(hideSaved(text), stream)),
+      : (text, stream) => saved.whenKnown(() => emit(redactor.redactSaved(text), stream)),
     onWarning: (sentence) => announcer.notify(sentence),
     onCrash: () => timeline.append({ kind: "crash" }),
     expireClients: (expiry) => owned.target.expireClients(expiry),

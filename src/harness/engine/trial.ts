@@ -17,7 +17,7 @@ import type { RunConfig } from "./config.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";
 import { PROGRESS_INTERVAL_MS, Reporters } from "./reporters.ts";
-import { envRedactorOf, redacting, redactorOf, redactReport, savedRedactorOf } from "./secrets.ts";
+import { redacting, redactReport } from "./redacted.ts";
 import { StartHints } from "./start-hints.ts";
 import type { Strategy } from "./strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
@@ -60,21 +60,16 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
   let report: RunReport | undefined;
   return await withTrialCluster(config, reporters, async (cluster) => {
     const { owned, directory, clientEnvironment, stack } = cluster;
-    const variables = { ...process.env, ...clientEnvironment };
-    const saved = new Saved(config.application.setup);
-    const hideSaved = savedRedactorOf(saved.secrets);
-    const hideGiven = redactorOf(config.secrets, variables, stack?.variables);
-    const redact = (text: string): string => hideGiven(hideSaved(text));
+    const redactor = config.redactor.forTrial(clientEnvironment, stack?.variables);
+    const saved = new Saved(config.application.setup, redactor.learn);
     const writer = new TimelineWriter(
       timelineDirectoryOf(owned.cluster.dataDir, directory?.evidence),
     );
-    const hideEnv = envRedactorOf(config.secrets, writer);
-    const redactOutput = (text: string): string => hideGiven(hideEnv(hideSaved(text)));
     const { outputPath } = directory ?? {};
     const outputLog =
-      outputPath === undefined ? undefined : new OutputLog(outputPath, redactOutput);
+      outputPath === undefined ? undefined : new OutputLog(outputPath, redactor.redactOutput);
     try {
-      const timeline = redacting(writer, redact, redactOutput);
+      const timeline = redacting(writer, redactor);
       // A hint is no warning of the report, because a slow start may have been its only cause.
       const hints = new StartHints(views, (hint) =>
         reporters.emit((each) => each.onWarning?.(hint)),
@@ -82,7 +77,7 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
       for (const reader of [views, strategy, hints, ...readers]) timeline.follow(reader);
       if (outputLog !== undefined) timeline.follow(outputLog);
       const announcer = new Announcer(timeline, reporters);
-      const outputs = { timeline, views, announcer, redact, redactOutput, outputLog, saved };
+      const outputs = { timeline, views, announcer, redactor, outputLog, saved };
       const parts = partsOf(cluster, outputs, strategy);
       const signal = AbortSignal.any([cluster.config.signal, writer.failure]);
       const exit = await observe(
@@ -90,7 +85,10 @@ export async function trial(config: RunConfig, context: TrialContext): Promise<T
         parts,
         context,
       ).finally(() => writer.failure.throwIfAborted());
-      const audit = redactReport(await check(cluster, parts, context, writer), hideSaved);
+      const audit = redactReport(
+        await check(cluster, parts, context, writer),
+        redactor.redactSaved,
+      );
       report = {
         ...audit,
         run: detailsOf(cluster, parts, { audit, exit, replay: context.replay }),
@@ -216,7 +214,7 @@ async function prepare(
 /** Runs the checks. */
 async function check(
   { config, owned, stack }: TrialCluster,
-  { monitor, timeline, announcer, redact }: TrialParts,
+  { monitor, timeline, announcer, redactor }: TrialParts,
   { obstacles = [], replay }: TrialContext,
   { failure }: TimelineWriter,
 ): Promise<AuditReport> {
@@ -226,12 +224,13 @@ async function check(
   for (const event of unsupportedRequestsIn(logs)) timeline.append(event);
   failure.throwIfAborted();
   const audit = await owned.auditAndSave(config.audit);
-  return withRunWarnings(audit, [...(replay?.warnings ?? []), ...announcer.warnings].map(redact));
+  const warnings = [...(replay?.warnings ?? []), ...announcer.warnings];
+  return withRunWarnings(audit, warnings.map(redactor.redact));
 }
 
 function detailsOf(
   { config, directory }: TrialCluster,
-  { faults, redact }: TrialParts,
+  { faults, redactor: { redact } }: TrialParts,
   { audit, exit, replay }: { audit: AuditReport; exit: Ending; replay: Replay | undefined },
 ): RunDetails {
   const flags = confirmationFlagsOf(audit, faults.played, config.scenarios);

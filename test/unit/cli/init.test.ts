@@ -325,6 +325,7 @@ test.for<RunOptions>([
   { feed: "http://app:sesame@localhost/orders" },
   { expect: ["exec:PGPASSWORD=sesame$X psql"] },
   { headers: { Authorization: "Bearer sesame" } },
+  { headers: { Authorization: "Token sesame$X" } },
 ])("the secret in %j is not saved", (flags) => {
   expect(() => checkHasNoSecret(flags)).toThrow(/^(?!.*sesame).*\[hidden\].*variable/);
 });
@@ -335,6 +336,7 @@ test.for<RunOptions>([
   { headers: { "Content-Type": "application/vnd.kafka.json.v2+json" } },
   { expect: ['exec:psql "postgres://app:${PW}@db/shop"'] },
   { expect: ['exec:curl -H "Authorization: Bearer $TOKEN" localhost'] },
+  { expect: ['exec:curl -H "Authorization: Token $TOKEN" localhost'] },
 ])("%j has no secret", (flags) => {
   expect(() => checkHasNoSecret(flags)).not.toThrow();
 });

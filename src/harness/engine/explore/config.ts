@@ -14,7 +14,7 @@ import { limitOf } from "../../faults/target-limits.ts";
 import { checkOptions, checkSkip, configOf, type RunConfig } from "../config.ts";
 import type { RunOptions } from "../options.ts";
 import { processesOf } from "../../application/processes/spec.ts";
-import { redactorOf, secretsOf } from "../secrets.ts";
+import { Redactor } from "../secrets.ts";
 import { SCHEMA_KIT, schemasOf } from "../option-table/schema-kit.ts";
 import { EXPLORE_OPTIONS } from "./option-table.ts";
 import type { ExploreOptions } from "./options.ts";
@@ -134,12 +134,15 @@ function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Finge
     ...processesOf(options).flatMap(([, { command }]) => command),
   ].filter((path) => isProgramFile(path) && !outputs.includes(resolve(path)));
   const target = options.target === "holdfast" ? undefined : options.target;
-  // Even a hash would expose a secret to guessing.
-  const text = JSON.stringify({ ...options, target, seed }, (key, value: unknown) =>
-    key === "users" && !Array.isArray(value) ? Object.keys(value ?? {}) : withSortedKeys(value),
+  // Even a hash would expose a secret to guessing. Each value gets a line, because the redactor may hide the rest of one.
+  const text = JSON.stringify(
+    { ...options, target, seed },
+    (key, value: unknown) =>
+      key === "users" && !Array.isArray(value) ? Object.keys(value ?? {}) : withSortedKeys(value),
+    1,
   );
   return {
-    options: hashOf(redactorOf(secretsOf(options), {})(text)),
+    options: hashOf(new Redactor([options], {}).redact(text)),
     files: Object.fromEntries(paths.map((path) => [path, hashOf(readFileSync(path))])),
   };
 }

@@ -4,7 +4,8 @@ import { parse as parseYaml } from "yaml";
 import { configOf } from "../../../../src/harness/engine/config.ts";
 import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
 import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
-import { redactFact, redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
+import { redactFact } from "../../../../src/harness/engine/redacted.ts";
+import { Redactor } from "../../../../src/harness/engine/secrets.ts";
 import { formatEntry } from "../../../../src/harness/report/known.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";
@@ -18,7 +19,7 @@ import type { KnownEntry, AuditReport } from "../../../../src/index.ts";
 import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 
 const LOSS = "commit-before-write";
-const redact = redactorOf(secretsOf({}), {});
+const { redact } = new Redactor([{}], {});
 
 function audit(
   name: string,

@@ -2,7 +2,6 @@ import { describe, expect, test } from "vitest";
 import { configOf, configOfJob } from "../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../src/harness/engine/options.ts";
 import { readSavedRun, RunDirectory } from "../../../../src/harness/engine/saved-run.ts";
-import { redactorOf } from "../../../../src/harness/engine/secrets.ts";
 import { temporaryFolder } from "../../../e2e/run/support.ts";
 
 const PIPELINE = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };
@@ -80,6 +79,6 @@ describe("the placeholders", () => {
 
 test("a password with a placeholder is hidden in the command and in the job's output", async () => {
   const config = configOf({ command: ["app", "--password", "open-sesame-{job}"] });
-  const { command, secrets } = await configOfJob(config, 2);
-  expect([...command, "open-sesame-2"].map(redactorOf(secrets, {})).join()).not.toContain("sesame");
+  const { command, redactor } = await configOfJob(config, 2);
+  expect([...command, "open-sesame-2"].map(redactor.redact).join()).not.toContain("sesame");
 });

@@ -2,13 +2,13 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { OutputLog } from "../../../../src/harness/engine/output-log.ts";
-import { redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
+import { Redactor } from "../../../../src/harness/engine/secrets.ts";
 import { withTemporaryFolder } from "../../../support/broker-process.ts";
 
 test("the file keeps the start and the end of a flood, and hides secrets in both", () =>
   withTemporaryFolder(async (folder) => {
     const path = join(folder, "output.log");
-    const redact = redactorOf(secretsOf({ command: ["app"] }), { API_KEY: "open-sesame" });
+    const { redact } = new Redactor([{ command: ["app"] }], { API_KEY: "open-sesame" });
     const log = new OutputLog(path, redact, { headBytes: 1, tailLines: 2 });
     log.read({ kind: "phase", phase: "baseline", timeMs: 1000 });
     for (let index = 0; index < 10; index++)

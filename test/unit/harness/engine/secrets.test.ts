@@ -1,27 +1,24 @@
 import { expect, test } from "vitest";
 import { propertiesText } from "../../../../src/harness/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
-import {
-  envRedactorOf,
-  redactFact,
-  redacting,
-  redactorOf,
-  secretsOf,
-} from "../../../../src/harness/engine/secrets.ts";
-import type { RunEvent, RunFact } from "../../../../src/harness/timeline/run-events.ts";
-import type { EventReader, TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
+import { redactFact, redacting } from "../../../../src/harness/engine/redacted.ts";
+import { Redactor } from "../../../../src/harness/engine/secrets.ts";
+import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
+import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
 
-const redact = redactorOf(
-  secretsOf({
-    env: { API_KEY: "key-of-the-run", TOPIC: "orders" },
-    headers: { Authorization: "Bearer abcdef" },
-    processes: {
-      worker: {
-        command: ["worker", "--db-password", "in-the-command"],
-        env: { DB_SECRET: "key-of-the-run-too" },
+const { redact } = new Redactor(
+  [
+    {
+      env: { API_KEY: "key-of-the-run", TOPIC: "orders" },
+      headers: { Authorization: "Bearer abcdef" },
+      processes: {
+        worker: {
+          command: ["worker", "--db-password", "in-the-command"],
+          env: { DB_SECRET: "key-of-the-run-too" },
+        },
       },
     },
-  }),
+  ],
   {
     KAFKA_SASL_PASSWORD: "hunter22",
     DB_PASS: "hunter33",
@@ -44,7 +41,14 @@ test.for([
   [String.raw`{\"apiKey\":\"abc\"}`, String.raw`{\"apiKey\":[hidden]}`],
   ["  password: abc", "  password: [hidden]"],
   ["ssl.key.password = abc", "ssl.key.password = [hidden]"],
-  ["Authorization: Basic YTpi next", "Authorization: [hidden] next"],
+  ["Authorization: Basic YTpi next", "Authorization: [hidden]"],
+  ["Authorization: Token abc\nnext", "Authorization: [hidden]\nnext"],
+  ['authorization: Digest username="app", response="abc"', "authorization: [hidden]"],
+  ['{"Authorization":["ApiKey abc"]}', '{"Authorization":[hidden]'],
+  ["[('Authorization', 'Token abc')]", "[('Authorization', [hidden]"],
+  ['curl -H "Authorization: Token abc" api', 'curl -H "Authorization: [hidden]" api'],
+  [`-H 'Authorization: Token t="abc"' api`, "-H 'Authorization: [hidden]' api"],
+  ["Topic authorization failed: orders", "Topic authorization failed: orders"],
   ["sent Bearer made-up-6", "sent Bearer [hidden]"],
   ["mysql --password abc -e x", "mysql --password [hidden] -e x"],
   ["psql --no-password -c x", "psql --no-password -c x"],
@@ -78,7 +82,7 @@ test("no text of the timeline keeps a secret", () => {
 
 test("hides a password in each spelling", () => {
   const password = 'p"a\\ss wörd';
-  const hide = redactorOf(secretsOf({ env: { KAFKA_PASSWORD: password } }), {});
+  const hide = new Redactor([{ env: { KAFKA_PASSWORD: password } }], {}).redact;
   for (const text of [password, JSON.stringify(password), propertiesText({ login: password })])
     expect(hide(text)).toMatch(/^(login=|")?\[hidden\]"?$/);
 });
@@ -111,17 +115,14 @@ test.for([
     "postgres has orders_of_the_shop",
   ],
 ] as const)("with the dependency %s, %s becomes %s", ([address, text, expected]) => {
-  expect(redactorOf(secretsOf({ dependencies: ["SERVER"] }), { SERVER: address })(text)).toBe(
+  expect(new Redactor([{ dependencies: ["SERVER"] }], { SERVER: address }).redact(text)).toBe(
     expected,
   );
 });
 
 test("hides the password of a URL in the Compose project wherever it is repeated", () => {
-  const hide = redactorOf(
-    secretsOf({}),
-    {},
-    { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" },
-  );
+  const hide = new Redactor([{}], {}, { "0.DATABASE_URL": "mysql://app:open-sesame@db/shop" })
+    .redact;
   expect(hide("exec:mysql -popen-sesame shop")).toBe("exec:mysql -p[hidden] shop");
 });
 
@@ -131,7 +132,7 @@ test.for([
 ] as const)(
   "the password %s leaves other uses of that word alone",
   ([password, text, expected]) => {
-    expect(redactorOf(secretsOf({}), {}, { "0.DB_PASSWORD": password })(text)).toBe(expected);
+    expect(new Redactor([{}], {}, { "0.DB_PASSWORD": password }).redact(text)).toBe(expected);
   },
 );
 
@@ -140,7 +141,7 @@ test("two sinks whose names differ only in a hidden part stay apart", () => {
   const writer = { append: (fact: RunFact) => void facts.push(fact) } as unknown as TimelineWriter;
   const orders = "http://api/orders";
   const refunds = "http://api/refunds";
-  const timeline = redacting(writer, redactorOf(secretsOf({}), {}, { orders, refunds }));
+  const timeline = redacting(writer, new Redactor([{}], {}, { orders, refunds }));
   const first = `exec:curl ${orders}`;
   const second = `exec:curl ${refunds}`;
   timeline.append({
@@ -157,10 +158,10 @@ test("two sinks whose names differ only in a hidden part stay apart", () => {
 });
 
 test("hides each line of a secret that has several", () => {
-  const hide = redactorOf(
-    secretsOf({ env: { SIGNING_SECRET: "first-line\r\n        \n  second-line" } }),
+  const hide = new Redactor(
+    [{ env: { SIGNING_SECRET: "first-line\r\n        \n  second-line" } }],
     {},
-  );
+  ).redact;
   expect(hide("read second-line")).toBe("read [hidden]");
   expect(hide("        at main")).toBe("        at main");
 });
@@ -173,13 +174,7 @@ test.for([
   ["MODE", "production", "in production", "in production"],
   ["SERVER", "{db.host}:{db.port}", "localhost:7", "localhost:7"],
   ["RETRY_TOPIC", "shop.orders.retried", "shop.orders.retried", "shop.orders.retried"],
-  ["INPUT", "shop.orders.created", "shop.orders.created-0", "shop.orders.created-0"],
-  ["APPLICATION_ID", "invoices-of-the-shop", "invoices-of-the-shop", "invoices-of-the-shop"],
+  ["INPUT", "shop.orders.created", "shop.orders.created-0", "[hidden]-0"],
 ] as const)("with %s=%s in env, the output %s becomes %s", ([name, value, text, expected]) => {
-  const request = { topics: [{ topic: "shop.orders.created" }], groups: ["invoices-of-the-shop"] };
-  const follow = <Reader extends EventReader>(reader: Reader): Reader => {
-    reader.read({ kind: "request", request } as unknown as RunEvent);
-    return reader;
-  };
-  expect(envRedactorOf(secretsOf({ env: { [name]: value } }), { follow })(text)).toBe(expected);
+  expect(new Redactor([{ env: { [name]: value } }], {}).redactOutput(text)).toBe(expected);
 });

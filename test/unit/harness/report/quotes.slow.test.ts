@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { kindOf } from "../../../../src/harness/checks/output/messages.ts";
 import { outputRecorderOf } from "../../../../src/harness/engine/output-recorder.ts";
-import { redactorOf, secretsOf } from "../../../../src/harness/engine/secrets.ts";
+import { Redactor } from "../../../../src/harness/engine/secrets.ts";
 import { unsupportedRequestsIn } from "../../../../src/harness/engine/unsupported-requests.ts";
 import { annotationsOf } from "../../../../src/harness/report/annotations.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
@@ -23,7 +23,7 @@ const NOISE = "%3|1.0|FAIL|rdkafka#consumer-1| Connect to ipv4#127.0.0.1:9092 fa
 
 function recorded(lines: readonly string[], timeMs: number): RunEvent[] {
   const events: RunEvent[] = [...eventsOfRun()];
-  const redact = redactorOf(secretsOf({ env: { DB_PASSWORD: "hunter&22" } }), {});
+  const { redact } = new Redactor([{ env: { DB_PASSWORD: "hunter&22" } }], {});
   const record = outputRecorderOf(
     { append: (fact) => void events.push({ timeMs, ...fact }) },
     redact,

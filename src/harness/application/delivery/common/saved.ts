@@ -3,12 +3,13 @@ import { type RequestStep, type SavedValues, savedNamesOf } from "./request-step
 /** Bounds the memory for an application that floods its output while a value is awaited. */
 const MAX_DEFERRED_COUNT = 20_000;
 
+type SecretListener = (name: string, value: string) => void;
+
 /** The values that the options `setup` and `feed` save in a trial. They are secrets. */
 export class Saved {
   /** The latest value of each name of `setup`. */
   readonly values: Record<string, string> = {};
-  /** Every value so far, also one that a later step has replaced. */
-  readonly secrets: (readonly [name: string, value: string])[] = [];
+  readonly #onSecret: SecretListener | undefined;
   /** The numbers of the calls of `expect` whose values are still awaited, ascending. */
   readonly #awaited = new Set<number>();
   #expectedCount = 0;
@@ -16,7 +17,8 @@ export class Saved {
   /** Declares that the steps of `setup` will save no further value. */
   readonly endSetup: () => void;
 
-  constructor(steps: readonly Pick<RequestStep, "save">[] = []) {
+  constructor(steps: readonly Pick<RequestStep, "save">[] = [], onSecret?: SecretListener) {
+    this.#onSecret = onSecret;
     this.endSetup = this.expect();
     if (savedNamesOf(steps).length === 0) this.endSetup();
   }
@@ -27,7 +29,7 @@ export class Saved {
   }
 
   addSecrets(values: SavedValues): void {
-    this.secrets.push(...Object.entries(values));
+    for (const [name, value] of Object.entries(values)) this.#onSecret?.(name, value);
   }
 
   /** Declares that values are awaited. Call the result when they have been added, or will not come. */

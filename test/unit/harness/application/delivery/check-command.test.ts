@@ -5,7 +5,8 @@ import {
   type SentInput,
 } from "../../../../../src/harness/application/delivery/check-command.ts";
 import { deliverySpecOf } from "../../../../../src/harness/application/delivery/spec.ts";
-import { redactFact, redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
+import { redactFact } from "../../../../../src/harness/engine/redacted.ts";
+import { Redactor } from "../../../../../src/harness/engine/secrets.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { withTemporaryFolder } from "../../../../support/broker-process.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
@@ -75,7 +76,7 @@ test("the command need not read more input than a pipe holds", async () => {
 
 test("its lines pass the redaction of secrets", async () => {
   const result = await resultOf("echo cannot reach postgres://app:hunter2@db");
-  expect(redactFact(result, redactorOf(secretsOf({ command: ["app"] }), {}))).toMatchObject({
+  expect(redactFact(result, new Redactor([{ command: ["app"] }], {}).redact)).toMatchObject({
     lines: ["cannot reach postgres://app:[hidden]@db"],
   });
 });

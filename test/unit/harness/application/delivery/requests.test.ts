@@ -43,7 +43,8 @@ async function shop(
   ];
   const events: RunEvent[] = [];
   const clock = new ManualClock();
-  const secrets = new Saved();
+  const learned: string[] = [];
+  const secrets = new Saved([], (_name, value) => void learned.push(value));
   const tracker = trackerOf(
     { feed, expect: ["stdout:(.+)"], ...options },
     { clock, secrets },
@@ -63,7 +64,7 @@ async function shop(
     await clock.advance(1_000);
     await tracker.poll();
   };
-  return { tracker, events, requests, secrets, send, print };
+  return { tracker, events, requests, secrets, learned, send, print };
 }
 
 test("a saved value goes into the later requests, and a saved id is the one that must arrive", async () => {
@@ -89,15 +90,15 @@ test("an input has the last response, and acceptedBody applies only to that", as
 });
 
 test("each saved value but the id is a secret", async () => {
-  const { secrets, send } = await shop((cart) => ({ orderId: `o-${cart}` }));
+  const { learned, send } = await shop((cart) => ({ orderId: `o-${cart}` }));
   await send(2);
-  expect(secrets.secrets.map(([, value]) => value)).toEqual(["1", "2"]);
+  expect(learned).toEqual(["1", "2"]);
 });
 
 test("output waits for the values of the first input, and of those in flight, even if they fail", async () => {
   const knownCounts: number[] = [];
-  const print = () => secrets.whenKnown(() => knownCounts.push(secrets.secrets.length));
-  const { secrets, send } = await shop((cart) => (cart === 1 ? { orderId: 1 } : null));
+  const print = () => secrets.whenKnown(() => knownCounts.push(learned.length));
+  const { secrets, learned, send } = await shop((cart) => (cart === 1 ? { orderId: 1 } : null));
   print();
   await send(1);
   const sending = send(1);

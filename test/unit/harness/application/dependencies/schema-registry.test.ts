@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { SchemaRegistryRelay } from "../../../../../src/harness/application/dependencies/schema-registry.ts";
-import { redactorOf, secretsOf } from "../../../../../src/harness/engine/secrets.ts";
+import { Redactor } from "../../../../../src/harness/engine/secrets.ts";
 import { startSchemaRegistry } from "../../../../../src/harness/targets/schema-registry/server.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import type { RunOptions } from "../../../../../src/index.ts";
@@ -53,7 +53,7 @@ test("the user's registry must be a reachable URL, and its password stays secret
   await expect((await setUp(options)).relay.open()).rejects.toThrow(
     `Cannot reach the schema registry at 127.0.0.1:${port} (ECONNREFUSED).`,
   );
-  expect(redactorOf(secretsOf(options), {})("user.info=app:swordfish")).toBe(
+  expect(new Redactor([options], {}).redact("user.info=app:swordfish")).toBe(
     "user.info=app:[hidden]",
   );
   expect(() => specOf({ schemaRegistry: "localhost:1" })).toThrow("HTTP URL");

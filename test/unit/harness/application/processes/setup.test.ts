@@ -12,7 +12,7 @@ import { Setup, type SetupRun } from "../../../../../src/harness/application/pro
 import { configOf } from "../../../../../src/harness/engine/config.ts";
 import type { RunOptions } from "../../../../../src/harness/engine/options.ts";
 import { Saved } from "../../../../../src/harness/application/delivery/common/saved.ts";
-import { savedRedactorOf } from "../../../../../src/harness/engine/secrets.ts";
+import { Redactor } from "../../../../../src/harness/engine/secrets.ts";
 import { LIVENESS_WORDS } from "../../../../../src/harness/report/liveness.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 
@@ -159,22 +159,22 @@ describe("save", () => {
   });
 
   test("hides a value that a later step has replaced", () => {
-    const saved = new Saved();
-    const hide = savedRedactorOf(saved.secrets);
+    const { learn, redact: hide } = new Redactor([], {});
+    const saved = new Saved([], learn);
     saved.add({ token: "of-the-admin" });
     saved.add({ token: "of-the-user" });
     expect(hide("of-the-admin, of-the-user")).toBe("[hidden], [hidden]");
   });
 
   test("hides the longest value, also as a URL has it", () => {
-    const hide = savedRedactorOf(["a token", "a token/2", "short"].map((each) => ["token", each]));
+    const hide = hiderOf(["a token", "a token/2", "short"].map((each) => ["token", each]));
     expect(hide("a token/2 /a%20token%2F2 short a token")).toBe(
       "[hidden] /[hidden] short [hidden]",
     );
   });
 
   test("does not hide a saved number within a longer one, such as an id", () => {
-    const hide = savedRedactorOf([["cart", "100234"]]);
+    const hide = hiderOf([["cart", "100234"]]);
     expect(hide("/carts/100234 has 50010023400001, 1002345 and x100234")).toBe(
       "/carts/[hidden] has 50010023400001, 1002345 and x[hidden]",
     );
@@ -193,7 +193,7 @@ describe("save", () => {
     ["session", "qWhdKzmx", true],
     ["session", "qwhdkzmxplrtvbnc", true],
   ])("the %s %s is hidden: %s", ([name, value, isHidden]) => {
-    expect(savedRedactorOf([[name, value]])(`3 ${value} records`)).toBe(
+    expect(hiderOf([[name, value]])(`3 ${value} records`)).toBe(
       `3 ${isHidden ? "[hidden]" : value} records`,
     );
   });
@@ -259,3 +259,9 @@ describe("placeholders", () => {
     ).toMatchObject([{ needsSetup: true }]);
   });
 });
+
+function hiderOf(saved: [name: string, value: string][]) {
+  const { learn, redact } = new Redactor([], {});
+  for (const [name, value] of saved) learn(name, value);
+  return redact;
+}
