@@ -135,12 +135,11 @@ export class LogIndex {
 
   /**
    * Whether `offset` has a committed record and the offset before it has none, because of a transaction marker, an abort or
-   * compaction, for example.
+   * compaction, for example. The start of the log is no gap.
    */
   hasGapBefore(offset: number): boolean {
-    return (
-      offset > 0 && this.slotAt(offset) === "committed" && this.slotAt(offset - 1) !== "committed"
-    );
+    if (offset <= this.retainedFrom()) return false;
+    return this.slotAt(offset) === "committed" && this.slotAt(offset - 1) !== "committed";
   }
 
   identityAt(offset: number): number {

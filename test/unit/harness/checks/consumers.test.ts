@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { LogIndexes } from "../../../../src/harness/checks/evidence/log-index.ts";
 import type { FaultKind } from "../../../../src/harness/faults/faults.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { Script } from "./support/script.ts";
@@ -360,4 +361,12 @@ test("records that are skipped in an added partition are blamed on that, and not
   const { findings } = await auditCluster({ ...source, partitionStates });
   expect(findings).toMatchObject([{ severity: "error", fault: { kind: "add-partitions" } }]);
   expect(findings[0]?.cause).toContain("Partition orders-0 was added");
+});
+
+test("compaction leaves an offset gap, but retention does not", () => {
+  const script = withTenRecords({ isCompacted: true });
+  script.compactAway(6);
+  script.trim(4);
+  const log = new LogIndexes(script.source()).all[0]!;
+  expect([4, 5, 6, 7, 8].filter((offset) => log.hasGapBefore(offset))).toEqual([7]);
 });
