@@ -57,6 +57,10 @@ export class Coverage implements EventReader {
     } else if (event.kind === "step-end") {
       for (const { id, name } of event.steps) this.#ended[event.outcome].set(id, name);
       this.#hasOutputSinceStep = false;
+    } else if (event.kind === "obstacle" && event.code === "bailed") {
+      // The scenarios that the run has not reached may well have something to test.
+      const idle = new Set(this.#ended["nothing-to-test"].values());
+      this.#fromSets = this.#fromSets.filter((name) => idle.has(name));
     } else if (event.kind === "sink-read") {
       this.#hasOutputSinceStep ||= event.arrived.length > 0;
     } else this.#programs.read(event);

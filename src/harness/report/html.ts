@@ -283,7 +283,6 @@ function renderAbout(report: Report): Markup {
     Started: new Date(report.timeline.startMs).toISOString(),
     ...runFields,
     Exploration: exploration !== undefined && describeEffort(exploration),
-    "Nothing to test": formatList(report.coverage?.untested ?? [], Infinity) || false,
     "Skipped steps": describeSkippedSteps(report).join(" ") || false,
     Target: report.target.name,
     Profile: traitsOf(report.target).hasProfiles && report.profile,

@@ -152,3 +152,10 @@ describe("with --last-failed", () => {
     ]);
   });
 });
+
+test("a scenario that --bail has kept the run from reaching is not listed as untested", () => {
+  const choice = { fromSets: ["leader-move", "lost-ack", "invalid-input"] };
+  const steps = [played("leader-move", "nothing-to-test"), played("lost-ack", "hit")];
+  const { untested } = check(choice, ...steps, { kind: "obstacle", code: "bailed" });
+  expect(untested).toEqual(["leader-move"]);
+});
