@@ -13,10 +13,10 @@ export interface Repository {
 /** Returns a command for each cause or doubt that quotes a stack frame in the repository. */
 export function annotationsOf(report: Report, repository: Repository): string[] {
   const problems = [
-    ...groupsOf(report).map(({ severity, title, fix, findings }) => ({
+    ...groupsOf(report).map(({ severity, title, cause, fix, findings }) => ({
       severity: severity === "known" ? "notice" : severity,
       title,
-      sentences: [findings[0].cause, `Fix: ${fix.text}`],
+      sentences: [cause, `Fix: ${fix.text}`],
       quotes: findings.flatMap(({ quotes = [] }) => quotes),
     })),
     ...report.doubts.map(({ reason, remedy, quotes = [] }) => ({

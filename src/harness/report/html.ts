@@ -78,7 +78,7 @@ function renderVerdict(
     markup`<a href="#finding-${groups.indexOf(group) + 1}">${group.title}</a>`;
   const lead =
     main !== undefined &&
-    markup`<p>${linkTo(main)}. ${prose(main.findings[0].cause)}</p>${renderFix(main.fix)}`;
+    markup`<p>${linkTo(main)}. ${prose(main.cause)}</p>${renderFix(main.fix)}`;
   const others = errors
     .slice(1)
     .map((group) => markup`${group.trial?.name ?? "Another cause"}: ${linkTo(group)}`);

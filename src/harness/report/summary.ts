@@ -116,11 +116,9 @@ function totalsOf(report: Report): string[] {
 
 /** Each error says where it happened, and under which fault. Only the main one has a trace. */
 function causeEntry(group: ShownGroup, isMain: boolean): Entry {
-  const { kind, severity, title, steps, findings, fix, trial } = group;
+  const { kind, severity, title, steps, findings, caseCount, cause, fix, trial } = group;
   const [finding] = findings;
   const heading = `${severity} [${kind}]: ${title}${trial ? ` (${trial.name.toLowerCase()})` : ""}`;
-  // One record can be in two findings of different kinds, such as `missing` and `lost`.
-  const caseCount = findings.filter((each) => each.kind === kind).length;
   const example = [
     ...field(caseCount > 1 ? `One of ${caseCount} cases` : "Found", finding.message),
     ...field("Where", placesOf(findings)),
@@ -133,7 +131,7 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
     paragraph("", heading, severity),
     ...field("After", isNamed ? "" : formatList(steps, MAX_LISTED_STEPS)),
     ...(hasExample ? example : []),
-    ...field("Cause", finding.cause),
+    ...field("Cause", cause),
     ...(isMain ? traceLines(finding) : []),
     ...quoteLines(finding.quotes),
     ...fixLines(fix),
@@ -188,20 +186,12 @@ function placesOf(findings: readonly Finding[]): string {
 /** All causes of one kind of warning share a line. */
 function warnedKindEntry(groups: readonly [ShownGroup, ...ShownGroup[]]): WarningEntry {
   const findings = groups.flatMap((group) => group.findings);
-  const [
-    {
-      kind,
-      findings: [first],
-    },
-  ] = groups;
-  const text = findings.length === 1 ? first.message : `${titlesOf(findings)}.`;
+  const [{ kind, cause }] = groups;
+  const text = findings.length === 1 ? groups[0].findings[0].message : `${titlesOf(findings)}.`;
+  const isShared = findings.every((each) => each.cause === cause);
   return {
     whole: groups.flatMap((group) => causeEntry(group, false)),
-    brief: abridge(
-      `warning [${kind}]: `,
-      `${text} ${groups.length === 1 ? first.cause : ""}`.trim(),
-      "warning",
-    ),
+    brief: abridge(`warning [${kind}]: `, isShared ? `${text} ${cause}` : text, "warning"),
   };
 }
 

@@ -35,6 +35,10 @@ export interface FindingGroup extends Pick<Finding, "kind" | "severity" | "fix">
   readonly title: string;
   /** The steps after which it has occurred, in their order. */
   readonly steps: readonly string[];
+  /** The number of findings, without those that count the records of another again, as `lost` does for `missing`. */
+  readonly caseCount: number;
+  /** The cause of the example. It says so if other cases have another. */
+  readonly cause: string;
   readonly findings: readonly [Finding, ...Finding[]];
 }
 
@@ -172,8 +176,20 @@ export function groupFindings(findings: readonly Finding[]): FindingGroup[] {
       const inOrder = group.toSorted((a, b) => a.startMs - b.startMs);
       const steps = [...new Set(inOrder.flatMap((each) => each.steps ?? []))];
       const title = titlesOf(group.toSorted(byKind));
-      return { kind, severity, fix, title, steps, findings: group };
+      return { kind, severity, fix, title, steps, findings: group, ...casesOf(group) };
     });
+}
+
+function casesOf(findings: FindingGroup["findings"]): Pick<FindingGroup, "caseCount" | "cause"> {
+  const [{ kind, cause }] = findings;
+  const repeated = new Set(findings.map(({ sameRecordsAs }) => sameRecordsAs));
+  const cases = findings.filter((each) => each.kind === kind || !repeated.has(each.kind));
+  const alikeCount = cases.filter((each) => each.cause === cause).length;
+  const limit = `That describes ${alikeCount} of the ${cases.length} cases; the report has the rest.`;
+  return {
+    caseCount: cases.length,
+    cause: alikeCount < cases.length ? `${cause} ${limit}` : cause,
+  };
 }
 
 /** Only an error of a run has a process. Otherwise, the client library stands for it. */

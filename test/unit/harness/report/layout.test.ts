@@ -1,11 +1,13 @@
 import { expect, test } from "vitest";
 import { formatScreen, type Summary } from "../../../../src/harness/report/layout.ts";
-import { summaryOf } from "../../../../src/harness/report/summary.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
+import { formatSummary, summaryOf } from "../../../../src/harness/report/summary.ts";
 import type { Finding } from "../../../../src/harness/report/types.ts";
 import { withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import { auditReport, DUPLICATED, LOST, RUN } from "../../../support/audit-reports.ts";
 import { failedExploration, FAILURE } from "../../../support/exploration-reports.ts";
 import { unwrapped } from "../../../support/cli.ts";
+import { Script } from "../checks/support/script.ts";
 
 const POINTERS = [
   ["Report", "out/report.html"],
@@ -174,4 +176,18 @@ test("without a report to point to, every cause and warning is shown in full", (
   expect(text.match(/Fix: /g)).toHaveLength(1 + OTHER_CAUSES.length);
   expect(unwrapped(text)).toContain("Do this instead.");
   expect(text).toMatch(/\nFAILED: .*$/);
+});
+
+test("merged findings do not claim the cause of their example for all", async () => {
+  const script = new Script();
+  script.send(["a"], { result: "NOT_LEADER_OR_FOLLOWER" });
+  script.send(["b", "c"], { result: "NOT_ENOUGH_REPLICAS" });
+  script.wait(600_000);
+  script.send(["d"]);
+  const failed = await script.audit({ failOn: ["abandoned"] });
+  for (const render of [formatSummary, renderHtml])
+    expect(unwrapped(render(failed))).toContain("That describes 1 of the 2 cases");
+  const warnings = failed.findings.map((each) => ({ ...each, severity: "warning" as const }));
+  expect(screenOf(warnings)).toMatch(/^warning \[abandoned\]: 3 records [^.]*\.$/m);
+  expect(screenOf([LOST, { ...LOST, partition: 1 }])).not.toContain("That describes");
 });
