@@ -13,6 +13,9 @@ const CONFIG_PLACES: Partial<Record<Library | Framework, string>> = {
   connect: "in the connector's config",
 };
 
+/** Follows the fix of a report's first error. A bug of the library looks like a mistake of the application. */
+export const UPGRADE_ADVICE =
+  "If your code does this already, try the client library's newest release.";
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
 const NO_TESTED_CHANGE = "There is no tested fix for this cause, only a general rule.";
 

@@ -1,6 +1,7 @@
 import type { Timeline } from "../checks/types.ts";
-import type { Advice, Doubt, Finding, Quote, Trace, Warning } from "./types.ts";
+import type { Doubt, Finding, Quote, Trace, Warning } from "./types.ts";
 import type { TargetInfo } from "../faults/target.ts";
+import { UPGRADE_ADVICE } from "./advice.ts";
 import { card, type Content, type Markup, markup, prose, section } from "./markup.ts";
 import { renderPage } from "./page.ts";
 import type { Part, Report, RunDetails } from "./reporter.ts";
@@ -78,7 +79,7 @@ function renderVerdict(
     markup`<a href="#finding-${groups.indexOf(group) + 1}">${group.title}</a>`;
   const lead =
     main !== undefined &&
-    markup`<p>${linkTo(main)}. ${prose(main.cause)}</p>${renderFix(main.fix)}`;
+    markup`<p>${linkTo(main)}. ${prose(main.cause)}</p>${renderFix(`${main.fix.text} ${UPGRADE_ADVICE}`)}`;
   const others = errors
     .slice(1)
     .map((group) => markup`${group.trial?.name ?? "Another cause"}: ${linkTo(group)}`);
@@ -172,7 +173,7 @@ function renderGroup(group: ShownGroup, index: number, all: readonly ShownGroup[
 <h3><span class="badge">${trial?.name ?? group.severity}</span> ${group.title} <code>${group.kind}</code></h3>
 ${isFirstOfTrial && "plan" in trial && renderPlan(trial)}
 ${group.steps.length > 0 && fields({ After: codes(group.steps) })}
-${renderFix(group.fix)}
+${renderFix(group.fix.text)}
 ${renderKnown(group)}
 ${renderFindings(group)}
 ${isFirstOfTrial && fields({ ...replayFieldsOf(trial), "Full report": renderLink(trial) })}
@@ -261,11 +262,11 @@ function renderUnsupported(target: TargetInfo, names: readonly string[]): Conten
 }
 
 function renderWarning({ message, fix }: Warning): Markup {
-  return card(markup`<p>${prose(message)}</p>${fix !== undefined && renderFix(fix)}`);
+  return card(markup`<p>${prose(message)}</p>${fix !== undefined && renderFix(fix.text)}`);
 }
 
-function renderFix(fix: Advice): Markup {
-  return markup`<p class="fix"><strong>Fix:</strong> ${prose(fix.text)}</p>`;
+function renderFix(text: string): Markup {
+  return markup`<p class="fix"><strong>Fix:</strong> ${prose(text)}</p>`;
 }
 
 function renderAbout(report: Report): Markup {

@@ -1,6 +1,7 @@
 // The summary of an audit, a run or an exploration. `layout.ts` turns it into text.
 import { groupBy } from "../../base/group-by.ts";
 import type { TargetInfo } from "../faults/target.ts";
+import { UPGRADE_ADVICE } from "./advice.ts";
 import {
   abridge,
   type Entry,
@@ -23,7 +24,7 @@ import {
   formatStepTime,
   partitionName,
 } from "./text.ts";
-import type { Advice, Doubt, Finding, Quote, TraceStep, Warning } from "./types.ts";
+import type { Doubt, Finding, Quote, TraceStep, Warning } from "./types.ts";
 import {
   conclusionOf,
   type ShownGroup,
@@ -134,7 +135,7 @@ function causeEntry(group: ShownGroup, isMain: boolean): Entry {
     ...field("Cause", cause),
     ...(isMain ? traceLines(finding) : []),
     ...quoteLines(finding.quotes),
-    ...fixLines(fix),
+    ...field("Fix", isMain ? `${fix.text} ${UPGRADE_ADVICE}` : fix.text, "fix"),
     ...knownLines(findings),
     ...trialLines(trial, isMain),
   ];
@@ -218,10 +219,7 @@ function quoteLines(quotes: readonly Quote[] | undefined): Line[] {
 
 function warningEntry({ message, fix }: Pick<Warning, "message" | "fix">): WarningEntry {
   return {
-    whole: [
-      paragraph("warning: ", message, "warning"),
-      ...(fix === undefined ? [] : fixLines(fix)),
-    ],
+    whole: [paragraph("warning: ", message, "warning"), ...field("Fix", fix?.text ?? "", "fix")],
     brief: abridge("warning: ", message, "warning"),
   };
 }
@@ -236,10 +234,6 @@ function unsupportedEntries(target: TargetInfo, names: readonly string[]): Warni
 /** A labeled text below a heading, or no line if the text is empty. */
 function field(label: string, text: string, style?: Line["style"]): Line[] {
   return text === "" ? [] : [paragraph(`  ${label}: `, text, style)];
-}
-
-function fixLines(fix: Advice): Line[] {
-  return field("Fix", fix.text, "fix");
 }
 
 function traceLines({ trace, fault, originMs }: Finding): Line[] {

@@ -191,3 +191,9 @@ test("merged findings do not claim the cause of their example for all", async ()
   expect(screenOf(warnings)).toMatch(/^warning \[abandoned\]: 3 records [^.]*\.$/m);
   expect(screenOf([LOST, { ...LOST, partition: 1 }])).not.toContain("That describes");
 });
+
+test.for([formatSummary, renderHtml])("a failure suggests an upgrade once (%#)", (render) => {
+  const textOf = (findings: Finding[]) => unwrapped(render(auditReport({ findings })));
+  expect(textOf([LOST, ...OTHER_CAUSES]).match(/newest release/g)).toHaveLength(1);
+  expect(textOf([DUPLICATED])).not.toContain("newest release");
+});

@@ -44,7 +44,7 @@ describe("the summary", () => {
           In the end  orders-0 does not have it.
         The application printed:
              4.100 s  application: Connection closed
-        Fix: Set acks=all on the producer.
+        Fix: Set acks=all on the producer. If your code does this already, try the client library's newest release.
 
       warning [duplicated]: 1 record duplicated
         Cause: The producer retried without idempotence.
