@@ -41,6 +41,8 @@ export interface Summary {
   /** The reasons for the verdict, the most important first. */
   readonly reasons: readonly Entry[];
   readonly warnings: readonly WarningEntry[];
+  /** What was played and counted, as lines of text. */
+  readonly details: readonly string[];
   /** The counts, as lines of text. */
   readonly totals: readonly string[];
 }
@@ -63,8 +65,8 @@ export function formatWhole(summary: Summary, hasColor = false): string {
 }
 
 /**
- * Formats every reason in full, then the warnings, the pointers, and the verdict last. The warnings are short only
- * if there is a pointer to a report that has the rest.
+ * Formats every reason in full, then the warnings, the pointers, and the verdict last. If there is a pointer to a
+ * report, it shortens the warnings and leaves out the details.
  */
 export function formatScreen(
   summary: Summary,
@@ -77,7 +79,7 @@ export function formatScreen(
     ...reasons.flatMap(spaced),
     ...spaced(pointers.length === 0 ? warnings.flatMap(({ whole }) => whole) : inBrief(warnings)),
     ...spaced(pointers.map((pointer) => ({ text: pointer.join(": ") }))),
-    ...contextOf(summary, ""),
+    ...contextOf(pointers.length === 0 ? summary : { ...summary, details: [] }, ""),
     paragraph("", verdictOf(conclusion), conclusion.verdict),
   ];
   return formatLines(lines, hasColor, columns);
@@ -95,8 +97,8 @@ function verdictOf({ label, headline }: Conclusion): string {
   return `${label.toUpperCase()}: ${headline}`;
 }
 
-function contextOf({ conclusion, totals }: Summary, indent: string): Line[] {
-  return [...conclusion.notes, ...totals].map((text) => paragraph(indent, text));
+function contextOf({ conclusion, details, totals }: Summary, indent: string): Line[] {
+  return [...conclusion.notes, ...details, ...totals].map((text) => paragraph(indent, text));
 }
 
 function spaced(lines: readonly Line[]): readonly Line[] {

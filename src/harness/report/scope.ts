@@ -1,4 +1,4 @@
-// Rule `stated-scope`: a pass says what the faults hit and what they did not, and names its longest outage.
+// Rule `stated-scope`: a pass says what the faults hit and what they did not, and its report names the longest outage.
 import { parseAddress } from "../../base/address.ts";
 import { groupBy } from "../../base/group-by.ts";
 import type { DependencyScope } from "../checks/dependency-use.ts";
@@ -10,7 +10,7 @@ import { isDependencyFault } from "../faults/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../faults/scenarios/built-in.ts";
 import { describeAvoidedBugs } from "./client-bugs.ts";
 import { passLimitsOf } from "./target.ts";
-import { countOf, formatList, formatSeconds, list } from "./text.ts";
+import { countOf, formatCounts, formatList, formatSeconds, list, withoutZeros } from "./text.ts";
 import type { Report } from "./reporter.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */
@@ -28,17 +28,11 @@ const NO_DEPENDENCIES: DependencyScope = { broken: [], spared: [], unused: [], u
  */
 export function describeScope(report: Report): string[] {
   const { skipped = [], sparedProcesses = [] } = report.coverage ?? {};
-  const { sinksWithoutPattern = [] } = report.totals;
   return [
     describeBroken(report) +
       (skipped.length > 0 ? ` Left out with --skip: ${skipped.join(", ")}.` : ""),
-    ...describeOutages(report.timeline),
     ...describeDeliveryTimeout(report),
-    ...describeUnplayed(report),
-    ...describeSkippedSteps(report),
     sparedProcesses.length > 0 && `No fault stopped or killed ${formatList(sparedProcesses)}.`,
-    sinksWithoutPattern.length > 0 &&
-      `Counted as an output: anything with the id in ${list(sinksWithoutPattern)}. To be stricter, set id-at.`,
     ...describeAvoidedBugs(report),
     ...passLimitsOf(report.target),
     report.scope === "brokers" &&
@@ -46,8 +40,26 @@ export function describeScope(report: Report): string[] {
   ].filter((line) => line !== false);
 }
 
+/** Returns the lines on what was played and counted that a terminal leaves to the report. */
+export function describeDetails(report: Report): string[] {
+  const { sinksWithoutPattern = [], outputsPerInput = [], apart = {} } = report.totals;
+  const hasPassed = report.verdict === "passed";
+  const others = formatCounts(withoutZeros(apart));
+  return [
+    ...(hasPassed ? [...describeOutages(report.timeline), ...describeUnplayed(report)] : []),
+    ...describeSkippedSteps(report),
+    sinksWithoutPattern.length > 0 &&
+      `Counted as an output: anything with the id in ${list(sinksWithoutPattern)}. To be stricter, set id-at.`,
+    ...outputsPerInput.map(
+      ({ sink, count }) =>
+        `Outputs per input in ${sink}: ${count}, as in the baseline (see --outputs-per-input).`,
+    ),
+    others !== "" && `Counted apart, because an application may drop them: ${others}.`,
+  ].filter((line) => line !== false);
+}
+
 /** Returns a line for each reason why steps had nothing to test, with the names of those steps. */
-export function describeSkippedSteps({ steps = [] }: Report): string[] {
+function describeSkippedSteps({ steps = [] }: Report): string[] {
   const skipped = steps.filter(({ result }) => result === "skipped");
   const byNote = groupBy(skipped, ({ note }) => note);
   return Array.from(byNote, ([note, group]) => {

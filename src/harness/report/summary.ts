@@ -13,11 +13,13 @@ import {
   type WarningEntry,
 } from "./layout.ts";
 import type { Report } from "./reporter.ts";
+import { describeDetails } from "./scope.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
   describeFault,
   formatCount,
+  formatCounts,
   formatList,
   formatQuote,
   formatSeconds,
@@ -33,7 +35,6 @@ import {
   recordCountsOf,
   titlesOf,
   termsOf,
-  withoutZeros,
 } from "./verdict.ts";
 import { describeEffort, describeShrinking, formatStates } from "./exploration/text.ts";
 import { INCOMPLETE_ENTRY_NOTE, knownEntriesOf, knownReasonsOf } from "./known.ts";
@@ -70,6 +71,7 @@ export function summaryOf(report: Report): Summary {
       ...report.warnings.map(warningEntry),
       ...unsupportedEntries(report.target, report.run?.unsupportedScenarios ?? []),
     ],
+    details: describeDetails(report),
     totals: totalsOf(report),
   };
 }
@@ -86,30 +88,17 @@ export function formatDoubt(doubt: Doubt): string {
 
 function totalsOf(report: Report): string[] {
   const { totals, timeline, run, exploration } = report;
-  const { accepted, apart = {}, outputsPerInput = [] } = totals;
-  const listOf = (counts: Readonly<Record<string, number>>, separator: string): string =>
-    Object.entries(counts)
-      .map(([name, count]) => `${formatCount(count)} ${name}`)
-      .join(separator);
+  const terms = formatCounts(termsOf(totals), " + ") || "0 arrived";
   const [noun, traffic] =
-    accepted === undefined
-      ? ["Records", listOf(recordCountsOf(totals), ", ")]
-      : [
-          "Ids",
-          `${formatCount(accepted)} accepted = ${listOf(termsOf(totals), " + ") || "0 arrived"}`,
-        ];
-  const others = listOf(withoutZeros(apart), ", ");
+    totals.accepted === undefined
+      ? ["Records", formatCounts(recordCountsOf(totals))]
+      : ["Ids", `${formatCount(totals.accepted)} accepted = ${terms}`];
   const duration = formatSeconds(durationMsOf(report));
   const seed = typeof run?.seed === "number" ? `, seed ${run.seed}` : "";
   return [
     ...(exploration
       ? [`Points: ${formatStates(exploration.points) || "none"}. ${describeEffort(exploration)}.`]
       : []),
-    ...outputsPerInput.map(
-      ({ sink, count }) =>
-        `Outputs per input in ${sink}: ${count}, as in the baseline (see --outputs-per-input).`,
-    ),
-    ...(others === "" ? [] : [`Counted apart, because an application may drop them: ${others}.`]),
     (traffic === "" ? "" : `${noun}${exploration ? " (all runs)" : ""}: ${traffic}. `) +
       `${countOf(timeline.faults.length, "fault")} in ${duration} ${describeTarget(report)}${seed}.`,
   ];

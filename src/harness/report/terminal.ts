@@ -8,7 +8,7 @@ import { formatStepTotals, type RowLayout, rowLines, stepLines, titleOfStep } fr
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
-import type { Finding, Step } from "./types.ts";
+import type { Finding, Step, Warning } from "./types.ts";
 import { describeShrinking, formatExplorationProgress, formatRoughly } from "./exploration/text.ts";
 import { holdfastCommand } from "./command.ts";
 
@@ -87,7 +87,7 @@ export function terminalReporter(
           ...(bails && verdict === "failed" ? log.wrap("", BAIL_NOTICE) : []),
         ]);
       const screen = formatScreen(
-        summaryOf(report),
+        summaryOf({ ...report, warnings: report.warnings.filter((each) => isNews(each, log)) }),
         pointersOf(report, htmlPath),
         terminal.hasColor,
         terminal.liveColumns() ?? undefined,
@@ -97,11 +97,15 @@ export function terminalReporter(
   };
 }
 
+/** A redelivery is normal, and a notice was printed when it happened, so the summary leaves both to the report. */
+function isNews({ code, message }: Warning, { notices }: ProgressLog): boolean {
+  return code !== "redelivery" && ![...notices].some((notice) => message.startsWith(notice));
+}
+
 /** Lists the steps of a run, or of its part with this number. In the end, it repeats those whose results have changed. */
 function stepReporter(log: ProgressLog, part: number | null): Reporter {
   const [prefix, margin] = part === null ? ["", "  "] : [`Part ${part}: `, `${part} `];
   const layoutOf = (count: number | null) => ({ count, margin, columns: log.columns ?? Infinity });
-  const warnings = new Set<string>();
   const shown = new Map<number, Step>();
   // Like the findings, the details count time from the start of the application.
   let originMs = log.nowMs;
@@ -126,8 +130,8 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
       else log.setApart(likelyLines(log, prefix, finding, audited));
     },
     onWarning(sentence) {
-      if (!warnings.has(sentence)) log.say(prefix + sentence);
-      warnings.add(sentence);
+      if (!log.notices.has(sentence)) log.say(prefix + sentence);
+      log.notices.add(sentence);
     },
     onEnd({ steps = [] }) {
       log.showStatus(part, null);
@@ -217,6 +221,8 @@ function trialsReporter(log: ProgressLog): Reporter {
 /** The lines of a run's progress, and below them the status of each of its parts. */
 class ProgressLog {
   readonly isVerbose: boolean;
+  /** The warnings that were printed during the run. */
+  readonly notices = new Set<string>();
   readonly #terminal: Terminal;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #statuses = new Map<number | null, (mark: string) => readonly Line[]>();
@@ -315,6 +321,7 @@ export class OutputTail {
 }
 
 function pointersOf({ run, verdict }: RunReport, htmlPath: string): Pointer[] {
+  if (verdict === "passed") return [["Report", htmlPath]];
   const output = run.outputPath === undefined ? [] : [["Output", run.outputPath] as const];
   const pointers: Pointer[] = [["Report", htmlPath], ...output, ...labeledReplaysOf(run)];
   if (verdict !== "failed" || run.failedPlan === undefined) return pointers;

@@ -29,6 +29,16 @@ export function formatCount(count: number): string {
   return count.toLocaleString("en-US");
 }
 
+/** For example "1,200 sent, 7 stored". */
+export function formatCounts(counts: Readonly<Record<string, number>>, separator = ", "): string {
+  const texts = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
+  return texts.join(separator);
+}
+
+export function withoutZeros(counts: Readonly<Record<string, number>>): Record<string, number> {
+  return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
+}
+
 /** For example "1 record" or "1,200 records". */
 export function countOf(count: number, noun: string): string {
   return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;

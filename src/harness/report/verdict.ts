@@ -14,7 +14,7 @@ import { titleWordsOf } from "./findings.ts";
 import type { Part, Report } from "./reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target.ts";
-import { countOf, formatList } from "./text.ts";
+import { countOf, formatList, withoutZeros } from "./text.ts";
 import { limitsOf } from "./exploration/text.ts";
 import type { DistinctFailure } from "./exploration/types.ts";
 
@@ -264,10 +264,6 @@ export function termsOf({
       ABSENCE_TERMS.map((term) => [TERM_WORDS[term] ?? term, absent?.[term] ?? 0]),
     ),
   });
-}
-
-export function withoutZeros(counts: Readonly<Record<string, number>>): Record<string, number> {
-  return Object.fromEntries(Object.entries(counts).filter(([, count]) => count > 0));
 }
 
 /**

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { parseIdLocation } from "../../../../src/harness/checks/evidence/id-location.ts";
-import { describeScope } from "../../../../src/harness/report/scope.ts";
+import { describeDetails } from "../../../../src/harness/report/scope.ts";
 import type { SinkDescription } from "../../../../src/harness/timeline/run-events.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
 import { Script } from "./support/script.ts";
@@ -52,7 +52,7 @@ test.for<[SinkDescription["idAt"], number[], boolean]>([
   async ([idAt, contents, isSaid]) => {
     const report = await runWith(idAt, contents).audit();
     expect(report.verdict).toBe("passed");
-    expect(describeScope(report).join().includes("anything with the id in topic:orders")).toBe(
+    expect(describeDetails(report).join().includes("anything with the id in topic:orders")).toBe(
       isSaid,
     );
   },

@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { getOrCreate } from "../../../../src/harness/checks/evidence/collections.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { formatLines } from "../../../../src/harness/report/layout.ts";
 import { summaryOf } from "../../../../src/harness/report/summary.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { errorsIn, groupFindings } from "../../../../src/harness/report/verdict.ts";
+import { RUN } from "../../../support/audit-reports.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
 import {
   FIXTURE_DIRECTORY,
@@ -15,7 +17,7 @@ import {
   pack,
   unpack,
 } from "../../../timelines/fixture.ts";
-import { expectFormatsToAgree } from "./support/formats.ts";
+import { expectFormatsToAgree, screenOf } from "./support/formats.ts";
 import { Script } from "./support/script.ts";
 
 const names = new Set(readdirSync(FIXTURE_DIRECTORY).map((file) => file.replace(/\.\w+$/, "")));
@@ -47,6 +49,25 @@ for (const name of names) {
 
 test.for(PITFALLS)("the saved timeline of the pitfall %s gets its advice", async (name) => {
   expectPitfall(await reportOf(`pitfall-${name}`), name);
+});
+
+test("a pass ends in a few lines, and leaves the rest to the report", async () => {
+  const report = { ...(await reportOf("core-filter-correct")), run: RUN };
+  expect((await screenOf(report)).trim()).toMatchInlineSnapshot(`
+    "Steps: 26 passed
+
+    warning [duplicated]: 8 records duplicated.
+
+    Report: report.html
+
+    Faults hit: Kafka, the process and the input. No faults on: other services, such as a database.
+    Assumed for offers: min.insync.replicas=2, fsync of every write. Kafka's defaults are 1 and none: try --profile kafka.
+    Ids: 3,583 accepted = 2,688 arrived + 895 in stdout. 41 faults in 176.6 s on Holdfast, profile durable, seed 7.
+    PASSED: No accepted record is missing (end to end), but with 8 records duplicated"
+  `);
+  const html = renderHtml(report);
+  for (const text of ["delivered again", "Longest outage", "Outputs per input", "Counted apart"])
+    expect(html).toContain(text);
 });
 
 const DECIDING_STEPS = [

@@ -5,7 +5,7 @@ import type { ClientUse, FaultEvent } from "../../../../src/harness/checks/types
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import { renderJunit } from "../../../../src/harness/report/junit.ts";
 import type { Report } from "../../../../src/harness/report/reporter.ts";
-import { describeScope } from "../../../../src/harness/report/scope.ts";
+import { describeDetails, describeScope } from "../../../../src/harness/report/scope.ts";
 import { describeStep } from "../../../../src/harness/report/steps.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
 import { conclusionOf } from "../../../../src/harness/report/verdict.ts";
@@ -24,7 +24,7 @@ function scopeOf(faults: FaultEvent[], changes: Partial<FaultCoverage> = {}): st
     coverage: { hit, missed: [], untested: [], skipped: [], ...changes },
     timeline: { ...auditReport().timeline, faults },
   });
-  return conclusionOf(report).notes.join(" ");
+  return [...conclusionOf(report).notes, ...describeDetails(report)].join(" ");
 }
 
 describe("stated-scope", () => {
@@ -89,7 +89,8 @@ describe("stated-scope", () => {
     ) => {
       const faults = [{ ...KILL, kind: "error", scenario, startMs: 0, endMs } as const];
       const timeline = { ...auditReport().timeline, faults };
-      return describeScope(auditReport({ scope: "end-to-end", clients, timeline })).slice(1);
+      const report = auditReport({ scope: "end-to-end", clients, timeline });
+      return [...describeDetails(report), ...describeScope(report).slice(1)];
     };
 
     test("a pass names it, and the --outage that would outlast the producer's retries", async () => {

@@ -4,6 +4,7 @@ import { terminalReporter } from "../../../../src/harness/report/terminal.ts";
 import type { Step } from "../../../../src/harness/report/types.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
 import { titleOfStep } from "../../../../src/harness/report/steps.ts";
+import { withCount, withRunWarnings } from "../../../../src/harness/report/warnings.ts";
 import {
   auditReport,
   HOSTILE_SHOWN,
@@ -185,4 +186,14 @@ test("each part counts time from the start of its own application", () => {
   screen.nowMs = 12_000;
   part.onStepEnd!({ name: "leader-crash", metTraffic: true, steps: ["Node 1 crashed."] });
   expect(screen.lines.at(-1)).toBe("[3.0 s] Part 2: leader-crash: Node 1 crashed.");
+});
+
+test("the summary does not repeat a warning that was printed during the run", async () => {
+  const { screen, reporter } = setUp(null);
+  reporter.onWarning!("The process exited.");
+  const warnings = [withCount("The process exited.", 2), "An option was left out."];
+  await reporter.onEnd!({ ...withRunWarnings(auditReport({}), warnings), run: RUN });
+  expect(screen.lines.join("\n").match(/^warning.*/gm)).toEqual([
+    "warning: An option was left out.",
+  ]);
 });

@@ -117,7 +117,7 @@ function countIn(text: string, pattern: RegExp): number {
 }
 
 /** Returns what a run prints after its audit. */
-async function screenOf(report: RunReport): Promise<string> {
+export async function screenOf(report: RunReport): Promise<string> {
   const lines: string[] = [];
   const terminal = {
     hasColor: false,
@@ -127,6 +127,6 @@ async function screenOf(report: RunReport): Promise<string> {
     showStatus: () => undefined,
     showActivity: () => () => undefined,
   };
-  await terminalReporter(terminal, { htmlPath: "" }).onEnd?.(report);
+  await terminalReporter(terminal, { htmlPath: "report.html" }).onEnd?.(report);
   return lines.join("\n");
 }

@@ -39,7 +39,7 @@ describe("the summary", () => {
           In the end  orders-0 does not have it.
         The application printed:
              4.100 s  application: Connection closed
-        Fix: Set acks=all on the producer.
+        Fix: Set acks=all on the producer. If your code does this already, try the client library's newest release.
         Points: Scenario: unreplicated-tail
         Plan: Shrunk to 1 step; failed in 2 of 3 replays
           1. Node 1 was killed.
@@ -60,9 +60,9 @@ describe("the summary", () => {
           This is shard 2 of 4. Combine all of them with holdfast merge.
           1 point was not reached, because the application did not send the request, or the scenario had nothing to test.
           Faults hit: Kafka. No faults on: the process and other services, such as a database.
-          Longest outage: 3.0 s of one broker.
           To check end to end, give holdfast explore the application's input with --feed or --accepted, and its output with
           --expect.
+          Longest outage: 3.0 s of one broker.
           Points: 2 survived, 1 not reached. 9 runs at depth 2 (single faults and pairs).
           Records (all runs): 1,010 sent, 1,000 acknowledged, 989 stored. 1 fault in 125.0 s on Holdfast, profile durable, seed
           7."
