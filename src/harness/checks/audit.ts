@@ -227,7 +227,10 @@ function auditRun(
       { stalls, lagStalls, blocks, deliveries, arrivals, wrongOutput, ...asked },
       findings,
     );
-  return run.doubts;
+  const count = [...(arrivals?.unawaited ?? [])].filter(
+    (each) => !findings.byInput.has(each),
+  ).length;
+  return run.doubts.map((doubt) => (doubt.code === "undecided" ? { ...doubt, count } : doubt));
 }
 
 /**

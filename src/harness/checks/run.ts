@@ -66,7 +66,9 @@ export function readRun(
   const { deliveries, aggregate } = check;
   const { liveness, arrivals } = readEnd(evidence, check, decoder, presumedMissing);
   const doubts: CodedDoubt[] = [...liveness.doubts, ...obstacles, ...deliveries.doubts()];
-  doubts.push(...doubtUnawaited(liveness, arrivals));
+  // A run that has cut a wait short may have missed harm, so it cannot pass. `auditRun` counts the inputs without a finding.
+  if (liveness.unawaitedInputs !== null)
+    doubts.push({ code: "undecided", reason: "unawaited", count: 0, stuckAt: liveness.stuckAt });
   const lasting = liveness.stalls.filter(({ resumedAt }) => resumedAt === undefined);
   const hasEndedEarly = doubts.length + lasting.length > 0;
   // A lasting stall or a doubt can explain a failing `--check`, which is then no finding. An obstacle, or a rejection of
@@ -110,19 +112,6 @@ function readEnd(
     liveness,
     arrivals: hasSinks ? new Arrivals(evidence, deliveries, decoder, waits) : null,
   };
-}
-
-/** A run that has cut a wait short may have missed harm, so it cannot pass even if the audit finds no error. */
-function doubtUnawaited(liveness: LivenessResult, arrivals: Arrivals | null): CodedDoubt[] {
-  if (liveness.unawaitedInputs === null) return [];
-  return [
-    {
-      code: "undecided",
-      reason: "unawaited",
-      count: arrivals?.unawaited.size ?? 0,
-      stuckAt: liveness.stuckAt,
-    },
-  ];
 }
 
 /** Adds the result of the option `check`, which ends a run early unless it passes. */

@@ -58,7 +58,7 @@ export class Arrivals implements IdSearch {
   readonly isFinal: boolean;
   /** The inputs whose absence is final even without `isFinal`, because an earlier wait for them has run out. */
   readonly timedOut: ReadonlySet<number>;
-  /** The absent inputs for which a run that had failed did not wait. They are undecided. */
+  /** The absent inputs for which a run that had failed did not wait. They are undecided, unless a group has skipped them. */
   readonly unawaited: ReadonlySet<number>;
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;

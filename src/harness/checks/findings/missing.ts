@@ -119,15 +119,16 @@ function addAbsentIds(
   findings: Findings,
 ): void {
   const { deliveries, uncertain, isFinal, timedOut, unawaited } = arrivals;
-  const certain = arrivals.absent.filter(
-    (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input) && !unawaited.has(input),
+  const absent = arrivals.absent.filter(
+    (input) => (isFinal || timedOut.has(input)) && !uncertain.has(input),
   );
-  if (certain.length === 0) return;
+  if (absent.length === 0) return;
   const hops = new LastHops(evidence, arrivals);
   const stallTallies = new Map<Stall, Tally>();
   const missing: LocatedInput[] = [];
-  for (const [input, history] of historiesOfAbsent(hops, certain)) {
+  for (const [input, history] of historiesOfAbsent(hops, absent)) {
     const located = locate(hops, input, history, findings);
+    if (unawaited.has(input) && !wasSkipped(located)) continue;
     if (addIfLostInput(hops, located.hop, findings)) continue;
     const stall = stallOf(hops, run, located, history);
     if (stall === undefined) missing.push(located);
@@ -140,9 +141,14 @@ function addAbsentIds(
     }
   }
   if (missing.length === 0) return;
-  const explain = explainerOf(hops, areIdsVisible(hops, certain));
+  const explain = explainerOf(hops, areIdsVisible(hops, absent));
   for (const each of missing)
     addMissing(arrivals, run, { ...each, explanation: explain(each) }, findings);
+}
+
+/** Whether the input's group has committed past it without fetching it. No wait would have brought it. */
+function wasSkipped({ known, group }: LocatedInput): boolean {
+  return known?.incident.kind === "skipped" && known.incident.group === group;
 }
 
 /** Whether ids can be found in requests or calls at all. Only then does the absence of an id show that it was never sent. */

@@ -348,3 +348,26 @@ describe("input that is uncommitted when a wait runs out", () => {
     expect(sumIn(await run.audit())).toMatch(new RegExp(`^${verdict}: .* arrived \\+ 1 ${term}$`));
   });
 });
+
+test.for([
+  ["skipped", 4, "2 missing", []],
+  ["fetched", 3, "1 missing + 1 undecided", [{ code: "undecided" }]],
+] as const)(
+  "a failed run has not waited for an input that the group has %s",
+  async ([, nextOffset, terms, doubts]) => {
+    const run = started();
+    run.write(run.feed(0, 0).slice(1));
+    run.wait("catch-up");
+    run.write(run.feed(0, 0).slice(1));
+    run.append({ kind: "wait-begin", goal: "end" });
+    run.append({ kind: "wait-end", isCalledOff: true });
+    const script = consumed(["101", "102", "103"], 3);
+    script.send(["104", "105"], FED);
+    script.fetch(nextOffset, 4);
+    script.commit(5);
+    const report = await run.stopAndAudit({}, script);
+    expect(sumIn(report)).toBe(`failed: 5 accepted = 3 arrived + ${terms}`);
+    expect(headlineOf(report)).not.toContain("skipped");
+    expect(report.doubts).toMatchObject(doubts);
+  },
+);
