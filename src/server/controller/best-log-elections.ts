@@ -96,14 +96,10 @@ export class BestLogElections {
     this.#warnedMs.clear();
   }
 
-  /**
-   * Returns the available replica with the most complete log, for an unclean election that an
-   * operator has requested. Returns null if no replica has reported its log end.
-   */
+  /** Runs `chooseBestAvailable` on the log ends that have been reported so far. */
   bestAvailable(image: MetadataImage, offline: LeaderlessPartition): number | null {
     const pending = this.#pending.get(keyOf(offline));
-    if (pending === undefined) return null;
-    return chooseBestAvailable(image, offline.partition, pending.logEnds);
+    return chooseBestAvailable(image, offline.partition, pending?.logEnds ?? new Map());
   }
 
   /**

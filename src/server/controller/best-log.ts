@@ -99,7 +99,7 @@ export function chooseBestLeader(
 }
 
 /**
- * Chooses the winner of a forced election from the reported logs, or returns null if none can lead.
+ * Chooses the winner of a forced election, or returns null if it knows nothing of any running replica's log.
  *
  * An intact replica that has received every committed record is preferred. A replica that has missed
  * a commit could otherwise win with an uncommitted record of a later epoch (Figure 8 of the Raft paper).
@@ -113,6 +113,10 @@ export function chooseBestAvailable(
   const completeCopy = mostComplete(
     partition.completeReplicas.flatMap((id) => current.get(id) ?? []).filter(isIntactLog),
   );
+  // Log ends are polled, so a replica that has just started may not have reported yet.
+  const canLead = canLeadIn(image, partition);
+  const unreported = partition.completeReplicas.find((id) => !current.has(id) && canLead(id));
+  if (completeCopy === null && unreported !== undefined) return unreported;
   const candidates = partition.replicas.filter((id) => {
     const logEnd = current.get(id);
     return logEnd !== undefined && (completeCopy === null || mayReplace(logEnd, completeCopy));

@@ -157,6 +157,16 @@ describe("after all replicas have crashed", { timeout: 60_000 }, () => {
       expect(await electedEndOffset(world)).toBe(21);
     }));
 
+  test("an operator's unclean election prefers a complete replica that has only just started", () =>
+    run("stale leader", async (world) => {
+      await crashAllWithStaleLeader(world);
+      await world.node(2).start();
+      await world.sleep(15_000);
+      await world.node(1).start();
+      await electUnclean(world, 1);
+      expect(await electedEndOffset(world)).toBe(21);
+    }));
+
   test("the partition waits while no log with the committed records can be opened", () =>
     run("two unopenable logs", async (world) => {
       await crashAll(world);
