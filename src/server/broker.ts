@@ -136,6 +136,8 @@ export interface BrokerHost {
    * serving its other log directories, and reports the failure through its health checks.
    */
   readonly stopsAsSingleNode?: boolean;
+  /** Called during `start` if this node has to become a voter, for which it may wait indefinitely. */
+  readonly onJoiningQuorum?: () => void;
   /** Enables request faults and the request log. Without it, no code of theirs runs. */
   readonly requestFaults?: RequestFaultHost | undefined;
   /** Returns an older image to report to clients, or null. It imitates a broker that lags behind the metadata log. */
@@ -563,6 +565,7 @@ class NodeBroker implements Broker {
     this.#metadata = metadata;
     this.#lifecycle = lifecycle;
     this.#autoJoin = node.autoJoin;
+    if (node.autoJoin?.isJoining === true) this.#host.onJoiningQuorum?.();
     // A starting node replays past elections, which it must not count again.
     const { logEndOffset } = node.raftStats();
     metadata.subscribe((_image, delta) => {

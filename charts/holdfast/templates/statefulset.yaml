@@ -94,7 +94,7 @@ spec:
             - { name: kafka, containerPort: 9092 }
             - { name: controller, containerPort: 9093 }
             - { name: metrics, containerPort: 9644 }
-          # The port opens after the node has recovered its logs and joined the quorum. A restart would not speed up
+          # The port opens after the node has recovered its logs and reached the quorum. A restart would not speed up
           # either, so allow an hour.
           startupProbe:
             httpGet: { path: /livez, port: metrics }

@@ -27,7 +27,7 @@ const LIMITS = { maxConnections: 64, timeoutMs: 10_000 };
  * names start with it.
  *
  * Loading its dependencies blocks the event loop, for over a second on a busy machine. The server is
- * therefore loaded before the broker starts, and only bound afterwards.
+ * therefore loaded before the broker starts, and bound once it has started or is joining the quorum.
  */
 export class AdminHttp {
   readonly #server: FastifyInstance;

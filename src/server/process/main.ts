@@ -72,16 +72,16 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     limits: maxOpenFiles === null ? {} : { maxOpenFiles },
     onMetadataLost: (error: Error) => void lifecycle.metadataLost(error),
   };
-  const adminAddress = config["holdfast.admin.address"];
   const directory = metadataLogDirOf(config);
   try {
-    const admin =
-      adminAddress === "" ? null : await AdminHttp.load(() => lifecycle.broker, ports.clock);
+    const openAdmin = await loadAdmin(ports, config, lifecycle);
+    // A liveness probe must not kill a node that waits for its vote.
+    const onJoiningQuorum = (): void => void openAdmin();
     const broker = await startWhenDiskHasSpace(
       ports,
       { directory, isWanted: () => !lifecycle.isStopping },
       async () => {
-        const attempt = await createBroker(ports, config, host);
+        const attempt = await createBroker(ports, config, { ...host, onJoiningQuorum });
         lifecycle.watch(attempt);
         supervision?.watch(attempt);
         await attempt.start();
@@ -91,11 +91,23 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     if (broker === null) return;
     logStarted(logger, command, broker);
     void warnIfUnreachable(broker, { clock: ports.clock, logger });
-    if (admin !== null) await openAdminPort(admin, adminAddress, logger);
+    await openAdmin();
     notifyParent({ kind: "listening", listeners: broker.listeners });
   } catch (error) {
     await lifecycle.startFailed(error);
   }
+}
+
+/** Loads the admin server, if it is enabled. Returns an idempotent function that opens its port. */
+async function loadAdmin(
+  { clock, logger }: NodePorts["ports"],
+  { "holdfast.admin.address": address }: BrokerConfig,
+  lifecycle: ProcessLifecycle,
+): Promise<() => Promise<void>> {
+  if (address === "") return () => Promise.resolve();
+  const admin = await AdminHttp.load(() => lifecycle.broker, clock);
+  let opening: Promise<void> | undefined;
+  return () => (opening ??= openAdminPort(admin, address, logger));
 }
 
 async function openPorts(

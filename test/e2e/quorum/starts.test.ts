@@ -67,6 +67,11 @@ describe("quorum formation", () => {
     for (const node of replaced) await node.start({ wait: false });
     for (const node of replaced) await waitForLog(node, `cannot recover: ${REMEDY}`);
     await expect(describeQuorum(portOf(cluster.node(2)))).rejects.toThrow();
+    const { adminUrl } = cluster.node(2);
+    expect((await fetch(`${adminUrl}/livez`)).status).toBe(200);
+    const readiness = await fetch(`${adminUrl}/readyz`);
+    expect(readiness.status).toBe(503);
+    expect(await readiness.text()).toContain("not yet a voter");
     await followRemedy(cluster);
   });
 
