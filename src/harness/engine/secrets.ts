@@ -32,11 +32,12 @@ const PASSWORD_POSITIONS = [
   after(String.raw`\bredis-cli(?: .{0,200}?)?? -a +`, /[^\s"']+/, "g"),
 ];
 const SECRET_POSITIONS = [
+  // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
+  // It comes first, because after "token:" the name of the header would pass for the secret.
+  /(authorization(?:[\\"']* *[=:]|\\*["'],) *)((?<="\w+: *)(?:\\.|[^"\n])+|(?<='\w+: *)[^'\n]+|.+)/gi,
   ...PASSWORD_POSITIONS,
   // nats://SECRET@bus
   /(:\/\/)([^\s/:@?#"']+)(?=@)/g,
-  // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
-  /(authorization(?:[\\"']* *[=:]|\\*["'],) *)((?<="\w+: *)(?:\\.|[^"\n])+|(?<='\w+: *)[^'\n]+|.+)/gi,
 ];
 
 export type Redact = (text: string) => string;

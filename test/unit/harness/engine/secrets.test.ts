@@ -48,6 +48,7 @@ test.for([
   ["[('Authorization', 'Token abc')]", "[('Authorization', [hidden]"],
   ['curl -H "Authorization: Token abc" api', 'curl -H "Authorization: [hidden]" api'],
   [`-H 'Authorization: Token t="abc"' api`, "-H 'Authorization: [hidden]' api"],
+  ["bad token: Authorization: Token abc", "bad token: [hidden] [hidden]"],
   ["Topic authorization failed: orders", "Topic authorization failed: orders"],
   ["sent Bearer made-up-6", "sent Bearer [hidden]"],
   ["mysql --password abc -e x", "mysql --password [hidden] -e x"],
