@@ -63,7 +63,8 @@ function stepsOf(config: RunConfig): ListedStep[] {
       const keepsOrder = !hasStages && (isNamed || stage !== "irreversible");
       const step = listed({ scenario: name, outageMs }, config);
       const limit = topicFilter === undefined ? "" : ` ${ONLY_UNSAFE_TOPICS}`;
-      const fallback = preferred === undefined ? "" : ` Only if ${preferred} does not hit.`;
+      const first = share.find((each) => each.name === preferred);
+      const fallback = first === undefined ? "" : ` Only if ${first.name} does not hit.`;
       const description = step.description + limit + fallback;
       return {
         rank: keepsOrder ? 0 : STAGES.indexOf(stage),
