@@ -5,10 +5,12 @@ import type { Fix } from "../../../../src/harness/checks/cause.ts";
 import { CLIENT_CHANGES, GENERAL_CHANGES } from "../../../../src/harness/report/advice-table.ts";
 import { describeFix } from "../../../../src/harness/report/advice.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
-import { variantsOf } from "../../../field/support/cases.ts";
+import { type Variant, variantsOf } from "../../../field/support/cases.ts";
+import { isRight } from "../../../field/support/grade.ts";
 import { readScores } from "../../../field/support/scores.ts";
+import { readJson } from "../../../field/support/study.ts";
 import { PITFALLS } from "../../../support/pitfalls.ts";
-import { FIXTURE_DIRECTORY, isSampled, unpack } from "../../../timelines/fixture.ts";
+import { FIXTURE_DIRECTORY, isSampled, type Outcome, unpack } from "../../../timelines/fixture.ts";
 
 type Change = Fix["changes"][number];
 
@@ -21,7 +23,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "commit-after-processing": "pipeline/commit-before-flush",
   "copy-records": "rows-share-one-array/buggy",
   "delivery-timeout": "pipeline/delivery-timeout-logged",
-  "drop-nothing": "full-queue-drops-record/buggy",
+  "drop-nothing": "centrifugo-drops-polled-records/buggy",
   "durable-state": "join/memory",
   earliest: "offset-reset-latest",
   "flush-on-exit": "shutdown-without-flush/buggy",
@@ -45,7 +47,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   retries: "retries-off",
   "retry-or-stop": "rejected-batch-is-passed/buggy",
   "retry-schema-lookup": "avro/lossy",
-  "set-aside-invalid": "spring-json/blocking",
+  "set-aside-invalid": "aiokafka-rereads-malformed-record/buggy",
   "state-with-offsets": "bytewax/lossy",
   transactions: "streams/lossy",
   upgrade: "franz-go-sequence-reused/buggy",
@@ -54,23 +56,34 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
 };
 const ROWS = Object.entries(SHOWN_BY);
 
-/** The variants whose mistake did no harm in their default run, and what shows the harm instead. */
-const SHOWN_ONLY_WITH = {
-  "avro/lossy": "--faults schema-registry-error",
-  "full-queue-drops-record/buggy": "the backlog that its case.yaml describes",
-  "kafkajs-consumer-stops-after-crash/buggy": "--plan trigger.json",
-};
+/** The changes that still lack evidence, because their faulty variant or its twin has no recorded run. Add none. */
+const UNPROVEN: readonly Change[] = [
+  "delivery-timeout",
+  "handle-tombstones",
+  "idempotent-sink",
+  "no-auto-commit",
+  "offsets-in-transaction",
+  "transactions",
+];
 
 /** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
-/** Returns the saved timeline of a variant or a pitfall, if it has one that this run checks. */
+/** Returns the saved timeline of a variant or a pitfall, if it has one. */
 function timelineOf(name: string): string | undefined {
   const flat = name.replace("/", "-");
   const folder = name.replace(/\/buggy$/, "");
   return [`core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder, flat]
     .map((each) => `${FIXTURE_DIRECTORY}/${each}.br`)
-    .find((path) => existsSync(path) && isSampled(path));
+    .find((path) => existsSync(path));
+}
+
+/** Whether a recorded run has the variant's right verdict: its default run in the score, or a saved timeline with named steps. */
+function isShown({ name, verdict }: Variant): boolean {
+  const result = readScores().latest[name];
+  if (result !== undefined && isRight(result.outcome)) return true;
+  const path = timelineOf(name)?.replace(/br$/, "json");
+  return path !== undefined && (readJson(path) as Outcome).verdict === verdict;
 }
 
 test("each change names the application that it has repaired", () => {
@@ -84,23 +97,23 @@ test.for(Object.entries(NEEDED_BY))("%s is the config that %s sets", ([change, p
   expect(readFileSync(path, "utf8")).toContain(`"${configs[0]?.name}": "${configs[0]?.value}"`);
 });
 
-test.for(ROWS.filter(([, name]) => !PITFALLS.includes(name)))(
-  "%s has repaired %s, which has a passing twin and no recorded result to the contrary",
-  ([, name]) => {
+test("each faulty variant has failed in a recorded run and a twin has passed, except for the unproven changes", () => {
+  const unproven = ROWS.filter(([, name]) => {
+    if (PITFALLS.includes(name)) return false;
+    const [faulty] = variantsOf(name);
     const twins = variantsOf(name.split("/")[0]!).filter(({ verdict }) => verdict === "passed");
-    const { latest } = readScores();
-    expect(variantsOf(name)[0].verdict).toBe("failed");
-    const outcome = name in SHOWN_ONLY_WITH ? "missed" : "found";
-    expect(latest[name]?.outcome).toBeOneOf([outcome, undefined]);
-    expect(twins.map((twin) => latest[twin.name]?.outcome ?? "passed")).toContain("passed");
-  },
-);
+    return !(faulty.verdict === "failed" && isShown(faulty) && twins.some(isShown));
+  });
+  expect(unproven.map(([change]) => change)).toEqual(UNPROVEN);
+});
 
-test.for(ROWS.filter(([, name]) => timelineOf(name) !== undefined))(
-  "%s is advised for the saved timeline of %s",
-  async ([change, name]) => {
-    const { source, request } = unpack(readFileSync(timelineOf(name)!));
-    const { findings } = await auditCluster(source, request);
-    expect(findings.flatMap(({ fix }) => fix.changes)).toContain(change);
-  },
-);
+const SAMPLED_ROWS = ROWS.filter(([, name]) => {
+  const path = timelineOf(name);
+  return path !== undefined && isSampled(path);
+});
+
+test.for(SAMPLED_ROWS)("%s is advised for the saved timeline of %s", async ([change, name]) => {
+  const { source, request } = unpack(readFileSync(timelineOf(name)!));
+  const { findings } = await auditCluster(source, request);
+  expect(findings.flatMap(({ fix }) => fix.changes)).toContain(change);
+});
