@@ -1,5 +1,6 @@
 import { describeFlushMs, type FlushConfig, flushLimitOf } from "../../base/flush-config.ts";
 import type { BrokerValues } from "./keys.ts";
+import { PROFILE_CONFIGS } from "./profiles.ts";
 import { switchesOf } from "./switches.ts";
 
 /**
@@ -53,9 +54,11 @@ export function describeDurability(durability: DurabilityConfig): string {
 
 function describeFlushMessages({ flushMessages, flushMs, profile }: DurabilityConfig): string {
   if (flushMessages === null) {
+    const isInProfile =
+      profile !== null && "log.flush.interval.messages" in PROFILE_CONFIGS[profile];
     const reason =
-      profile === "durable" && flushMs !== null
-        ? "log.flush.interval.ms replaces the durable profile's log.flush.interval.messages=1"
+      isInProfile && flushMs !== null
+        ? `log.flush.interval.ms replaces the ${profile} profile's log.flush.interval.messages=1`
         : "log.flush.interval.messages is not set";
     return `acks do not wait for fsync (${reason})`;
   }
