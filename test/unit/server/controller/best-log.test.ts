@@ -156,7 +156,14 @@ function changed(fields: object, image = IMAGE): MetadataImage {
 const partitionOf = (image: MetadataImage) => image.topicsById.get(topicId)!.partitions[0]!;
 
 describe("chooseBestAvailable, when broker 2 has received every committed record and broker 1 has not", () => {
-  const image = changed({ leader: -1, isr: [], lastKnownElr: [2, 3], completeReplicas: [2, 3] });
+  const image = changed({ leader: -1, isr: [], lastKnownElr: [2, 3], completeReplicas: [2] });
+  const report = (id: number, end: ReportedLogEnd) =>
+    [id, { ...end, brokerEpoch: image.brokers.get(id)!.brokerEpoch }] as const;
+
+  test("chooses broker 2 if it runs, but has not reported its log yet", () => {
+    const logEnds = new Map([report(1, log(1, 6))]);
+    expect(chooseBestAvailable(image, partitionOf(image), logEnds)).toBe(2);
+  });
 
   test.each([
     [2, "broker 1 has a shorter log of a later epoch", log(1, 6), log(0, 25)],
@@ -168,8 +175,6 @@ describe("chooseBestAvailable, when broker 2 has received every committed record
     [1, "the log of broker 2 is corrupt", log(1, 6), log(0, 25, { isCorrupt: true })],
     [1, "the log of broker 2 is offline", log(1, 6), log(0, 25, { isOffline: true })],
   ])("chooses broker %i if %s", (winner, _, first, second) => {
-    const report = (id: number, end: ReportedLogEnd) =>
-      [id, { ...end, brokerEpoch: image.brokers.get(id)!.brokerEpoch }] as const;
     const logEnds = new Map([report(1, first), report(2, second)]);
     expect(chooseBestAvailable(image, partitionOf(image), logEnds)).toBe(winner);
   });
