@@ -41,7 +41,7 @@ export interface Summary {
   /** The reasons for the verdict, the most important first. */
   readonly reasons: readonly Entry[];
   readonly warnings: readonly WarningEntry[];
-  /** What was played and counted, as lines of text. */
+  /** The coverage and the counts of an audit, as lines of text. */
   readonly details: readonly string[];
   /** The counts, as lines of text. */
   readonly totals: readonly string[];
