@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 const read = (path: string) => readFileSync(path, "utf8");
 
-/** The text of the guides, the examples in JavaScript, and the README. */
+/** The text of the guides, the examples in JavaScript, the README, and the control API's page above its generated table. */
 const guides = ["docs/broker", "docs/testing", "examples"]
   .flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: "utf8" }).map((path) => `${folder}/${path}`),
@@ -13,6 +13,7 @@ const guides = ["docs/broker", "docs/testing", "examples"]
   .filter((path) => /\.(md|m?js)$/.test(path) && !/\/(node_modules|software|\.venv)\//.test(path))
   .concat("README.md")
   .map(read)
+  .concat(read("docs/reference/control-api.md").split("\n## Operations\n")[0]!)
   .join("\n");
 
 test("each stable function exists, and is used", () => {

@@ -1,4 +1,4 @@
-// The part of Confluent's Schema Registry API that serializers and deserializers call (docs/reference/schemas.md).
+// The part of Confluent's Schema Registry API that serializers and deserializers call (docs/testing/schemas.md).
 import { isIP, type Socket } from "node:net";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
