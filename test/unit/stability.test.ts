@@ -17,19 +17,19 @@ const guides = ["docs/broker", "docs/testing", "examples"]
   .join("\n");
 
 test("each stable function exists, and is used", () => {
-  const names = promisedIn("## Node", "Functions");
+  const names = promisedIn("### Node", "Functions");
   expect(absentFrom(sectionOf("api.md", "## Functions"), "### NAME\\(", names)).toEqual([]);
   expect(absentFrom(guides, "\\bNAME\\(", names)).toEqual([]);
 });
 
 test.each(["Cluster", "ClusterNode"])("each stable member of %s exists, and is used", (type) => {
-  const names = promisedIn("## Node", `\`${type}\``);
+  const names = promisedIn("### Node", `\`${type}\``);
   expect(absentFrom(sectionOf("api.md", `### ${type}`), "(# |`)NAME\\b", names)).toEqual([]);
   expect(absentFrom(guides, "\\.NAME\\b", names)).toEqual([]);
 });
 
 test("each stable cluster operation exists, and is used in some binding", () => {
-  const names = promisedIn("## Cluster operations");
+  const names = promisedIn("### Cluster operations");
   expect(absentFrom(sectionOf("control-api.md", "## Operations"), "\\| `NAME`", names)).toEqual([]);
   const withoutCommand = absentFrom(guides, "(cluster |/v1/|`)NAME(?![\\w-])", names);
   expect(absentFrom(guides, "\\.NAME\\(", withoutCommand.map(nodeMethodOf))).toEqual([]);
@@ -57,10 +57,10 @@ function promisedIn(heading: string, kind = ""): string[] {
   return names;
 }
 
-/** Returns the text below a heading of a reference page, up to the next heading of that level. */
+/** Returns the text below a heading of a reference page, up to the next heading of that level or above. */
 function sectionOf(page: string, heading: string): string {
-  const [level] = heading.split(" ");
-  return read(`docs/reference/${page}`).split(`\n${heading}\n`)[1]!.split(`\n${level} `)[0]!;
+  const nextHeading = new RegExp(`\n#{2,${heading.indexOf(" ")}} `);
+  return read(`docs/reference/${page}`).split(`\n${heading}\n`)[1]!.split(nextHeading)[0]!;
 }
 
 /** Returns the names for which `text` does not match `pattern`, in which NAME stands for the name. */
