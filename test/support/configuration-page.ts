@@ -31,7 +31,8 @@ Each source overrides the ones before it:
    stored in the cluster metadata and survive restarts. At startup the broker logs any static configs that they override.
 
 The "Update mode" column says whether a key can be set dynamically: \`cluster-wide\` for all brokers or for one,
-\`per-broker\` for one broker only, and \`read-only\` not at all.
+\`per-broker\` for one broker only, and \`read-only\` not at all. \`listeners\` and \`listener.security.protocol.map\` are
+reported as \`per-broker\`, as in Kafka, but Holdfast rejects a dynamic change of either: edit the file and restart the broker.
 
 Every broker config of Kafka 4.3 is [supported](#broker-configs), [ignored](#kafka-configs-without-effect) or
 [rejected](#unsupported-kafka-configs). An unknown key is logged as a warning, with the closest known key. An invalid

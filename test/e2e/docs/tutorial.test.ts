@@ -8,13 +8,13 @@ import { expectExcerpts } from "./excerpts.ts";
 import { follow } from "./follow.ts";
 
 // Follows the tutorial block by block: saves its files, applies its diffs, runs its commands, and compares their output
-// with the page. Only the package comes from a tarball. The test prints the whole output, from which to update the page.
+// with the page. The test prints the whole output, from which to update the page.
 
 const SIX_RUNS = { timeout: 60 * 60_000 };
 
 test("the tutorial finds three losses in its order, and ends with a pass", SIX_RUNS, async () => {
   await withTemporaryFolder(async (folder) => {
-    const tarball = (await outputOf("node", ["scripts/tarball.mjs", folder])).trim();
+    await outputOf("node", ["scripts/tarball.mjs", folder]);
 
     let output = "";
     const verdicts: string[] = [];
@@ -22,8 +22,7 @@ test("the tutorial finds three losses in its order, and ends with a pass", SIX_R
       if (block.language === "text") expectExcerpts(output, block);
       else if (block.language === "diff") await applyDiff(join(folder, block.title!), block.text);
       else {
-        const text = block.text.replace(/--save-dev \S+/, `--save-dev ${tarball}`);
-        output = await follow([{ ...block, text }], folder);
+        output = await follow([block], folder, { ARTIFACTS: folder });
         process.stdout.write(output);
         verdicts.push(...(output.match(/^(PASSED|FAILED|INCONCLUSIVE)/gm) ?? []));
       }
