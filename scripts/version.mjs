@@ -1,5 +1,5 @@
 // Run by `npm version X`, after it has changed package.json. Builds read the version from
-// package.json. This script updates the text that users copy, and names the release in the changelog.
+// package.json. This script updates the text that users copy, and dates the release in the changelog.
 import { readFileSync, writeFileSync } from "node:fs";
 
 const FILES_THAT_SHOW_THE_VERSION = [
@@ -16,7 +16,10 @@ const previousVersion = new RegExp(`(?<![\\d.])${previous.replaceAll(".", "\\.")
 for (const file of FILES_THAT_SHOW_THE_VERSION) replaceIn(file, previousVersion, version);
 
 const today = new Date().toISOString().slice(0, 10);
-replaceIn("CHANGELOG.md", "## [Unreleased]", `$&\n\n## [${version}] - ${today}`);
+// The changelog may have this version already. Its heading is then replaced, so that it never has two.
+const heading = `## [${version}]`;
+replaceIn("CHANGELOG.md", /^## \[.*\n\n/gm, (line) => (line.startsWith(heading) ? "" : line));
+replaceIn("CHANGELOG.md", "## [Unreleased]", `$&\n\n${heading} - ${today}`);
 
 function replaceIn(file, pattern, replacement) {
   writeFileSync(file, readFileSync(file, "utf8").replace(pattern, replacement));

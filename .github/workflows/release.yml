@@ -16,6 +16,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
+      targets: ${{ steps.plan.outputs.targets }}
       artifacts: ${{ steps.plan.outputs.artifacts }}
       platforms: ${{ steps.plan.outputs.platforms }}
       rehearsal: ${{ steps.plan.outputs.rehearsal }}
@@ -42,7 +43,7 @@ jobs:
           OCI_PASSWORD: ${{ secrets.OCI_PASSWORD }}
       - uses: ./.github/actions/release-tools
         with:
-          artifacts: ${{ steps.plan.outputs.artifacts }}
+          targets: ${{ steps.plan.outputs.targets }}
       - run: bash scripts/release/check.sh "$TAG"
         env: *owner
 
@@ -140,7 +141,7 @@ jobs:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/release-tools
         with:
-          artifacts: ${{ needs.check.outputs.artifacts }}
+          targets: ${{ needs.check.outputs.targets }}
       - uses: actions/download-artifact@d3f86a106a0bac45b974a628896c90dbdf5c8093 # v4.3.0
         with:
           pattern: platform-*
@@ -169,7 +170,7 @@ jobs:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: ./.github/actions/release-tools
         with:
-          artifacts: ${{ needs.check.outputs.artifacts }}
+          targets: ${{ needs.check.outputs.targets }}
       - run: bash scripts/release/download-trial.sh release
         env: *owner
       - run: bash scripts/release/publish.sh release

@@ -29,8 +29,8 @@ check_maven() {
 
 tag=${1:-v$version}
 [ "$tag" = "v$version" ] || fail "The tag is $tag, but package.json has version $version. Delete the tag, and follow RELEASING.md."
-grep --quiet --fixed-strings "## [$version]" CHANGELOG.md ||
-  fail "CHANGELOG.md lacks $version. Set the version as RELEASING.md describes."
+grep --quiet --fixed-strings "## [$version] - " CHANGELOG.md ||
+  fail "CHANGELOG.md lacks a dated entry for $version. Set the version as RELEASING.md describes."
 
 check_npm
 if has_target image; then check_image; fi

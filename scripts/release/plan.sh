@@ -10,8 +10,9 @@ platforms='[
   { "platform": "darwin-arm64", "runner": "macos-15" }
 ]'
 
-if [ "${targets[*]}" = npm ]; then
-  # The npm package is the same for all platforms.
+echo "targets=${targets[*]}"
+if [[ ${targets[*]} == npm || ${targets[*]} == "npm image" ]]; then
+  # The npm package is the same for all platforms, and prepare.sh builds the image from the sources.
   echo "artifacts=npm"
   echo "platforms=$(jq --compact-output '.[:1]' <<< "$platforms")"
   echo "rehearsal=rehearsal-npm"

@@ -36,7 +36,7 @@ build_image() {
   local id
   id=$(docker build --quiet --file docker/Dockerfile \
     --label "org.opencontainers.image.source=$REPOSITORY_URL" --label "org.opencontainers.image.version=$version" .)
-  # The rehearsal has run another build of the image, whose base image and Debian packages may differ.
+  # No test has run this build of the image, whose base image and Debian packages may be new.
   docker run --rm "$id" cluster --detach --timeout-ms 180000
   docker save --output "$release/image.tar" "$id"
 }

@@ -20,8 +20,12 @@ test("the release scripts have no network but loopback", async () => {
   expect(await rehearsal.asOwner("ip -brief link show up")).toMatch(/^lo .*\n$/);
 });
 
-test("the trial builds only the npm package, on one platform", async () => {
-  const plan = await rehearsal.asOwner("bash scripts/release/plan.sh");
+test.each([
+  ["npm", {}],
+  ["npm image", { OCI_NAMESPACE: "oci.example/owner", OCI_USERNAME: "owner", OCI_PASSWORD: "x" }],
+])("the trial for %s builds no wheel or jar, and uses one platform", async (targets, variables) => {
+  const plan = await rehearsal.asOwner("bash scripts/release/plan.sh", variables);
+  expect(plan).toContain(`targets=${targets}\n`);
   expect(plan).toContain("artifacts=npm\n");
   expect(plan.match(/(?<="platform":")[\w-]+/g)).toEqual(["linux-x64"]);
 });
@@ -61,7 +65,7 @@ describe("nothing is published", () => {
 
   test("if the changelog lacks the version, which already fails the trial", async () => {
     await commit("echo > CHANGELOG.md");
-    await expectRejection(rehearsal.runTrial(), `CHANGELOG.md lacks ${version}.`);
+    await expectRejection(rehearsal.runTrial(), `CHANGELOG.md lacks a dated entry for ${version}.`);
   });
 });
 
