@@ -35,7 +35,7 @@ _USAGE_ERROR, _FAILED, _INCONCLUSIVE = 2, 3, 4
 class Cluster:
     """A running cluster. An operation returns when its effect is in force, or raises HoldfastError.
 
-    A `timeout_ms` defaults to 30 seconds.
+    A `timeout_ms` defaults to 30 seconds. A start gets 60, or 300 for Apache Kafka.
     The `token` of the control API defaults to HOLDFAST_CONTROL_TOKEN, which `holdfast run` sets.
 
     Attributes:

@@ -66,7 +66,12 @@ const nothing = input({});
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
-const startInput = input({ ...schemaOf("start"), config: config.optional(), ...wait });
+const startWait = {
+  timeoutMs: count
+    .optional()
+    .describe("Time limit in milliseconds; default 60000, or 300000 for Apache Kafka"),
+};
+const startInput = input({ ...schemaOf("start"), config: config.optional(), ...startWait });
 const scenarioInput = input({
   name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
   topic: name.optional().describe("Aim only at this topic"),
@@ -218,7 +223,7 @@ const TABLE = {
     group: "Nodes",
     kind: "waiting-mutation",
     summary: "Restart a broker with another client port; a second call moves it back",
-    input: input({ ...schemaOf("change-address"), ...wait }),
+    input: input({ ...schemaOf("change-address"), ...startWait }),
     output: affectedNodes,
     arguments: ["node"],
     example: { node: 3 },

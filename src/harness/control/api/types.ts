@@ -223,7 +223,7 @@ export interface ClusterStatus {
 
 /** The time limit of a wait. */
 export interface WaitOptions {
-  /** Milliseconds until the wait rejects with the code `TIMEOUT`. Default: 30,000. */
+  /** Milliseconds until the wait rejects with the code `TIMEOUT`. Default: 30,000. A start of nodes gets 60,000, or 300,000 for Apache Kafka. */
   readonly timeoutMs?: number | undefined;
 }
 

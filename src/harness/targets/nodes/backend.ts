@@ -24,7 +24,7 @@ export interface Backend {
   readonly profile: ClusterProfile;
   /** The users and certificates that the supervisor manages, if any. */
   readonly security: ClusterSecurity | null;
-  /** The default time limit for the cluster to become healthy. */
+  /** The default time limit for the cluster to become healthy, and for each later start of a node. */
   readonly startTimeoutMs: number;
   /** Creates the nodes and starts them, without waiting until they serve. */
   start(listeners: NodeListeners): Promise<void>;

@@ -85,7 +85,7 @@ export class ClusterLifecycle {
       spec,
     );
     this.#supervisor = supervisor;
-    const deadline = supervisor.deadline({ timeoutMs: spec.timeoutMs ?? backend.startTimeoutMs });
+    const deadline = supervisor.startDeadline(spec);
     await supervisor.launch(spec);
     // Load the HTTP server while the nodes are starting.
     const startServer = await this.#host.loadServer();

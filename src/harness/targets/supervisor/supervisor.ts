@@ -157,6 +157,11 @@ export class Supervisor implements Operations {
     return clusterDeadline(() => this.#snapshot(), this.#host.signal, timeoutMs);
   }
 
+  /** Starts the time limit of an operation that starts nodes. A JVM can need longer than other waits get. */
+  startDeadline({ timeoutMs = this.#backend.startTimeoutMs }: WaitOptions): Deadline {
+    return this.deadline({ timeoutMs });
+  }
+
   /** Creates the nodes and starts them. Rejects with ClusterError if their configuration is invalid. */
   async launch(spec: ClusterSpec): Promise<void> {
     const listeners: NodeListeners = {
@@ -398,7 +403,7 @@ export class Supervisor implements Operations {
       await this.#respawn(outdated);
       return outdated;
     });
-    await this.#waitUntilServing(restarted, this.deadline({}));
+    await this.#waitUntilServing(restarted, this.startDeadline({}));
     return infoOf(changes.map(({ node }) => node));
   }
 
@@ -651,7 +656,7 @@ export class Supervisor implements Operations {
     { config = {}, wait = true, ...options }: StartOptions,
     plan: (selection: Selection) => Launch | Promise<Launch>,
   ): Promise<AffectedNodes> {
-    const deadline = this.deadline(options);
+    const deadline = this.startDeadline(options);
     const spawn = async (selection: Selection): Promise<NodeList> => {
       const { nodes, toSpawn } = await plan(selection);
       for (const node of toSpawn) node.validate({ config });

@@ -7,7 +7,8 @@ import org.junit.jupiter.api.function.Executable;
 /**
  * The operations of a cluster's control API. Each method returns when its effect is in force, and
  * throws a {@link HoldfastException} with the API's error code if it fails. A wait gives up after
- * 30 seconds. For further operations and options, use {@link #call}.
+ * 30 seconds, and a start after 60, or 300 for Apache Kafka. For further operations and options,
+ * use {@link #call}.
  */
 public interface ClusterControl {
   /**
