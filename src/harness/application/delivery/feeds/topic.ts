@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { must } from "../../../../base/assert.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { partitionForKey } from "../../../../client/partitioner.ts";
@@ -47,6 +48,8 @@ export class TopicFeed implements Feed {
     this.#client = client;
     this.topic = topic;
     this.#inputs = inputs;
+    // Each open transaction listens to the signal, and a step may open several for each partition.
+    setMaxListeners(0, this.#closed.signal);
   }
 
   /**
