@@ -21,7 +21,10 @@ const backend: Backend = {
   profile: "kafka",
   security: null,
   startTimeoutMs: 7,
-  start: ({ onAdd }) => Promise.resolve(onAdd(node as SupervisedNode)),
+  start({ onAdd }) {
+    onAdd(node as SupervisedNode);
+    return Promise.resolve();
+  },
 };
 
 test("a later start gets the backend's time limit, unless the caller sets one", async () => {
