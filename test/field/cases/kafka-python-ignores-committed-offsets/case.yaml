@@ -4,8 +4,6 @@ truth:
   inputs: topic:orders
   outputs: ['stdout:handled (\S+)']
   mayStartAtEnd: true
-# With the reset policy `latest`, both twins also lose the first records of an added partition. Their recorded default runs
-# failed for that loss alone: the "false failure" of `fixed` is true, and the "found" of `buggy` is not the reported bug.
 variants:
   buggy:
     verdict: failed
