@@ -34,7 +34,7 @@ The corpus in \`test/field\` has small applications, in correct and faulty varia
 default options. The verdict is compared with what really arrived, according to kcat and the application's own stores.
 \`test/field/README.md\` defines the outcomes, and \`test/field/results/latest.json\` has each variant's result, duration and commit.
 
-- **The core** is part of the weekly tests, which fail if a result gets worse. The recorded results are from various commits.
+- **The core** is part of the weekly tests, which fail if a result gets worse.
 - **Only blind runs show how Holdfast does on a new application.** All other cases were known while it was built. A blind case is our
   own re-enactment of a publicly reported bug, in about 40 to 110 lines of Python with confluent-kafka, and its fixed twin.
   \`test/field/blind\` describes how the reports were drawn, and \`test/field/results/first.json\` keeps the first results.
@@ -104,6 +104,7 @@ export function scorePage(variants: readonly Variant[], scores: Scores): string 
     "## Totals",
     summaryOf(variants, scores),
     `${unplayed.length} of ${variants.length} variants remain unplayed.`,
+    buildsOf(variants, scores.latest),
     "## Misses",
     missesOf(variants, scores.latest),
   ];
@@ -150,6 +151,21 @@ function totalsOf(variants: readonly Variant[], results: Results | Scores["first
     Missed: String(count("missed", "other failure")),
     "Wrong or inconclusive": String(count("false pass", "false failure", "inconclusive")),
   };
+}
+
+/** Returns the sentences that say which builds the results come from. */
+function buildsOf(variants: readonly Variant[], results: Results): string {
+  const commitsOf = (some: readonly Variant[]) =>
+    some.flatMap(({ name }) => results[name]?.commit ?? []);
+  const core = commitsOf(variants.filter((each) => each.core));
+  const others = commitsOf(variants.filter((each) => !each.core));
+  if (core.length === 0) return "The core was not played.";
+  const names = [...new Set(core)].toSorted().map((commit) => `\`${commit}\``);
+  const builds = `${names.length === 1 ? "build" : "builds"} ${names.join(", ")}`;
+  const origin = `**The core's results come from ${builds}.**`;
+  const earlier = others.filter((commit) => !core.includes(commit));
+  if (earlier.length === 0) return origin;
+  return `${origin} Of the other ${others.length} results, ${earlier.length} come from earlier builds, and could differ today.`;
 }
 
 /** Returns a table of the variants whose outcome is not right, followed by the names of those with a wrong cause or wrong counts. */

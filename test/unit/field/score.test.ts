@@ -237,6 +237,16 @@ test("the page names a variant with a wrong cause, and counts the unplayed varia
   expect(page).toContain("1 of 2 variants remain unplayed");
 });
 
+test.each([
+  [["b", "b", "b", "b"], "come from build `b`.**\n"],
+  [["b", "a", "b", "a"], "come from builds `a`, `b`.**\n"],
+  [["c", "c", "a", "b"], "build `c`.** Of the other 2 results, 2 come from earlier builds"],
+])("the page names the builds of two core results and two others: %j", (commits, text) => {
+  const variants = commits.map((_, index) => ({ ...FAULTY, name: `${index}`, core: index < 2 }));
+  const latest = Object.fromEntries(commits.map((commit, index) => [index, { ...FOUND, commit }]));
+  expect(scorePage(variants, { latest, first: {} })).toContain(text);
+});
+
 test("of the unplayed variants, one whose kind has been quick comes first", () => {
   const [correct, faulty] = variantsOf("batch-job");
   const recorded = { [CORRECT.name]: { ...FOUND, seconds: 9 }, [correct.name]: FOUND };
