@@ -3,151 +3,205 @@
 interface ListedTests {
   /** If a client can notice it, docs/reference/differences.md must list it too. */
   readonly reason: string;
-  /** `Class#method` for all variants of a test, or `Class#method[2]` for one. */
   readonly tests: readonly string[];
 }
 
+/** A text that the message of a failure must contain, or a check of that message. */
+export type Symptom = string | ((message: string) => boolean);
+
+interface ListedFailures extends Pick<ListedTests, "reason"> {
+  /** The key is `Class#method` for all variants of a test, or `Class#method[2]` for one. */
+  readonly tests: Readonly<Record<string, Symptom>>;
+}
+
 /** The tests that must fail. All others must pass. */
-export const FAILURES: Readonly<Record<string, ListedTests>> = {
+export const FAILURES: Readonly<Record<string, ListedFailures>> = {
   logInternals: {
     reason:
       "The test calls methods of Kafka's log classes, for example to append without a request.",
-    tests: [
-      "AlterReplicaLogDirsRequestTest#testAlterReplicaLogDirsRequestErrorCode",
-      "DeleteTopicTest#testDeleteTopicWithCleaner",
-      "DynamicConfigChangeTest#testDynamicTopicConfigChange",
-      "GroupCoordinatorIntegrationTest#testGroupCoordinatorPropagatesOffsetsTopicCompressionCodec",
-      "LeaderEpochIntegrationTest#shouldAddCurrentLeaderEpochToMessagesAsTheyAreWrittenToLeader",
-      "LogManagerIntegrationTest#testIOExceptionOnLogSegmentCloseResultsInRecovery",
-      "LogManagerIntegrationTest#testRestartBrokerNoErrorIfMissingPartitionMetadata",
-      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampAfterTruncate",
-      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampWithEmptyLog",
-      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampWithUnorderedTimestamps",
-      "LogOffsetTest#testGetOffsetsAfterDeleteRecords",
-      "LogOffsetTest#testGetOffsetsBeforeEarliestTime",
-      "LogOffsetTest#testGetOffsetsBeforeLatestTime",
-      "MinInSyncReplicasConfigTest#testDefaultKafkaConfig",
-    ],
+    tests: {
+      "AlterReplicaLogDirsRequestTest#testAlterReplicaLogDirsRequestErrorCode":
+        "BrokerServer.logDirFailureChannel",
+      "DeleteTopicTest#testDeleteTopicWithCleaner": "UnifiedLog.appendAsLeader",
+      "DynamicConfigChangeTest#testDynamicTopicConfigChange": "UnifiedLog.logSegments",
+      "GroupCoordinatorIntegrationTest#testGroupCoordinatorPropagatesOffsetsTopicCompressionCodec":
+        "UnifiedLog.logSegments",
+      "LeaderEpochIntegrationTest#shouldAddCurrentLeaderEpochToMessagesAsTheyAreWrittenToLeader":
+        "UnifiedLog.logSegments",
+      "LogManagerIntegrationTest#testIOExceptionOnLogSegmentCloseResultsInRecovery":
+        "UnifiedLog.activeSegment",
+      "LogManagerIntegrationTest#testRestartBrokerNoErrorIfMissingPartitionMetadata":
+        "UnifiedLog.partitionMetadataFile",
+      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampAfterTruncate":
+        "UnifiedLog.appendAsLeader",
+      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampWithEmptyLog":
+        "UnifiedLog.updateHighWatermark",
+      "LogOffsetTest#testFetchOffsetByTimestampForMaxTimestampWithUnorderedTimestamps":
+        "UnifiedLog.appendAsLeader",
+      "LogOffsetTest#testGetOffsetsAfterDeleteRecords": "UnifiedLog.appendAsLeader",
+      "LogOffsetTest#testGetOffsetsBeforeEarliestTime": "LogManager.getOrCreateLog",
+      "LogOffsetTest#testGetOffsetsBeforeLatestTime": "UnifiedLog.appendAsLeader",
+      "MinInSyncReplicasConfigTest#testDefaultKafkaConfig": "LogManager.initialDefaultConfig",
+    },
   },
   metricInternals: {
     reason: "The test reads the JVM's metrics or Kafka's quota managers.",
-    tests: [
-      "ConsumerIntegrationTest#testSingleCoordinatorOwnershipAfterPartitionReassignment",
-      "DynamicConfigChangeTest#testBrokerIdConfigChangeAndDelete",
-      "DynamicConfigChangeTest#testClientIdQuotaConfigChange",
-      "DynamicConfigChangeTest#testDefaultAndBrokerIdConfigChange",
-      "DynamicConfigChangeTest#testDefaultBrokerIdConfigChangeAndDelete",
-      "DynamicConfigChangeTest#testDefaultClientIdQuotaConfigChange",
-      "DynamicConfigChangeTest#testDefaultUserClientIdQuotaConfigChange",
-      "DynamicConfigChangeTest#testDefaultUserQuotaConfigChange",
-      "DynamicConfigChangeTest#testUserClientIdQuotaChange",
-      "DynamicConfigChangeTest#testUserQuotaConfigChange",
-      "PlaintextConsumerTest#testAsyncConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured",
-      "PlaintextConsumerTest#testClassicConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured",
-      "ProduceRequestTest#testCorruptLz4ProduceRequest",
-    ],
+    tests: {
+      "ConsumerIntegrationTest#testSingleCoordinatorOwnershipAfterPartitionReassignment":
+        "BrokerServer.metrics",
+      "DynamicConfigChangeTest#testBrokerIdConfigChangeAndDelete": "BrokerServer.quotaManagers",
+      "DynamicConfigChangeTest#testClientIdQuotaConfigChange": "KafkaApis.quotas",
+      "DynamicConfigChangeTest#testDefaultAndBrokerIdConfigChange": "BrokerServer.quotaManagers",
+      "DynamicConfigChangeTest#testDefaultBrokerIdConfigChangeAndDelete":
+        "BrokerServer.quotaManagers",
+      "DynamicConfigChangeTest#testDefaultClientIdQuotaConfigChange": "KafkaApis.quotas",
+      "DynamicConfigChangeTest#testDefaultUserClientIdQuotaConfigChange": "KafkaApis.quotas",
+      "DynamicConfigChangeTest#testDefaultUserQuotaConfigChange": "KafkaApis.quotas",
+      "DynamicConfigChangeTest#testUserClientIdQuotaChange": "KafkaApis.quotas",
+      "DynamicConfigChangeTest#testUserQuotaConfigChange": "KafkaApis.quotas",
+      "PlaintextConsumerTest#testAsyncConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured":
+        "BrokerServer.metrics",
+      "PlaintextConsumerTest#testClassicConsumerQuotaMetricsNotCreatedIfNoQuotasConfigured":
+        "BrokerServer.metrics",
+      "ProduceRequestTest#testCorruptLz4ProduceRequest": "expected: <0> but was: <1>",
+    },
   },
   otherInternals: {
     reason: "The test calls methods of Kafka's controller, Raft client or coordinators.",
-    tests: [
-      "DynamicConfigChangeTest#testDynamicGroupConfigChange",
-      "LeaderEpochIntegrationTest#shouldIncreaseLeaderEpochBetweenLeaderRestarts",
-      "PlaintextAdminIntegrationTest#testCreateTopicsReturnsConfigs",
-      "PlaintextAdminIntegrationTest#testGroupConfigEvaluatedAfterBrokerRestart",
-      "TransactionsTest#testRecoveryFromEpochOverflow",
-    ],
+    tests: {
+      "DynamicConfigChangeTest#testDynamicGroupConfigChange": "GroupCoordinator.groupConfig",
+      "LeaderEpochIntegrationTest#shouldIncreaseLeaderEpochBetweenLeaderRestarts":
+        "KafkaRaftManager.client",
+      "PlaintextAdminIntegrationTest#testCreateTopicsReturnsConfigs":
+        "Controller.incrementalAlterConfigs",
+      "PlaintextAdminIntegrationTest#testGroupConfigEvaluatedAfterBrokerRestart":
+        "BrokerServer.groupConfigManager",
+      "TransactionsTest#testRecoveryFromEpochOverflow": "TransactionCoordinator.transactionManager",
+    },
   },
   shareGroups: {
     reason: "The test also expects the APIs of share groups or streams groups.",
-    tests: [
-      "AuthorizerIntegrationTest#testAuthorizationWithTopicExisting",
-      "AuthorizerIntegrationTest#testAuthorizationWithTopicNotExisting",
-      "PlaintextAdminIntegrationTest#testListGroups",
-      "SaslApiVersionsRequestTest#testApiVersionsRequestBeforeSaslHandshakeRequest",
-      "SaslApiVersionsRequestTest#testApiVersionsRequestWithUnsupportedVersion",
-    ],
+    tests: {
+      "AuthorizerIntegrationTest#testAuthorizationWithTopicExisting": "EOFException",
+      "AuthorizerIntegrationTest#testAuthorizationWithTopicNotExisting": "EOFException",
+      "PlaintextAdminIntegrationTest#testListGroups": "does not support the share group protocol",
+      "SaslApiVersionsRequestTest#testApiVersionsRequestBeforeSaslHandshakeRequest":
+        "must match API keys supported by broker",
+      "SaslApiVersionsRequestTest#testApiVersionsRequestWithUnsupportedVersion":
+        "must match API keys supported by broker",
+    },
   },
   tieredStorage: {
     reason: "Holdfast has no tiered storage.",
-    tests: [
-      "GetOffsetShellTest#testGetOffsetsByEarliestLocalSpec",
-      "GetOffsetShellTest#testGetOffsetsByEarliestTieredSpec",
-      "GetOffsetShellTest#testGetOffsetsByLatestTieredSpec",
-    ],
+    tests: {
+      "GetOffsetShellTest#testGetOffsetsByEarliestLocalSpec":
+        "ConfigError: remote.log.storage.system.enable",
+      "GetOffsetShellTest#testGetOffsetsByEarliestTieredSpec":
+        "ConfigError: remote.log.storage.system.enable",
+      "GetOffsetShellTest#testGetOffsetsByLatestTieredSpec":
+        "ConfigError: remote.log.storage.system.enable",
+    },
   },
   quotas: {
     reason: "Holdfast has no quotas for IP addresses, and no `controller_mutation_rate`.",
-    tests: [
-      "ClientQuotasRequestTest#testAlterClientQuotasBadIp",
-      "ClientQuotasRequestTest#testAlterClientQuotasInvalidEntityCombination",
-      "ClientQuotasRequestTest#testAlterIpQuotasRequest",
-      "ClientQuotasRequestTest#testDescribeClientQuotasMatchExact",
-      "ClientQuotasRequestTest#testDescribeClientQuotasMatchPartial",
-      "DynamicConfigChangeTest#testIpQuotaConfigChange",
-      "DynamicConfigChangeTest#testIpQuotaInitialization",
-      "PlaintextAdminIntegrationTest#testCreatePartitionWithOptionRetryOnQuotaViolation",
-    ],
+    tests: {
+      "ClientQuotasRequestTest#testAlterClientQuotasBadIp":
+        "Quotas for IP addresses are not supported",
+      "ClientQuotasRequestTest#testAlterClientQuotasInvalidEntityCombination":
+        "Quotas for IP addresses are not supported",
+      "ClientQuotasRequestTest#testAlterIpQuotasRequest": "{ip=1.2.3.4})]> but was: <[]>",
+      "ClientQuotasRequestTest#testDescribeClientQuotasMatchExact":
+        "Quotas for IP addresses are not supported",
+      "ClientQuotasRequestTest#testDescribeClientQuotasMatchPartial":
+        "Quotas for IP addresses are not supported",
+      "DynamicConfigChangeTest#testIpQuotaConfigChange":
+        "Quotas for IP addresses are not supported",
+      "DynamicConfigChangeTest#testIpQuotaInitialization":
+        "Quotas for IP addresses are not supported",
+      "PlaintextAdminIntegrationTest#testCreatePartitionWithOptionRetryOnQuotaViolation":
+        "controller_mutation_rate is not supported",
+    },
   },
   plugIns: {
     reason: "The test loads a Java class into the broker.",
-    tests: ["ConsumerIntegrationTest#testRackAwareAssignment"],
+    tests: {
+      "ConsumerIntegrationTest#testRackAwareAssignment": "ConfigError: group.consumer.assignors",
+    },
   },
   controllerListener: {
     reason: "The test sends Kafka requests to the controller listener, which speaks gRPC.",
-    tests: [
-      "DeleteTopicsRequestWithDeletionDisabledTest#testDeleteRecordsRequest",
-      "MetadataQuorumCommandTest#testOnlyOneBrokerAndOneController",
-      "ReassignPartitionsCommandTest#testCancellationWithBootstrapController",
-    ],
+    tests: {
+      "DeleteTopicsRequestWithDeletionDisabledTest#testDeleteRecordsRequest": "EOFException",
+      "MetadataQuorumCommandTest#testOnlyOneBrokerAndOneController":
+        "Index 4 out of bounds for length 1",
+      "ReassignPartitionsCommandTest#testCancellationWithBootstrapController":
+        "Call: listPartitionReassignments",
+    },
   },
   featureLevels: {
     reason: "Holdfast has one level each of `metadata.version` and `kraft.version`.",
-    tests: [
-      "AlterUserScramCredentialsRequestTest#testMetadataVersionTooLow",
-      "ApiVersionsResponseIntegrationTest#testSendV3ApiVersionsRequest",
-      "ApiVersionsResponseIntegrationTest#testSendV4ApiVersionsRequest",
-      "MetadataQuorumCommandTest#testDescribeQuorumStatusSuccessful",
-    ],
+    tests: {
+      "AlterUserScramCredentialsRequestTest#testMetadataVersionTooLow":
+        "Expected all 'UNSUPPORTED_VERSION' errors",
+      "ApiVersionsResponseIntegrationTest#testSendV3ApiVersionsRequest":
+        "expected: <7> but was: <30>",
+      "ApiVersionsResponseIntegrationTest#testSendV4ApiVersionsRequest":
+        "expected: <7> but was: <30>",
+      "MetadataQuorumCommandTest#testDescribeQuorumStatusSuccessful": '"directoryId"',
+    },
   },
   loggers: {
     reason: "Holdfast has only the `root` logger.",
-    tests: [
-      "ConfigCommandIntegrationTest#testBrokerLoggerConfigUpdate",
-      "PlaintextAdminIntegrationTest#testDescribeConfigsForLog4jLogLevels",
-      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevels",
-      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevelsCanResetLoggerToCurrentRoot",
-      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevelsDoesNotWorkWithInvalidConfigs",
-    ],
+    tests: {
+      "ConfigCommandIntegrationTest#testBrokerLoggerConfigUpdate": "Invalid broker logger(s)",
+      "PlaintextAdminIntegrationTest#testDescribeConfigsForLog4jLogLevels":
+        'Config.get(String)" is null',
+      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevels":
+        'Config.get(String)" is null',
+      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevelsCanResetLoggerToCurrentRoot":
+        "Logger kafka does not exist",
+      "PlaintextAdminIntegrationTest#testIncrementalAlterConfigsForLog4jLogLevelsDoesNotWorkWithInvalidConfigs":
+        "but was: <org.apache.kafka.common.errors.InvalidConfigurationException>",
+    },
   },
   configs: {
     reason: "Holdfast has broker configs of its own, and rejects a change of an unknown one.",
-    tests: [
-      "ConfigCommandIntegrationTest#testUpdateBrokerConfigNotAffectedByInvalidConfig",
-      "ConfigCommandIntegrationTest#testUpdateInvalidBrokerConfigs",
-      "PlaintextAdminIntegrationTest#testDescribeAndAlterConfigs",
-    ],
+    tests: {
+      "ConfigCommandIntegrationTest#testUpdateBrokerConfigNotAffectedByInvalidConfig":
+        "Unknown broker config name",
+      "ConfigCommandIntegrationTest#testUpdateInvalidBrokerConfigs": "Unknown broker config name",
+      "PlaintextAdminIntegrationTest#testDescribeAndAlterConfigs": "expected: <344>",
+    },
   },
   overwrittenSegment: {
     reason:
       "The test overwrites a segment of a running broker. Holdfast serves the intact batches from memory.",
-    tests: ["PlaintextAdminIntegrationTest#testDeleteRecordsAfterCorruptRecords"],
+    tests: {
+      "PlaintextAdminIntegrationTest#testDeleteRecordsAfterCorruptRecords":
+        "KafkaException to be thrown, but nothing was thrown",
+    },
   },
   order: {
     reason: "The response has the same entries in another order.",
-    tests: [
-      "ConsumerGroupDescribeRequestTest#testConsumerGroupDescribeWithNewGroupCoordinator",
-      "ListGroupsRequestTest#testListGroupsWithNewConsumerGroupProtocol",
-      "OffsetFetchRequestTest#testMultiGroupsOffsetFetchWithNewConsumerGroupProtocol",
-      "OffsetFetchRequestTest#testMultiGroupsOffsetFetchWithOldConsumerGroupProtocol",
-    ],
+    tests: {
+      "ConsumerGroupDescribeRequestTest#testConsumerGroupDescribeWithNewGroupCoordinator":
+        differsOnlyInOrder,
+      "ListGroupsRequestTest#testListGroupsWithNewConsumerGroupProtocol": differsOnlyInOrder,
+      "OffsetFetchRequestTest#testMultiGroupsOffsetFetchWithNewConsumerGroupProtocol":
+        differsOnlyInOrder,
+      "OffsetFetchRequestTest#testMultiGroupsOffsetFetchWithOldConsumerGroupProtocol":
+        differsOnlyInOrder,
+    },
   },
   invalidRequests: {
     reason: "A request that Kafka finds invalid gets another error, or none.",
-    tests: [
-      "ConfigCommandIntegrationTest#testDynamicBrokerConfigUpdateUsingKraft",
-      "PlaintextAdminIntegrationTest#testLongTopicNames",
-      "SaslApiVersionsRequestTest#testApiVersionsRequestAfterSaslHandshakeRequest",
-    ],
+    tests: {
+      "ConfigCommandIntegrationTest#testDynamicBrokerConfigUpdateUsingKraft":
+        "ExecutionException to be thrown, but nothing was thrown",
+      "PlaintextAdminIntegrationTest#testLongTopicNames":
+        "Expected InvalidTopicException, but got LogDirNotFoundException",
+      "SaslApiVersionsRequestTest#testApiVersionsRequestAfterSaslHandshakeRequest": "EOFException",
+    },
   },
 };
 
@@ -210,5 +264,15 @@ export const SKIPS = {
   combined:
     "The second layout of a test that exists for both separate controllers and combined nodes, nearly always the latter.",
   noCluster: "The test passes, but starts no node, so it shows nothing about Holdfast.",
-  disabled: "Kafka has disabled the test, or the test skips itself.",
 };
+
+/** Whether the two values of a failed `assertEquals` consist of the same fields. */
+function differsOnlyInOrder(message: string): boolean {
+  const values = /expected: <(.+)> but was: <(.+)>$/.exec(message);
+  const fieldsOf = (value: string) =>
+    value
+      .split(/[\s,()[\]]+/)
+      .sort()
+      .join();
+  return values !== null && fieldsOf(values[1]!) === fieldsOf(values[2]!);
+}

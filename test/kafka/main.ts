@@ -11,7 +11,8 @@ import { z } from "zod";
 import { select, type Selection, simpleNameOf } from "./classes.ts";
 import { readCounts, recordCounts } from "./counts.ts";
 import { install } from "./install.ts";
-import { missingTests, problemOf, type TestResult } from "./results.ts";
+import { confineToLoopback } from "./loopback.ts";
+import { figureOf, missingTests, problemOf, type TestResult } from "./results.ts";
 import { Worker } from "./worker.ts";
 
 /** The tests mostly wait, so a core serves two jobs. Each job gets 2 GiB of memory. */
@@ -34,6 +35,7 @@ const jobCount = positiveInteger.parse(options.jobs);
 const limitMs = 1000 * positiveInteger.parse(options["max-seconds"]);
 const queue = longestFirst(select(positionals));
 const installation = await install(options.control);
+await confineToLoopback();
 
 const resultsFile = join(options.results, "results.jsonl");
 mkdirSync(options.results, { recursive: true });
@@ -47,6 +49,7 @@ const allProblems: string[] = [];
 await Promise.all(Array.from({ length: jobCount }, runJob));
 
 console.log(`\n${summaryOf(allResults)} in ${(process.uptime() / 60).toFixed(1)} minutes`);
+if (!options.control) console.log(figureOf(allResults));
 console.log(`Unexpected results: ${allProblems.length}. The logs are in ${options.results}.`);
 printProblems(allProblems);
 process.exitCode = allProblems.length === 0 ? 0 : 1;

@@ -1,5 +1,5 @@
 import { type Selection, simpleNameOf } from "./classes.ts";
-import { FAILURES, SKIPS, UNRELIABLE, WORDING_TESTS } from "./expected.ts";
+import { FAILURES, SKIPS, type Symptom, UNRELIABLE, WORDING_TESTS } from "./expected.ts";
 
 /** The result of one test. Its name is `Class#method`, or `Class#method[2]` for a variant. */
 export type TestResult = { readonly test: string } & (
@@ -8,26 +8,36 @@ export type TestResult = { readonly test: string } & (
   | { readonly kind: "skipped"; readonly reason: string }
 );
 
+const LISTED_FAILURES = Object.entries(FAILURES).flatMap(([key, { tests }]) =>
+  Object.entries(tests).map(([entry, symptom]) => ({ key, entry, symptom })),
+);
+
 /** Returns how a result contradicts expected.ts, or null if it does not. */
 export function problemOf(result: TestResult): string | null {
-  const isListed = failureKeyOf(result.test) !== undefined;
+  const listed = listedFailureOf(result.test);
   switch (result.kind) {
     case "failed":
-      return isListed ? null : `${result.test} failed: ${result.message}`;
+      if (listed === undefined) return `${result.test} failed: ${result.message}`;
+      return shows(result.message, listed.symptom)
+        ? null
+        : `${result.test} failed, but not as expected.ts lists it: ${result.message}`;
     case "passed":
-      if (isListed) return `${result.test} passed. Remove it from FAILURES in expected.ts.`;
+      if (listed !== undefined)
+        return `${result.test} passed. Remove it from FAILURES in expected.ts.`;
       return !result.hasIgnoredWording && WORDING_TESTS.some((entry) => covers(entry, result.test))
         ? `${result.test} passed with Kafka's wording. Remove it from WORDING_TESTS in expected.ts.`
         : null;
     case "skipped":
-      return null;
+      return result.reason in SKIPS || result.reason in UNRELIABLE
+        ? null
+        : `${result.test} skipped itself: ${result.reason}`;
   }
 }
 
 /** Returns the selected or listed tests of a class that did not run, for example after a renaming. */
 export function missingTests(selection: Selection, results: readonly TestResult[]): string[] {
   const name = simpleNameOf(selection.className);
-  const listed = [...Object.values(FAILURES).flatMap(({ tests }) => tests), ...WORDING_TESTS];
+  const listed = [...LISTED_FAILURES.map(({ entry }) => entry), ...WORDING_TESTS];
   const wanted =
     selection.methods.length > 0
       ? selection.methods.map((method) => `${name}#${method}`)
@@ -40,19 +50,29 @@ export function missingTests(selection: Selection, results: readonly TestResult[
 export function outcomeOf(result: TestResult): string {
   switch (result.kind) {
     case "failed":
-      return failureKeyOf(result.test)!;
+      return listedFailureOf(result.test)!.key;
     case "passed":
       if (!result.hasCluster) return "noCluster";
       return result.hasIgnoredWording ? "wording" : "passed";
     case "skipped":
-      return result.reason in SKIPS || result.reason in UNRELIABLE ? result.reason : "disabled";
+      return result.reason;
   }
 }
 
-function failureKeyOf(test: string): string | undefined {
-  return Object.keys(FAILURES).find((key) =>
-    FAILURES[key]!.tests.some((entry) => covers(entry, test)),
-  );
+/** Returns the figure that the compatibility page publishes, which leaves out a pass without a node. */
+export function figureOf(results: readonly TestResult[]): string {
+  const passed = results.filter((result) => result.kind === "passed" && result.hasCluster).length;
+  const counted = passed + results.filter(({ kind }) => kind === "failed").length;
+  const text = (count: number) => count.toLocaleString("en-US");
+  return `${text(passed)} of ${text(counted)} tests pass, and another ${text(results.length - counted)} are skipped or start no node.`;
+}
+
+function listedFailureOf(test: string) {
+  return LISTED_FAILURES.find(({ entry }) => covers(entry, test));
+}
+
+function shows(message: string, symptom: Symptom): boolean {
+  return typeof symptom === "string" ? message.includes(symptom) : symptom(message);
 }
 
 /** Whether `entry` is the test itself, its method or its class. */

@@ -1,14 +1,21 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { AREAS, CLASSES, select, simpleNameOf } from "../kafka/classes.ts";
 import { readCounts } from "../kafka/counts.ts";
 import { FAILURES, PASSES, SKIPS, UNRELIABLE, WORDING_TESTS } from "../kafka/expected.ts";
-import { missingTests, problemOf, type TestResult } from "../kafka/results.ts";
+import { figureOf, missingTests, problemOf, type TestResult } from "../kafka/results.ts";
 
 const LISTED = "ProduceRequestTest#testCorruptLz4ProduceRequest";
 const REWORDED = "ProduceRequestTest#testProduceWithInvalidTimestamp";
+const REORDERED = "ListGroupsRequestTest#testListGroupsWithNewConsumerGroupProtocol";
 const UNLISTED = "ProduceRequestTest#testSimpleProduceRequest";
 
-const failed = (name: string): TestResult => ({ kind: "failed", test: name, message: "timeout" });
+const failed = (name: string, message = "expected: <0> but was: <1>"): TestResult => ({
+  kind: "failed",
+  test: name,
+  message,
+});
+const skipped = (reason: string): TestResult => ({ kind: "skipped", test: UNLISTED, reason });
 const passed = (name: string, hasIgnoredWording = false): TestResult => ({
   kind: "passed",
   test: name,
@@ -22,6 +29,9 @@ describe("a run of Kafka's tests", () => {
     ["a listed failure", failed(LISTED)],
     ["a variant of a listed failure", failed(`${LISTED}[2]`)],
     ["a listed difference in wording", passed(REWORDED, true)],
+    ["a listed difference in order", failed(REORDERED, "expected: <[a, b]> but was: <[b, a]>")],
+    ["a layout that the adapter skips", skipped("combined")],
+    ["an unreliable test that the adapter skips", skipped("foreignAddress")],
   ] as const)("accepts %s", ([, result]) => {
     expect(problemOf(result)).toBeNull();
   });
@@ -31,6 +41,9 @@ describe("a run of Kafka's tests", () => {
     ["a failure whose name only starts like a listed one", failed(`${LISTED}V2`)],
     ["a crash in a class that has listed failures", failed("ProduceRequestTest")],
     ["a listed failure that passes", passed(LISTED)],
+    ["a listed failure with another message", failed(LISTED, "TimeoutException")],
+    ["a difference in more than order", failed(REORDERED, "expected: <[a, b]> but was: <[c, a]>")],
+    ["a test that skips itself", skipped("TestAbortedException: Assumption failed")],
     ["a listed difference in wording that is gone", passed(REWORDED)],
   ] as const)("rejects %s", ([, result]) => {
     expect(problemOf(result)).toContain(result.test);
@@ -57,10 +70,25 @@ describe("a run of Kafka's tests", () => {
     expect(keys.filter((key) => !(key in explained))).toEqual([]);
   });
 
+  test("counts neither a skipped test nor a pass without a node in its figure", () => {
+    const withoutNode = { ...passed(UNLISTED), hasCluster: false };
+    const counted = [passed(UNLISTED), passed(REWORDED, true), failed(LISTED)];
+    expect(figureOf([...counted, withoutNode, skipped("combined")])).toBe(
+      "2 of 3 tests pass, and another 2 are skipped or start no node.",
+    );
+  });
+
+  test("has the same counts in the README as on the compatibility page", () => {
+    const page = readFileSync("docs/reference/compatibility.md", "utf8");
+    const [, classes, figure] = /(\d+ chosen classes).*\n\*\*(.+) tests pass/.exec(page)!;
+    expect(readFileSync("README.md", "utf8")).toContain(`in ${classes}, ${figure} pass`);
+  });
+
   test("lists only tests of the chosen classes", () => {
     const names = CLASSES.map(simpleNameOf);
     const listed = [
-      ...Object.values({ ...FAILURES, ...UNRELIABLE }).flatMap(({ tests }) => tests),
+      ...Object.values(FAILURES).flatMap(({ tests }) => Object.keys(tests)),
+      ...Object.values(UNRELIABLE).flatMap(({ tests }) => tests),
       ...WORDING_TESTS,
     ];
     expect(listed.filter((entry) => !names.includes(entry.split("#")[0]!))).toEqual([]);

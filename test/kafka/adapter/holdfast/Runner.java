@@ -151,9 +151,17 @@ public final class Runner implements TestExecutionListener {
     Set<String> missing = RunningTest.current().missingInternals;
     String message =
         missing.isEmpty()
-            ? error.toString()
+            ? withRootCause(error)
             : "Needs Kafka's internals: " + String.join(", ", missing);
     send(Map.of("kind", "failed", "test", nameOf(test), "message", message));
+  }
+
+  /** Kafka's harnesses wrap the telling error in one such as "Failed to start Raft server". */
+  private static String withRootCause(Throwable error) {
+    Throwable root = error;
+    while (root.getCause() != null) root = root.getCause();
+    String text = error.toString();
+    return text.contains(root.toString()) ? text : text + ", caused by " + root;
   }
 
   /** Returns Class#method, with JUnit's number for a variant: "FetchTest#testFetch[2]". */
