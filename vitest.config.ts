@@ -48,14 +48,22 @@ const SHARED_WORKERS = {
   execArgv: ["--max-semi-space-size=64"],
 };
 
+/**
+ * What `npm test`, a bare `vitest` and an editor run: the projects that need only Node. `--project`
+ * replaces the list. Vitest's types have this option only for the command line, hence the spread.
+ */
+const DEFAULT_PROJECTS = { project: ["unit", "isolated", "golden", "smoke"] };
+
 export default defineConfig({
   test: {
+    ...DEFAULT_PROJECTS,
     pool: "forks",
     // The default leaves one core idle, which doubles the time on a two-core machine.
     maxWorkers: availableParallelism(),
     ...(report === undefined
       ? {}
       : { reporters: ["default", "json"], outputFile: { json: report } }),
+    coverage: { include: ["src/**/*.{ts,tsx}"], reporter: ["text-summary", "html"] },
     projects: [
       // The trials and the lab on real processes are programs, but their parts have unit tests.
       project("unit", {

@@ -144,7 +144,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
   {
     name: "samples",
     lanes: [
-      // This lane has Docker and apt. Its first check waits for Kafka's installer, the other lane's only use of apt.
+      // This lane has Docker.
       [
         suite("docker", 7, {
           files: testFilesIn("test/e2e/docker", [COMPOSE, LAYOUTS, OUTBOX]),
@@ -152,7 +152,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         }),
         suite("readme", 17, { needs: ["kafka", "docker"] }),
         suite("artifacts", 12, { needs: ["kafka", "go"] }),
-        suite("rehearsal-npm", 5, { needs: ["mounts"] }),
+        withNpm12(suite("rehearsal-npm", 5, { needs: ["mounts"] })),
         suite("rehearsal", 17, { needs: ["docker", "kafka", "micromamba", "mounts"] }),
         score("sample", 4, "batch-job upsert/correct offset-gap-looks-stale/buggy --parallel 2"),
         field("relays", 2),
@@ -319,13 +319,21 @@ function seeds(count: number): string {
 /** Returns the check of `npm test` and the slow unit tests. */
 function npmTest(minutes: number, prefix: string): Check {
   const tests = { projects: ["unit", "isolated", "golden", "smoke", "slow"], files: [] };
-  return { ...program("test", minutes, `${prefix} npm test -- --project slow`), tests };
+  const flags = tests.projects.map((name) => `--project ${name}`).join(" ");
+  return { ...program("test", minutes, `${prefix} npm test -- ${flags}`), tests };
 }
 
 /** Makes a check, and the brokers that it starts, run on a release line of Node. */
 function onNode(line: "20.19" | "24" | "26", check: Check): Check {
   const command = `bash scripts/with-node.sh ${line} env ${check.command}`;
   return { ...check, name: `${check.name}-node-${line}`, command };
+}
+
+/** Makes a check use npm 12, which skips the install scripts of dependencies, and does not run on Node 20. */
+function withNpm12(check: Check): Check {
+  // npx exports its options, which would then apply to every npx of the check.
+  const npx = "npx --yes --package=npm@12.2.3 -- env -u npm_config_yes -u npm_config_package";
+  return { ...check, command: `bash scripts/with-node.sh 24 ${npx} ${check.command}` };
 }
 
 /** Returns a check that first installs Java, Maven, Kafka and its clients. Most suites do that themselves. */

@@ -32,7 +32,7 @@ describe("the test files", () => {
   let specifications: { readonly project: string; readonly file: string }[];
 
   beforeAll(async () => {
-    const vitest = await createVitest("test", { watch: false });
+    const vitest = await createVitest("test", { watch: false, project: "*" });
     specifications = (await vitest.globTestSpecifications()).map(({ project, moduleId }) => ({
       project: project.name,
       file: relative(".", moduleId),
@@ -83,11 +83,12 @@ describe("the test files", () => {
     expect(stale).toEqual([]);
   });
 
-  test("the check `test` lists the projects of npm test", () => {
-    const { scripts } = JSON.parse(read("package.json")) as { scripts: { test: string } };
+  test("the check `test` runs the projects of a bare vitest, and the slow unit tests", async () => {
+    const vitest = await createVitest("test", { watch: false });
+    const defaults = vitest.projects.map(({ name }) => name);
+    await vitest.close();
     const check = checksIn(commit).find(({ command }) => command.includes("npm test"))!;
-    const flags = `${scripts.test} ${check.command}`;
-    expect(check.tests?.projects).toEqual(matchesOf(flags, /--project (\S+)/g));
+    expect(check.tests?.projects).toEqual([...defaults, "slow"]);
   });
 });
 
