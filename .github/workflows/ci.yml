@@ -9,6 +9,9 @@ on:
 permissions:
   contents: read
 
+env:
+  HOLDFAST_INSTALL: "1"
+
 jobs:
   # What a contributor runs, on the Node that the image carries and on the current LTS. `.ci/run` covers Node 20.19.
   test:

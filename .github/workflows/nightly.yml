@@ -17,6 +17,7 @@ permissions:
   contents: read
 
 env:
+  HOLDFAST_INSTALL: "1"
   TIER: ${{ inputs.tier || (github.event.schedule == '0 6 * * 6' && 'weekly' || 'nightly') }}
 
 jobs:

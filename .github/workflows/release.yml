@@ -11,6 +11,9 @@ permissions:
 
 concurrency: release
 
+env:
+  HOLDFAST_INSTALL: "1"
+
 jobs:
   check:
     runs-on: ubuntu-24.04

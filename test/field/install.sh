@@ -10,9 +10,7 @@ tests=$(dirname "$script")/..
 cd "$1"
 mkdir -p "$CACHE/field"
 
-apt_install() {
-  flock "$CACHE/field/apt.lock" sh -c "apt-get update -qq && apt-get install -y -qq $1"
-}
+apt_install() { bash "$tests/support/apt.sh" install "$@"; }
 
 install_software() {
   if [ -f install.sh ]; then bash install.sh "$target"; return; fi

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 
 /**
  * What a check needs besides Node. The GitHub workflow has a step for each. Elsewhere the suites
- * install what they can, as root on Debian.
+ * install what they can, with HOLDFAST_INSTALL=1 as root on Debian.
  */
 export const TOOLCHAINS = [
   "chromium",

@@ -7,7 +7,8 @@ set -euo pipefail
 prefix=$1/kubernetes
 fail() { echo "$1" >&2; exit 1; }
 
-[ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || fail "running a kubelet needs root on Debian"
+[ "${HOLDFAST_INSTALL:-}" = 1 ] && [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null ||
+  fail "installing and running a kubelet needs HOLDFAST_INSTALL=1, and root on Debian"
 unshare --pid --fork --mount --net true || fail "this machine does not allow new namespaces"
 
 if [ ! -e "$prefix/installed" ]; then
@@ -19,7 +20,6 @@ if [ ! -e "$prefix/installed" ]; then
 fi
 
 if [ ! -e /usr/lib/cni/ptp ] || ! type containerd ip iptables openssl sysctl >/dev/null 2>&1; then
-  apt-get update -qq
-  DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=300 install -y -qq --no-install-recommends \
-    containerd containernetworking-plugins iproute2 iptables openssl procps runc >/dev/null
+  bash "$(dirname "$0")/../../support/apt.sh" install \
+    containerd containernetworking-plugins iproute2 iptables openssl procps runc
 fi

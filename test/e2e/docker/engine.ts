@@ -30,9 +30,11 @@ export async function startEngine(
   build: readonly string[],
 ): Promise<Teardown> {
   const wasRunning = await isRunning();
-  const problem = await problemOf(wasRunning);
+  const problem = await findProblem();
   provide("dockerProblem", problem);
   if (problem !== "") {
+    // A tier fails on a skipped test, but the workflows also run these suites directly.
+    if (process.env["CI"] === "true") throw new Error(problem);
     console.warn(`Skipping the Docker tests: ${problem}`);
     return undefined;
   }
@@ -40,10 +42,7 @@ export async function startEngine(
   return wasRunning ? undefined : stopEngine;
 }
 
-async function problemOf(wasRunning: boolean): Promise<string> {
-  if (process.getuid?.() !== 0 || !existsSync("/usr/bin/apt-get")) {
-    return wasRunning ? "" : "no Docker engine is running, and installing one needs root on Debian";
-  }
+async function findProblem(): Promise<string> {
   const { exitCode, stderr } = await runProgram("bash", ["test/e2e/docker/docker-up.sh"]);
   return exitCode === 0 ? "" : `docker-up.sh exited with ${exitCode}: ${stderr.trim()}`;
 }

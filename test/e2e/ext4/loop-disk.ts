@@ -1,4 +1,3 @@
-import { existsSync } from "node:fs";
 import { mkdir, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { must } from "../../../src/base/assert.ts";
@@ -114,8 +113,8 @@ export async function findLoopDiskProblem(): Promise<string | null> {
   if (process.platform !== "linux" || process.getuid?.() !== 0)
     return "mounting a loop device needs root on Linux";
   if ((await runProgram("sh", ["-c", "command -v mkfs.ext4"])).exitCode !== 0) {
-    if (!existsSync("/usr/bin/apt-get")) return "mkfs.ext4 is missing; install e2fsprogs";
-    await outputOf("sh", ["-c", "apt-get update -qq && apt-get install -qq -y e2fsprogs"]);
+    const apt = await runProgram("bash", ["test/support/apt.sh", "install", "e2fsprogs"]);
+    if (apt.exitCode !== 0) return apt.stderr.trim();
   }
   return await withTemporaryFolder(async (folder) => {
     try {

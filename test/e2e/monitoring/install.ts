@@ -15,8 +15,9 @@ const CACHE = join(process.env["CACHE"] ?? join(homedir(), ".cache/holdfast-peer
 
 // The package is only unpacked. Installing it would start a service.
 const UNPACK = `
+  apt=$PWD/test/support/apt.sh
   mkdir -p "$1" && cd "$1"
-  apt-get download prometheus || { apt-get update -qq && apt-get download prometheus; }
+  bash "$apt" download prometheus
   dpkg -x prometheus_*.deb . && rm prometheus_*.deb
 `;
 

@@ -1,21 +1,18 @@
 #!/bin/bash
 # Installs Apache Kafka's jars, confluent-kafka and kcat for the tests. The first run takes a few minutes, and later runs
-# do nothing. Missing system packages need root on Debian.
+# do nothing. Missing system packages need HOLDFAST_INSTALL=1, and root on Debian.
 set -e
 here=$(dirname "$0")
 . "$here/env.sh"
 
-apt_install() {
-  apt-get update -qq && apt-get install -y -qq "$@" >/dev/null
-}
+apt_install() { bash "$here/../apt.sh" install "$@"; }
 
 # Suites that start together would replace each other's files.
 exec 9>"$CACHE/setup.lock"
 flock 9
 
 # Optional: the tests that need kcat are skipped without it.
-command -v kcat >/dev/null || apt_install kcat ||
-  echo "kcat is missing, and apt-get, which needs root, could not install it" >&2
+command -v kcat >/dev/null || apt_install kcat || true
 command -v javac >/dev/null || apt_install default-jdk-headless
 command -v mvn >/dev/null || apt_install maven
 
@@ -25,8 +22,8 @@ if [ ! -f "$LIBS/.done" ]; then
   touch "$LIBS/.done"
 fi
 
-if [ ! -x "$PY" ] && ! python3 -m venv "$CACHE/venv"; then
-  apt_install python3-venv
+if [ ! -x "$PY" ]; then
+  python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
   python3 -m venv "$CACHE/venv"
 fi
 "$PY" -c 'import confluent_kafka' 2>/dev/null || "$PY" -m pip install -q confluent-kafka==2.16.1

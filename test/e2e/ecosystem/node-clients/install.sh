@@ -25,7 +25,7 @@ npm install --loglevel error --no-audit --no-fund --ignore-scripts --prefix "$fo
 # the package registries. Build the bundled librdkafka and the addon from source instead.
 # Without optimization that takes about two minutes.
 [ -f /usr/include/zstd.h ] && [ -f /usr/include/zlib.h ] && command -v g++ make >/dev/null ||
-  { apt-get update -qq; apt-get install -y -qq g++ make libzstd-dev zlib1g-dev; }
+  bash ../../../support/apt.sh install g++ make libzstd-dev zlib1g-dev
 cd "$folder/node_modules/@confluentinc/kafka-javascript"
 librdkafka=$PWD/deps/librdkafka
 (
