@@ -4,13 +4,13 @@ import * as controlRecords from "./schemas/control-records.ts";
 import * as groupMetadata from "../../src/protocol/messages/internal/group-metadata.ts";
 import * as groupOffsets from "../../src/protocol/messages/internal/group-offsets.ts";
 import * as headers from "../../src/protocol/messages/internal/headers.ts";
-import * as principal from "../../src/protocol/messages/internal/principal.ts";
+import * as principal from "./schemas/principal.ts";
 import * as producerState from "../../src/protocol/messages/internal/producer-state.ts";
 import * as raftControlRecords from "../../src/protocol/messages/internal/raft-control-records.ts";
 import * as transactionLog from "../../src/protocol/messages/internal/transaction-log.ts";
 import type { Message } from "../../src/protocol/codec/schema.ts";
 
-/** Every message in protocol/messages/internal that has golden vectors. */
+/** Every internal message that has golden vectors. */
 export const INTERNAL_MESSAGES: readonly Message[] = [
   consumerGroup,
   consumerProtocol,

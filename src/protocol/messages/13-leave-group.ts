@@ -1,4 +1,4 @@
-import { array, type Infer, int16, int32, request, response, string } from "../codec/schema.ts";
+import { array, int16, int32, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's LeaveGroupRequest. */
 export const leaveGroupRequest = request(
@@ -19,8 +19,6 @@ export const leaveGroupRequest = request(
   },
 );
 
-export type LeaveGroupRequest = Infer<typeof leaveGroupRequest>;
-
 /** Kafka's LeaveGroupResponse. */
 export const leaveGroupResponse = response(
   "LeaveGroup",
@@ -35,5 +33,3 @@ export const leaveGroupResponse = response(
     ),
   },
 );
-
-export type LeaveGroupResponse = Infer<typeof leaveGroupResponse>;

@@ -18,8 +18,6 @@ export const describeGroupsRequest = request(
   { groups: array(string()), includeAuthorizedOperations: bool({ versions: "3+" }) },
 );
 
-export type DescribeGroupsRequest = Infer<typeof describeGroupsRequest>;
-
 /** Kafka's DescribeGroupsResponse. */
 export const describeGroupsResponse = response(
   "DescribeGroups",

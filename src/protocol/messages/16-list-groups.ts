@@ -1,4 +1,4 @@
-import { array, type Infer, int16, int32, request, response, string } from "../codec/schema.ts";
+import { array, int16, int32, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's ListGroupsRequest. */
 export const listGroupsRequest = request(
@@ -10,8 +10,6 @@ export const listGroupsRequest = request(
     typesFilter: array(string(), { versions: "5+" }),
   },
 );
-
-export type ListGroupsRequest = Infer<typeof listGroupsRequest>;
 
 /** Kafka's ListGroupsResponse. */
 export const listGroupsResponse = response(
@@ -29,5 +27,3 @@ export const listGroupsResponse = response(
     }),
   },
 );
-
-export type ListGroupsResponse = Infer<typeof listGroupsResponse>;

@@ -1,4 +1,4 @@
-import { array, type Infer, int16, request, response, string } from "../codec/schema.ts";
+import { array, int16, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's SaslHandshakeRequest. */
 export const saslHandshakeRequest = request(
@@ -8,8 +8,6 @@ export const saslHandshakeRequest = request(
   { mechanism: string() },
 );
 
-export type SaslHandshakeRequest = Infer<typeof saslHandshakeRequest>;
-
 /** Kafka's SaslHandshakeResponse. */
 export const saslHandshakeResponse = response(
   "SaslHandshake",
@@ -17,5 +15,3 @@ export const saslHandshakeResponse = response(
   { versions: "0-1" },
   { errorCode: int16(), mechanisms: array(string()) },
 );
-
-export type SaslHandshakeResponse = Infer<typeof saslHandshakeResponse>;

@@ -27,8 +27,6 @@ export const offsetForLeaderEpochRequest = request(
   },
 );
 
-export type OffsetForLeaderEpochRequest = Infer<typeof offsetForLeaderEpochRequest>;
-
 /** Kafka's OffsetForLeaderEpochResponse. */
 export const offsetForLeaderEpochResponse = response(
   "OffsetForLeaderEpoch",

@@ -17,5 +17,3 @@ export const addOffsetsToTxnResponse = response(
   { versions: "0-4", flexible: "3+" },
   { throttleTimeMs: int32(), errorCode: int16() },
 );
-
-export type AddOffsetsToTxnResponse = Infer<typeof addOffsetsToTxnResponse>;

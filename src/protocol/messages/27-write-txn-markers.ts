@@ -45,5 +45,3 @@ export const writeTxnMarkersResponse = response(
     }),
   },
 );
-
-export type WriteTxnMarkersResponse = Infer<typeof writeTxnMarkersResponse>;

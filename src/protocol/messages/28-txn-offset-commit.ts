@@ -52,5 +52,3 @@ export const txnOffsetCommitResponse = response(
     }),
   },
 );
-
-export type TxnOffsetCommitResponse = Infer<typeof txnOffsetCommitResponse>;

@@ -49,5 +49,3 @@ export const describeAclsResponse = response(
     }),
   },
 );
-
-export type DescribeAclsResponse = Infer<typeof describeAclsResponse>;

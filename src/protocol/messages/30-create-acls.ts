@@ -39,5 +39,3 @@ export const createAclsResponse = response(
     results: array({ errorCode: int16(), errorMessage: string({ nullable: true }) }),
   },
 );
-
-export type CreateAclsResponse = Infer<typeof createAclsResponse>;

@@ -1,13 +1,4 @@
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int8,
-  request,
-  response,
-  string,
-} from "../codec/schema.ts";
+import { array, int16, int32, int8, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's DeleteAclsRequest. */
 export const deleteAclsRequest = request(
@@ -26,8 +17,6 @@ export const deleteAclsRequest = request(
     }),
   },
 );
-
-export type DeleteAclsRequest = Infer<typeof deleteAclsRequest>;
 
 /** Kafka's DeleteAclsResponse. */
 export const deleteAclsResponse = response(
@@ -53,5 +42,3 @@ export const deleteAclsResponse = response(
     }),
   },
 );
-
-export type DeleteAclsResponse = Infer<typeof deleteAclsResponse>;

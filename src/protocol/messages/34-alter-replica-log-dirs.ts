@@ -13,8 +13,6 @@ export const alterReplicaLogDirsRequest = request(
   },
 );
 
-export type AlterReplicaLogDirsRequest = Infer<typeof alterReplicaLogDirsRequest>;
-
 /** Kafka's AlterReplicaLogDirsResponse. */
 export const alterReplicaLogDirsResponse = response(
   "AlterReplicaLogDirs",

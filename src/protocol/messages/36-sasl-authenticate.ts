@@ -1,12 +1,4 @@
-import {
-  bytes,
-  exactInt64,
-  type Infer,
-  int16,
-  request,
-  response,
-  string,
-} from "../codec/schema.ts";
+import { bytes, exactInt64, int16, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's SaslAuthenticateRequest. */
 export const saslAuthenticateRequest = request(
@@ -15,8 +7,6 @@ export const saslAuthenticateRequest = request(
   { versions: "0-2", flexible: "2+" },
   { authBytes: bytes() },
 );
-
-export type SaslAuthenticateRequest = Infer<typeof saslAuthenticateRequest>;
 
 /** Kafka's SaslAuthenticateResponse. */
 export const saslAuthenticateResponse = response(
@@ -30,5 +20,3 @@ export const saslAuthenticateResponse = response(
     sessionLifetimeMs: exactInt64({ versions: "1+", default: 0n, ignorable: true }),
   },
 );
-
-export type SaslAuthenticateResponse = Infer<typeof saslAuthenticateResponse>;

@@ -8,8 +8,6 @@ export const deleteGroupsRequest = request(
   { groupsNames: array(string()) },
 );
 
-export type DeleteGroupsRequest = Infer<typeof deleteGroupsRequest>;
-
 /** Kafka's DeleteGroupsResponse. */
 export const deleteGroupsResponse = response(
   "DeleteGroups",

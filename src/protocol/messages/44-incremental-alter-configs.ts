@@ -46,5 +46,3 @@ export const incrementalAlterConfigsResponse = response(
     }),
   },
 );
-
-export type IncrementalAlterConfigsResponse = Infer<typeof incrementalAlterConfigsResponse>;

@@ -1,4 +1,4 @@
-import { array, type Infer, int16, int32, request, response, string } from "../codec/schema.ts";
+import { array, int16, int32, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's OffsetDeleteRequest. */
 export const offsetDeleteRequest = request(
@@ -10,8 +10,6 @@ export const offsetDeleteRequest = request(
     topics: array({ name: string(), partitions: array({ partitionIndex: int32() }) }),
   },
 );
-
-export type OffsetDeleteRequest = Infer<typeof offsetDeleteRequest>;
 
 /** Kafka's OffsetDeleteResponse. */
 export const offsetDeleteResponse = response(
@@ -27,5 +25,3 @@ export const offsetDeleteResponse = response(
     }),
   },
 );
-
-export type OffsetDeleteResponse = Infer<typeof offsetDeleteResponse>;

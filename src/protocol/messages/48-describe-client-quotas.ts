@@ -46,5 +46,3 @@ export const describeClientQuotasResponse = response(
     ),
   },
 );
-
-export type DescribeClientQuotasResponse = Infer<typeof describeClientQuotasResponse>;

@@ -40,5 +40,3 @@ export const alterClientQuotasResponse = response(
     }),
   },
 );
-
-export type AlterClientQuotasResponse = Infer<typeof alterClientQuotasResponse>;

@@ -1,13 +1,4 @@
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int8,
-  request,
-  response,
-  string,
-} from "../codec/schema.ts";
+import { array, int16, int32, int8, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's DescribeUserScramCredentialsRequest. */
 export const describeUserScramCredentialsRequest = request(
@@ -16,8 +7,6 @@ export const describeUserScramCredentialsRequest = request(
   { versions: "0", flexible: "0+" },
   { users: array({ name: string() }, { nullable: true }) },
 );
-
-export type DescribeUserScramCredentialsRequest = Infer<typeof describeUserScramCredentialsRequest>;
 
 /** Kafka's DescribeUserScramCredentialsResponse. */
 export const describeUserScramCredentialsResponse = response(
@@ -36,7 +25,3 @@ export const describeUserScramCredentialsResponse = response(
     }),
   },
 );
-
-export type DescribeUserScramCredentialsResponse = Infer<
-  typeof describeUserScramCredentialsResponse
->;

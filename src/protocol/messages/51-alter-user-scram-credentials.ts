@@ -43,5 +43,3 @@ export const alterUserScramCredentialsResponse = response(
     }),
   },
 );
-
-export type AlterUserScramCredentialsResponse = Infer<typeof alterUserScramCredentialsResponse>;

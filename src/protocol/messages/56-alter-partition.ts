@@ -1,14 +1,4 @@
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  int8,
-  request,
-  response,
-  uuid,
-} from "../codec/schema.ts";
+import { array, int16, int32, int64, int8, request, response, uuid } from "../codec/schema.ts";
 
 /** Kafka's AlterPartitionRequest. */
 export const alterPartitionRequest = request(
@@ -38,8 +28,6 @@ export const alterPartitionRequest = request(
   },
 );
 
-export type AlterPartitionRequest = Infer<typeof alterPartitionRequest>;
-
 /** Kafka's AlterPartitionResponse. */
 export const alterPartitionResponse = response(
   "AlterPartition",
@@ -62,5 +50,3 @@ export const alterPartitionResponse = response(
     }),
   },
 );
-
-export type AlterPartitionResponse = Infer<typeof alterPartitionResponse>;

@@ -1,4 +1,4 @@
-import { bytes, type Infer, int16, request, response } from "../codec/schema.ts";
+import { bytes, int16, request, response } from "../codec/schema.ts";
 
 /** Kafka's EnvelopeRequest. */
 export const envelopeRequest = request(
@@ -12,8 +12,6 @@ export const envelopeRequest = request(
   },
 );
 
-export type EnvelopeRequest = Infer<typeof envelopeRequest>;
-
 /** Kafka's EnvelopeResponse. */
 export const envelopeResponse = response(
   "Envelope",
@@ -24,5 +22,3 @@ export const envelopeResponse = response(
     errorCode: int16(),
   },
 );
-
-export type EnvelopeResponse = Infer<typeof envelopeResponse>;

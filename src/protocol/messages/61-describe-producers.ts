@@ -19,8 +19,6 @@ export const describeProducersRequest = request(
   { topics: array({ name: string(), partitionIndexes: array(int32()) }) },
 );
 
-export type DescribeProducersRequest = Infer<typeof describeProducersRequest>;
-
 /** Kafka's DescribeProducersResponse. */
 export const describeProducersResponse = response(
   "DescribeProducers",

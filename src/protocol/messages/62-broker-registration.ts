@@ -1,7 +1,6 @@
 import {
   array,
   bool,
-  type Infer,
   int16,
   int32,
   int64,
@@ -30,8 +29,6 @@ export const brokerRegistrationRequest = request(
   },
 );
 
-export type BrokerRegistrationRequest = Infer<typeof brokerRegistrationRequest>;
-
 /** Kafka's BrokerRegistrationResponse. */
 export const brokerRegistrationResponse = response(
   "BrokerRegistration",
@@ -43,5 +40,3 @@ export const brokerRegistrationResponse = response(
     brokerEpoch: int64({ default: -1 }),
   },
 );
-
-export type BrokerRegistrationResponse = Infer<typeof brokerRegistrationResponse>;

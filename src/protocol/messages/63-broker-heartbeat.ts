@@ -1,14 +1,4 @@
-import {
-  array,
-  bool,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  request,
-  response,
-  uuid,
-} from "../codec/schema.ts";
+import { array, bool, int16, int32, int64, request, response, uuid } from "../codec/schema.ts";
 
 /** Kafka's BrokerHeartbeatRequest. */
 export const brokerHeartbeatRequest = request(
@@ -26,8 +16,6 @@ export const brokerHeartbeatRequest = request(
   },
 );
 
-export type BrokerHeartbeatRequest = Infer<typeof brokerHeartbeatRequest>;
-
 /** Kafka's BrokerHeartbeatResponse. */
 export const brokerHeartbeatResponse = response(
   "BrokerHeartbeat",
@@ -41,5 +29,3 @@ export const brokerHeartbeatResponse = response(
     shouldShutDown: bool(),
   },
 );
-
-export type BrokerHeartbeatResponse = Infer<typeof brokerHeartbeatResponse>;

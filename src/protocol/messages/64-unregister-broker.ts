@@ -10,8 +10,6 @@ export const unregisterBrokerRequest = request(
   },
 );
 
-export type UnregisterBrokerRequest = Infer<typeof unregisterBrokerRequest>;
-
 /** Kafka's UnregisterBrokerResponse. */
 export const unregisterBrokerResponse = response(
   "UnregisterBroker",

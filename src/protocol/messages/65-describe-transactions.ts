@@ -17,8 +17,6 @@ export const describeTransactionsRequest = request(
   { transactionalIds: array(string()) },
 );
 
-export type DescribeTransactionsRequest = Infer<typeof describeTransactionsRequest>;
-
 /** Kafka's DescribeTransactionsResponse. */
 export const describeTransactionsResponse = response(
   "DescribeTransactions",

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, int64, request, response } from "../codec/schema.ts";
+import { int16, int32, int64, request, response } from "../codec/schema.ts";
 
 /** Kafka's AllocateProducerIdsRequest. */
 export const allocateProducerIdsRequest = request(
@@ -10,8 +10,6 @@ export const allocateProducerIdsRequest = request(
     brokerEpoch: int64({ default: -1 }),
   },
 );
-
-export type AllocateProducerIdsRequest = Infer<typeof allocateProducerIdsRequest>;
 
 /** Kafka's AllocateProducerIdsResponse. */
 export const allocateProducerIdsResponse = response(
@@ -25,5 +23,3 @@ export const allocateProducerIdsResponse = response(
     producerIdLen: int32(),
   },
 );
-
-export type AllocateProducerIdsResponse = Infer<typeof allocateProducerIdsResponse>;

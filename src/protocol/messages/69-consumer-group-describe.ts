@@ -20,8 +20,6 @@ export const consumerGroupDescribeRequest = request(
   { groupIds: array(string()), includeAuthorizedOperations: bool() },
 );
 
-export type ConsumerGroupDescribeRequest = Infer<typeof consumerGroupDescribeRequest>;
-
 const topicPartitions = { topicId: uuid(), topicName: string(), partitions: array(int32()) };
 
 const assignment = { topicPartitions: array(topicPartitions) };

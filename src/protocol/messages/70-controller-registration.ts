@@ -1,7 +1,6 @@
 import {
   array,
   bool,
-  type Infer,
   int16,
   int32,
   request,
@@ -25,8 +24,6 @@ export const controllerRegistrationRequest = request(
   },
 );
 
-export type ControllerRegistrationRequest = Infer<typeof controllerRegistrationRequest>;
-
 /** Kafka's ControllerRegistrationResponse. */
 export const controllerRegistrationResponse = response(
   "ControllerRegistration",
@@ -38,5 +35,3 @@ export const controllerRegistrationResponse = response(
     errorMessage: string({ nullable: true }),
   },
 );
-
-export type ControllerRegistrationResponse = Infer<typeof controllerRegistrationResponse>;

@@ -43,5 +43,3 @@ export const assignReplicasToDirsResponse = response(
     }),
   },
 );
-
-export type AssignReplicasToDirsResponse = Infer<typeof assignReplicasToDirsResponse>;

@@ -1,13 +1,4 @@
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int8,
-  request,
-  response,
-  string,
-} from "../codec/schema.ts";
+import { array, int16, int32, int8, request, response, string } from "../codec/schema.ts";
 
 /** Kafka's ListConfigResourcesRequest. */
 export const listConfigResourcesRequest = request(
@@ -16,8 +7,6 @@ export const listConfigResourcesRequest = request(
   { versions: "0-1", flexible: "0+" },
   { resourceTypes: array(int8(), { versions: "1+" }) },
 );
-
-export type ListConfigResourcesRequest = Infer<typeof listConfigResourcesRequest>;
 
 /** Kafka's ListConfigResourcesResponse. */
 export const listConfigResourcesResponse = response(
@@ -33,5 +22,3 @@ export const listConfigResourcesResponse = response(
     }),
   },
 );
-
-export type ListConfigResourcesResponse = Infer<typeof listConfigResourcesResponse>;

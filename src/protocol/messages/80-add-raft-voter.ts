@@ -26,8 +26,6 @@ export const addRaftVoterRequest = request(
   },
 );
 
-export type AddRaftVoterRequest = Infer<typeof addRaftVoterRequest>;
-
 /** Kafka's AddRaftVoterResponse. */
 export const addRaftVoterResponse = response(
   "AddRaftVoter",

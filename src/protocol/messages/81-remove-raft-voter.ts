@@ -12,8 +12,6 @@ export const removeRaftVoterRequest = request(
   },
 );
 
-export type RemoveRaftVoterRequest = Infer<typeof removeRaftVoterRequest>;
-
 /** Kafka's RemoveRaftVoterResponse. */
 export const removeRaftVoterResponse = response(
   "RemoveRaftVoter",

@@ -1,6 +1,5 @@
 import {
   array,
-  type Infer,
   int16,
   int32,
   request,
@@ -26,8 +25,6 @@ export const updateRaftVoterRequest = request(
   },
 );
 
-export type UpdateRaftVoterRequest = Infer<typeof updateRaftVoterRequest>;
-
 /** Kafka's UpdateRaftVoterResponse. */
 export const updateRaftVoterResponse = response(
   "UpdateRaftVoter",
@@ -47,5 +44,3 @@ export const updateRaftVoterResponse = response(
     ),
   },
 );
-
-export type UpdateRaftVoterResponse = Infer<typeof updateRaftVoterResponse>;

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, message } from "../../../src/protocol/codec/schema.ts";
+import { int16, int32, message } from "../../../src/protocol/codec/schema.ts";
 
 /** Kafka's ControlRecordTypeSchema. */
 export const controlRecordTypeSchema = message(
@@ -7,13 +7,9 @@ export const controlRecordTypeSchema = message(
   { type: int16() },
 );
 
-export type ControlRecordTypeSchema = Infer<typeof controlRecordTypeSchema>;
-
 /** Kafka's EndTxnMarker. */
 export const endTxnMarker = message(
   "EndTxnMarker",
   { versions: "0" },
   { coordinatorEpoch: int32() },
 );
-
-export type EndTxnMarker = Infer<typeof endTxnMarker>;

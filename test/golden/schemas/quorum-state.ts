@@ -1,12 +1,4 @@
-import {
-  array,
-  type Infer,
-  int32,
-  int64,
-  message,
-  string,
-  uuid,
-} from "../../../src/protocol/codec/schema.ts";
+import { array, int32, int64, message, string, uuid } from "../../../src/protocol/codec/schema.ts";
 
 /** Kafka's QuorumStateData. */
 export const quorumStateData = message(
@@ -22,5 +14,3 @@ export const quorumStateData = message(
     currentVoters: array({ voterId: int32() }, { versions: "0", nullable: true }),
   },
 );
-
-export type QuorumStateData = Infer<typeof quorumStateData>;

@@ -19,8 +19,6 @@ export const consumerGroupMetadataKey = message(
   { groupId: string() },
 );
 
-export type ConsumerGroupMetadataKey = Infer<typeof consumerGroupMetadataKey>;
-
 /** Kafka's ConsumerGroupMetadataValue. */
 export const consumerGroupMetadataValue = message(
   "ConsumerGroupMetadataValue",
@@ -28,16 +26,12 @@ export const consumerGroupMetadataValue = message(
   { epoch: int32(), metadataHash: exactInt64({ default: 0n, tag: 0 }) },
 );
 
-export type ConsumerGroupMetadataValue = Infer<typeof consumerGroupMetadataValue>;
-
 /** Kafka's ConsumerGroupPartitionMetadataKey. */
 export const consumerGroupPartitionMetadataKey = message(
   "ConsumerGroupPartitionMetadataKey",
   { apiKey: 4, versions: "0" },
   { groupId: string() },
 );
-
-export type ConsumerGroupPartitionMetadataKey = Infer<typeof consumerGroupPartitionMetadataKey>;
 
 /** Kafka's ConsumerGroupPartitionMetadataValue. */
 export const consumerGroupPartitionMetadataValue = message(
@@ -53,16 +47,12 @@ export const consumerGroupPartitionMetadataValue = message(
   },
 );
 
-export type ConsumerGroupPartitionMetadataValue = Infer<typeof consumerGroupPartitionMetadataValue>;
-
 /** Kafka's ConsumerGroupMemberMetadataKey. */
 export const consumerGroupMemberMetadataKey = message(
   "ConsumerGroupMemberMetadataKey",
   { apiKey: 5, versions: "0" },
   { groupId: string(), memberId: string() },
 );
-
-export type ConsumerGroupMemberMetadataKey = Infer<typeof consumerGroupMemberMetadataKey>;
 
 /** Kafka's ConsumerGroupMemberMetadataValue. */
 export const consumerGroupMemberMetadataValue = message(
@@ -96,20 +86,12 @@ export const consumerGroupTargetAssignmentMetadataKey = message(
   { groupId: string() },
 );
 
-export type ConsumerGroupTargetAssignmentMetadataKey = Infer<
-  typeof consumerGroupTargetAssignmentMetadataKey
->;
-
 /** Kafka's ConsumerGroupTargetAssignmentMetadataValue. */
 export const consumerGroupTargetAssignmentMetadataValue = message(
   "ConsumerGroupTargetAssignmentMetadataValue",
   { apiKey: 6, versions: "0", flexible: "0+" },
   { assignmentEpoch: int32(), assignmentTimestamp: int64({ default: 0, ignorable: true, tag: 0 }) },
 );
-
-export type ConsumerGroupTargetAssignmentMetadataValue = Infer<
-  typeof consumerGroupTargetAssignmentMetadataValue
->;
 
 /** Kafka's ConsumerGroupTargetAssignmentMemberKey. */
 export const consumerGroupTargetAssignmentMemberKey = message(
@@ -118,10 +100,6 @@ export const consumerGroupTargetAssignmentMemberKey = message(
   { groupId: string(), memberId: string() },
 );
 
-export type ConsumerGroupTargetAssignmentMemberKey = Infer<
-  typeof consumerGroupTargetAssignmentMemberKey
->;
-
 /** Kafka's ConsumerGroupTargetAssignmentMemberValue. */
 export const consumerGroupTargetAssignmentMemberValue = message(
   "ConsumerGroupTargetAssignmentMemberValue",
@@ -129,20 +107,12 @@ export const consumerGroupTargetAssignmentMemberValue = message(
   { topicPartitions: array({ topicId: uuid(), partitions: array(int32()) }) },
 );
 
-export type ConsumerGroupTargetAssignmentMemberValue = Infer<
-  typeof consumerGroupTargetAssignmentMemberValue
->;
-
 /** Kafka's ConsumerGroupCurrentMemberAssignmentKey. */
 export const consumerGroupCurrentMemberAssignmentKey = message(
   "ConsumerGroupCurrentMemberAssignmentKey",
   { apiKey: 8, versions: "0" },
   { groupId: string(), memberId: string() },
 );
-
-export type ConsumerGroupCurrentMemberAssignmentKey = Infer<
-  typeof consumerGroupCurrentMemberAssignmentKey
->;
 
 const topicPartitions = {
   topicId: uuid(),
@@ -174,13 +144,9 @@ export const consumerGroupRegularExpressionKey = message(
   { groupId: string(), regularExpression: string() },
 );
 
-export type ConsumerGroupRegularExpressionKey = Infer<typeof consumerGroupRegularExpressionKey>;
-
 /** Kafka's ConsumerGroupRegularExpressionValue. */
 export const consumerGroupRegularExpressionValue = message(
   "ConsumerGroupRegularExpressionValue",
   { apiKey: 16, versions: "0", flexible: "0+" },
   { topics: array(string()), version: int64(), timestamp: int64() },
 );
-
-export type ConsumerGroupRegularExpressionValue = Infer<typeof consumerGroupRegularExpressionValue>;

@@ -7,8 +7,6 @@ export const groupMetadataKey = message(
   { group: string() },
 );
 
-export type GroupMetadataKey = Infer<typeof groupMetadataKey>;
-
 const memberMetadata = {
   memberId: string(),
   groupInstanceId: string({ versions: "3+", nullable: true, default: null, ignorable: true }),

@@ -1,13 +1,4 @@
-import {
-  exactInt64,
-  type Infer,
-  int32,
-  int64,
-  message,
-  string,
-  uuid,
-  wideInt64,
-} from "../../codec/schema.ts";
+import { exactInt64, int32, int64, message, string, uuid, wideInt64 } from "../../codec/schema.ts";
 
 /** Kafka's OffsetCommitKey. */
 export const offsetCommitKey = message(
@@ -15,8 +6,6 @@ export const offsetCommitKey = message(
   { apiKey: 1, versions: "0" },
   { group: string(), topic: string(), partition: int32() },
 );
-
-export type OffsetCommitKey = Infer<typeof offsetCommitKey>;
 
 /** Kafka's OffsetCommitValue. */
 export const offsetCommitValue = message(
@@ -32,8 +21,6 @@ export const offsetCommitValue = message(
   },
 );
 
-export type OffsetCommitValue = Infer<typeof offsetCommitValue>;
-
 /** Kafka's LegacyOffsetCommitKey. */
 export const legacyOffsetCommitKey = message(
   "LegacyOffsetCommitKey",
@@ -41,13 +28,9 @@ export const legacyOffsetCommitKey = message(
   { group: string(), topic: string(), partition: int32() },
 );
 
-export type LegacyOffsetCommitKey = Infer<typeof legacyOffsetCommitKey>;
-
 /** Kafka's LegacyOffsetCommitValue. */
 export const legacyOffsetCommitValue = message(
   "LegacyOffsetCommitValue",
   { apiKey: 0, versions: "0" },
   { offset: wideInt64(), metadata: string(), commitTimestamp: int64() },
 );
-
-export type LegacyOffsetCommitValue = Infer<typeof legacyOffsetCommitValue>;

@@ -1,4 +1,4 @@
-import { type Infer, int16, int32, message, string } from "../../codec/schema.ts";
+import { int16, int32, message, string } from "../../codec/schema.ts";
 
 /** Kafka's RequestHeader. */
 export const requestHeader = message(
@@ -12,13 +12,9 @@ export const requestHeader = message(
   },
 );
 
-export type RequestHeader = Infer<typeof requestHeader>;
-
 /** Kafka's ResponseHeader. */
 export const responseHeader = message(
   "ResponseHeader",
   { versions: "0-1", flexible: "1+" },
   { correlationId: int32() },
 );
-
-export type ResponseHeader = Infer<typeof responseHeader>;

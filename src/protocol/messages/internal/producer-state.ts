@@ -37,5 +37,3 @@ export const abortedTxn = message(
   { versions: "0" },
   { producerId: int64(), firstOffset: int64(), lastOffset: int64(), lastStableOffset: int64() },
 );
-
-export type AbortedTxn = Infer<typeof abortedTxn>;

@@ -1,6 +1,5 @@
 import {
   array,
-  type Infer,
   int16,
   int32,
   int64,
@@ -20,16 +19,12 @@ export const leaderChangeMessage = message(
   { version: int16(), leaderId: int32(), voters: array(voter), grantingVoters: array(voter) },
 );
 
-export type LeaderChangeMessage = Infer<typeof leaderChangeMessage>;
-
 /** Kafka's SnapshotHeaderRecord. */
 export const snapshotHeaderRecord = message(
   "SnapshotHeaderRecord",
   { versions: "0", flexible: "0+" },
   { version: int16(), lastContainedLogTimestamp: int64() },
 );
-
-export type SnapshotHeaderRecord = Infer<typeof snapshotHeaderRecord>;
 
 /** Kafka's SnapshotFooterRecord. */
 export const snapshotFooterRecord = message(
@@ -38,16 +33,12 @@ export const snapshotFooterRecord = message(
   { version: int16() },
 );
 
-export type SnapshotFooterRecord = Infer<typeof snapshotFooterRecord>;
-
 /** Kafka's KRaftVersionRecord. */
 export const kraftVersionRecord = message(
   "KRaftVersionRecord",
   { versions: "0", flexible: "0+" },
   { version: int16(), kRaftVersion: int16() },
 );
-
-export type KRaftVersionRecord = Infer<typeof kraftVersionRecord>;
 
 /** Kafka's VotersRecord. */
 export const votersRecord = message(
@@ -63,5 +54,3 @@ export const votersRecord = message(
     }),
   },
 );
-
-export type VotersRecord = Infer<typeof votersRecord>;

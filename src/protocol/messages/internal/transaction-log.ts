@@ -1,13 +1,4 @@
-import {
-  array,
-  type Infer,
-  int16,
-  int32,
-  int64,
-  int8,
-  message,
-  string,
-} from "../../codec/schema.ts";
+import { array, int16, int32, int64, int8, message, string } from "../../codec/schema.ts";
 
 /** Kafka's TransactionLogKey. */
 export const transactionLogKey = message(
@@ -15,8 +6,6 @@ export const transactionLogKey = message(
   { apiKey: 0, versions: "0" },
   { transactionalId: string() },
 );
-
-export type TransactionLogKey = Infer<typeof transactionLogKey>;
 
 /** Kafka's TransactionLogValue. */
 export const transactionLogValue = message(
@@ -39,5 +28,3 @@ export const transactionLogValue = message(
     clientTransactionVersion: int16({ versions: "1+", default: 0, tag: 2 }),
   },
 );
-
-export type TransactionLogValue = Infer<typeof transactionLogValue>;

@@ -1,7 +1,6 @@
 import {
   array,
   bool,
-  type Infer,
   int16,
   int32,
   int64,
@@ -31,16 +30,12 @@ export const registerBrokerRecord = message(
   },
 );
 
-export type RegisterBrokerRecord = Infer<typeof registerBrokerRecord>;
-
 /** Kafka's UnregisterBrokerRecord. */
 export const unregisterBrokerRecord = message(
   "UnregisterBrokerRecord",
   { apiKey: 1, versions: "0", flexible: "0+" },
   { brokerId: int32(), brokerEpoch: int64() },
 );
-
-export type UnregisterBrokerRecord = Infer<typeof unregisterBrokerRecord>;
 
 /** Kafka's BrokerRegistrationChangeRecord. */
 export const brokerRegistrationChangeRecord = message(
@@ -56,8 +51,6 @@ export const brokerRegistrationChangeRecord = message(
   },
 );
 
-export type BrokerRegistrationChangeRecord = Infer<typeof brokerRegistrationChangeRecord>;
-
 /** Kafka's FenceBrokerRecord. */
 export const fenceBrokerRecord = message(
   "FenceBrokerRecord",
@@ -65,16 +58,12 @@ export const fenceBrokerRecord = message(
   { id: int32(), epoch: int64() },
 );
 
-export type FenceBrokerRecord = Infer<typeof fenceBrokerRecord>;
-
 /** Kafka's UnfenceBrokerRecord. */
 export const unfenceBrokerRecord = message(
   "UnfenceBrokerRecord",
   { apiKey: 8, versions: "0", flexible: "0+" },
   { id: int32(), epoch: int64() },
 );
-
-export type UnfenceBrokerRecord = Infer<typeof unfenceBrokerRecord>;
 
 /** Kafka's RegisterControllerRecord. */
 export const registerControllerRecord = message(
@@ -88,5 +77,3 @@ export const registerControllerRecord = message(
     features: array({ name: string(), minSupportedVersion: int16(), maxSupportedVersion: int16() }),
   },
 );
-
-export type RegisterControllerRecord = Infer<typeof registerControllerRecord>;

@@ -2,7 +2,6 @@ import {
   array,
   bool,
   float64,
-  type Infer,
   int16,
   int32,
   int64,
@@ -23,16 +22,12 @@ export const configRecord = message(
   },
 );
 
-export type ConfigRecord = Infer<typeof configRecord>;
-
 /** Kafka's FeatureLevelRecord. */
 export const featureLevelRecord = message(
   "FeatureLevelRecord",
   { apiKey: 12, versions: "0", flexible: "0+" },
   { name: string(), featureLevel: int16() },
 );
-
-export type FeatureLevelRecord = Infer<typeof featureLevelRecord>;
 
 /** Kafka's ClientQuotaRecord. */
 export const clientQuotaRecord = message(
@@ -46,13 +41,9 @@ export const clientQuotaRecord = message(
   },
 );
 
-export type ClientQuotaRecord = Infer<typeof clientQuotaRecord>;
-
 /** Kafka's ProducerIdsRecord. */
 export const producerIdsRecord = message(
   "ProducerIdsRecord",
   { apiKey: 15, versions: "0", flexible: "0+" },
   { brokerId: int32(), brokerEpoch: int64({ default: -1 }), nextProducerId: int64() },
 );
-
-export type ProducerIdsRecord = Infer<typeof producerIdsRecord>;

@@ -1,4 +1,4 @@
-import { type Infer, int8, message, string } from "../../codec/schema.ts";
+import { int8, message, string } from "../../codec/schema.ts";
 
 /** Kafka's NoOpRecord. */
 export const noOpRecord = message("NoOpRecord", { apiKey: 20, versions: "0", flexible: "0+" }, {});
@@ -9,8 +9,6 @@ export const beginTransactionRecord = message(
   { apiKey: 23, versions: "0", flexible: "0+" },
   { name: string({ nullable: true, default: null, tag: 0 }) },
 );
-
-export type BeginTransactionRecord = Infer<typeof beginTransactionRecord>;
 
 /** Kafka's EndTransactionRecord. */
 export const endTransactionRecord = message(
@@ -26,13 +24,9 @@ export const abortTransactionRecord = message(
   { reason: string({ nullable: true, default: null, tag: 0 }) },
 );
 
-export type AbortTransactionRecord = Infer<typeof abortTransactionRecord>;
-
 /** Kafka's ZkMigrationStateRecord. */
 export const zkMigrationStateRecord = message(
   "ZkMigrationStateRecord",
   { apiKey: 21, versions: "0", flexible: "0+" },
   { zkMigrationState: int8() },
 );
-
-export type ZkMigrationStateRecord = Infer<typeof zkMigrationStateRecord>;

@@ -2,7 +2,6 @@ import {
   array,
   bytes,
   exactInt64,
-  type Infer,
   int32,
   int8,
   message,
@@ -26,16 +25,12 @@ export const accessControlEntryRecord = message(
   },
 );
 
-export type AccessControlEntryRecord = Infer<typeof accessControlEntryRecord>;
-
 /** Kafka's RemoveAccessControlEntryRecord. */
 export const removeAccessControlEntryRecord = message(
   "RemoveAccessControlEntryRecord",
   { apiKey: 19, versions: "0", flexible: "0+" },
   { id: uuid() },
 );
-
-export type RemoveAccessControlEntryRecord = Infer<typeof removeAccessControlEntryRecord>;
 
 /** Kafka's UserScramCredentialRecord. */
 export const userScramCredentialRecord = message(
@@ -51,16 +46,12 @@ export const userScramCredentialRecord = message(
   },
 );
 
-export type UserScramCredentialRecord = Infer<typeof userScramCredentialRecord>;
-
 /** Kafka's RemoveUserScramCredentialRecord. */
 export const removeUserScramCredentialRecord = message(
   "RemoveUserScramCredentialRecord",
   { apiKey: 22, versions: "0", flexible: "0+" },
   { name: string(), mechanism: int8() },
 );
-
-export type RemoveUserScramCredentialRecord = Infer<typeof removeUserScramCredentialRecord>;
 
 /** Kafka's DelegationTokenRecord. */
 export const delegationTokenRecord = message(
@@ -77,13 +68,9 @@ export const delegationTokenRecord = message(
   },
 );
 
-export type DelegationTokenRecord = Infer<typeof delegationTokenRecord>;
-
 /** Kafka's RemoveDelegationTokenRecord. */
 export const removeDelegationTokenRecord = message(
   "RemoveDelegationTokenRecord",
   { apiKey: 26, versions: "0", flexible: "0+" },
   { tokenId: string() },
 );
-
-export type RemoveDelegationTokenRecord = Infer<typeof removeDelegationTokenRecord>;

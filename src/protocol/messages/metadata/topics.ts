@@ -7,16 +7,12 @@ export const topicRecord = message(
   { name: string(), topicId: uuid() },
 );
 
-export type TopicRecord = Infer<typeof topicRecord>;
-
 /** Kafka's RemoveTopicRecord. */
 export const removeTopicRecord = message(
   "RemoveTopicRecord",
   { apiKey: 9, versions: "0", flexible: "0+" },
   { topicId: uuid() },
 );
-
-export type RemoveTopicRecord = Infer<typeof removeTopicRecord>;
 
 /**
  * Holdfast's addition to the partition records (see `PartitionImage.completeReplicas`). Its tag is far
@@ -52,8 +48,6 @@ export const partitionRecord = message(
   },
 );
 
-export type PartitionRecord = Infer<typeof partitionRecord>;
-
 /** Kafka's PartitionChangeRecord. */
 export const partitionChangeRecord = message(
   "PartitionChangeRecord",
@@ -87,5 +81,3 @@ export const clearElrRecord = message(
   { apiKey: 28, versions: "0", flexible: "0+" },
   { topicName: string() },
 );
-
-export type ClearElrRecord = Infer<typeof clearElrRecord>;

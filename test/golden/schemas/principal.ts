@@ -1,4 +1,4 @@
-import { bool, type Infer, message, string } from "../../codec/schema.ts";
+import { bool, message, string } from "../../../src/protocol/codec/schema.ts";
 
 /** Kafka's DefaultPrincipalData. */
 export const defaultPrincipalData = message(
@@ -6,5 +6,3 @@ export const defaultPrincipalData = message(
   { versions: "0", flexible: "0+" },
   { type: string(), name: string(), tokenAuthenticated: bool() },
 );
-
-export type DefaultPrincipalData = Infer<typeof defaultPrincipalData>;
