@@ -70,6 +70,21 @@ interface FlushWaiter {
  * provides one for all of them. A flush of either kind counts only once all earlier ones have too.
  * The first batch of a leader epoch is written only after the leader epoch checkpoint has that epoch.
  * A failed write or fsync stops the writer permanently (rule `fsync-failure-is-final`).
+ *
+ * The invariant is that the flushed batches are a prefix of the written ones, which are a prefix of
+ * the queued ones, and that a power loss keeps every flushed batch. `#assertInvariants` checks that
+ * order, and the state that moves batches along it.
+ *
+ * For example, take flush.messages=1 and a log that is flushed up to offset 10:
+ *
+ * 1. Batch A (offsets 10-19) is written, and its fsync starts.
+ * 2. Batch B (20-29) is written and copied to the journal.
+ * 3. The journal commits first. B is durable, but the flushed offset stays at 10.
+ * 4. The power fails before A reaches the device.
+ * 5. Recovery finds a hole where A was, and ends the log at 10 (invariant `recovery-yields-prefix`).
+ *
+ * Both batches are lost, and this replica has acknowledged neither. Had B's flush counted in step 3,
+ * it would have acknowledged both.
  */
 export class LogWriter implements ScheduledWriter, JournalClient {
   readonly topicId: Uuid | null;
@@ -85,7 +100,9 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   #queuedBytes = 0;
   #writtenBytes = 0;
   #flushedBytes = 0;
+  /** Whether `writeQueued` is scheduled, running, or waiting for the disk. */
   #isPumping = false;
+  /** Whether a flush has been requested and has not started yet. */
   #isFlushWanted = false;
   /** Whether the wanted flush is waiting for a flush slot. */
   #isFlushQueued = false;
@@ -93,6 +110,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   #cancelCheckpoint: (() => void) | null = null;
   /** Number of flushes in the state "syncing". Only data-only ones run concurrently. */
   #flushCount = 0;
+  /** Whether the fsyncs in flight were data-only when they started. See `#isDataOnly`. */
   #isDataOnlyFlush = false;
   /** The flushes that have started and do not count yet, oldest first. */
   readonly #flushes: Flush[] = [];
@@ -102,6 +120,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   #failure: DiskError | null = null;
   /** An unexpected error other than a DiskError. Work in progress cannot be trusted after it. */
   #bug: { readonly error: unknown } | null = null;
+  /** Whether the writer has stopped for good. I/O that is still in flight advances no offset. */
   #isStopped = false;
   /** Whether files have been created since the last directory fsync started. */
   #isDirectoryDirty: boolean;
@@ -320,6 +339,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
       return;
     }
     this.#endPump();
+    this.#assertInvariants();
   }
 
   async #writeAndResume(run: Run): Promise<void> {
@@ -406,6 +426,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
     this.#completeFlush(must(this.#flushes.find(isJournaling), "a journal entry must be pending"));
     this.#startFlush();
     this.#wake();
+    this.#assertInvariants();
   }
 
   /**
@@ -451,6 +472,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
     this.#isDataOnlyFlush = this.#isDataOnly();
     this.#flushCount += 1;
     const flush = this.#beginFlush("syncing");
+    this.#assertInvariants();
     const parts: Promise<unknown>[] = [];
     try {
       await this.#sync(parts);
@@ -463,6 +485,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
       this.#flushCount -= 1;
       this.#startFlush();
       this.#wake();
+      this.#assertInvariants();
     }
   }
 
@@ -523,6 +546,25 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   #isDataOnly(): boolean {
     const hasNames = this.#isDirectoryDirty || this.#unsyncedEntries.size > 0;
     return this.#segments.length === 1 && !hasNames && !this.#dependencies.epochCheckpoint.isDirty;
+  }
+
+  /** Runs when the queue has been written, when an fsync starts, and when a flush ends. */
+  #assertInvariants(): void {
+    assert(this.#flushedBytes <= this.#writtenBytes, "only written bytes are flushed");
+    assert(this.#writtenBytes <= this.#queuedBytes, "only queued bytes are written");
+    const maxSyncs = this.#isDataOnlyFlush ? MAX_SYNCS : 1;
+    assert(this.#flushCount <= maxSyncs, "only data-only fsyncs overlap");
+    if (this.#isStopped) {
+      assert(this.#queue.length === 0, "a stopped writer has nothing queued");
+      assert(this.#waiters.length === 0, "a stopped writer has rejected its waiters");
+      return;
+    }
+    assert(this.#failure === null && this.#bug === null, "an error stops the writer");
+    assert(this.#queue.length === 0 || this.#isPumping, "a queued batch has a write scheduled");
+    assert(
+      !this.#isFlushWanted || this.#isFlushQueued || this.#flushCount > 0,
+      "a wanted flush waits only for a flush slot or for an fsync in flight",
+    );
   }
 
   #isDrained(): boolean {
