@@ -1,8 +1,8 @@
-import { byteAt, copyLiterals, copyMatch, forEachMatch } from "./compression-matches.ts";
+import { compressSync, uncompressSync } from "lz4-napi";
 
 /**
- * The LZ4 frame format, as Kafka has used it since message format v1. It is implemented here
- * because the npm packages do not bound their output. Corrupt input throws a plain Error, which
+ * The LZ4 frame format, as Kafka has used it since message format v1. `lz4-napi` handles only the
+ * blocks, because its frame decoder takes no size limit. Corrupt input throws a plain Error, which
  * compression.ts converts to a KafkaError.
  */
 
@@ -19,46 +19,52 @@ const STORED_FLAG = 0x80000000;
 /** Block size code 4 (64 KiB), which Kafka's producers use. */
 const BLOCK_DESCRIPTOR = 0x40;
 const BLOCK_BYTES = 65_536;
-const MIN_MATCH_BYTES = 4;
-/**
- * The format requires a block to end with five literals, and no match to start in its last twelve
- * bytes.
- */
-const LAST_LITERALS_BYTES = 5;
-const MATCH_FREE_TAIL_BYTES = 12;
+/** Max distance at which a dependent block can refer to earlier output of its frame. */
+const WINDOW_BYTES = 65_536;
+/** Max bytes of output for each byte of a block. */
+const MAX_RATIO = 255;
+/** `lz4-napi` puts the decompressed size before a block, and reads it back as the output limit. */
+const SIZE_PREFIX_BYTES = 4;
 const FRAME_HEADER_MIN_BYTES = 7;
 
 interface Block {
-  readonly start: number;
-  readonly end: number;
+  readonly bytes: Buffer;
   readonly isStored: boolean;
-  readonly outputBytes: number;
+  /** The position after the block and its checksum. */
+  readonly end: number;
 }
 
 /**
- * Decompresses all LZ4 frames in `input`. Throws if the output would exceed `maxBytes`. The output
- * size is computed before allocating, so a decompression bomb uses no memory.
+ * Decompresses all LZ4 frames in `input`. Throws at the first block that takes the output beyond
+ * `maxBytes`. A block holds at most 4 MiB.
  */
 export function lz4Decompress(input: Buffer, maxBytes: number): Buffer {
-  const blocks: Block[] = [];
-  let position = 0;
+  let output = Buffer.alloc(0);
   let outputBytes = 0;
+  let position = 0;
   while (position < input.length) {
     const frame = readFrameHeader(input, position);
     const frameStart = outputBytes;
     position = frame.end;
     for (;;) {
-      const block = readBlock(input, position, frame, outputBytes - frameStart);
+      const block = readBlock(input, position, frame);
       if (block === null) break;
-      outputBytes += block.outputBytes;
-      if (outputBytes > maxBytes) throw new Error("decompressed lz4 data exceeds the size limit");
-      if (block.outputBytes > 0) blocks.push(block);
-      position = block.end + (frame.hasBlockChecksum ? 4 : 0);
+      const window = frame.isIndependent
+        ? null
+        : output.subarray(Math.max(frameStart, outputBytes - WINDOW_BYTES), outputBytes);
+      const chunk = block.isStored ? block.bytes : decompressBlock(block.bytes, frame, window);
+      const neededBytes = outputBytes + chunk.length;
+      if (neededBytes > maxBytes) throw new Error("decompressed lz4 data exceeds the size limit");
+      if (neededBytes > output.length) {
+        output = Buffer.concat([output], Math.min(output.length + neededBytes, maxBytes));
+      }
+      outputBytes += chunk.copy(output, outputBytes);
+      position = block.end;
     }
     position += 4 + (frame.hasContentChecksum ? 4 : 0);
     if (position > input.length) throw new Error("lz4 frame is truncated");
   }
-  return copyBlocks(input, blocks, outputBytes);
+  return output.subarray(0, outputBytes);
 }
 
 /**
@@ -75,7 +81,7 @@ export function lz4Compress(input: Buffer): Buffer {
   for (let start = 0; start < input.length; start += BLOCK_BYTES) {
     const end = Math.min(start + BLOCK_BYTES, input.length);
     const size = Buffer.alloc(4);
-    const compressed = compressBlock(input, start, end);
+    const compressed = compressSync(input.subarray(start, end)).subarray(SIZE_PREFIX_BYTES);
     const isStored = compressed.length >= end - start;
     size.writeUInt32LE(isStored ? (STORED_FLAG | (end - start)) >>> 0 : compressed.length);
     chunks.push(size, isStored ? input.subarray(start, end) : compressed);
@@ -96,13 +102,14 @@ function readFrameHeader(input: Buffer, start: number): FrameHeader {
   if (input.length - start < FRAME_HEADER_MIN_BYTES || readUInt32(input, start) !== MAGIC) {
     throw new Error("not an lz4 frame");
   }
-  const flags = byteAt(input, start + 4);
-  const blockCode = (byteAt(input, start + 5) >> 4) & 0x07;
+  const flags = input.readUInt8(start + 4);
+  const blockCode = (input.readUInt8(start + 5) >> 4) & 0x07;
   if ((flags & VERSION_MASK) !== VERSION) throw new Error("unsupported lz4 frame version");
   if ((flags & DICTIONARY_FLAG) !== 0) throw new Error("lz4 dictionaries are not supported");
   if (blockCode < 4) throw new Error("invalid lz4 block size code");
   const checksumAt = start + 6 + ((flags & CONTENT_SIZE_FLAG) === 0 ? 0 : 8);
-  if (byteAt(input, checksumAt) !== ((xxHash32(input, start + 4, checksumAt) >>> 8) & 0xff)) {
+  if (checksumAt >= input.length) throw new Error("lz4 frame is truncated");
+  if (input.readUInt8(checksumAt) !== ((xxHash32(input, start + 4, checksumAt) >>> 8) & 0xff)) {
     throw new Error("lz4 frame header checksum mismatch");
   }
   return {
@@ -114,146 +121,32 @@ function readFrameHeader(input: Buffer, start: number): FrameHeader {
   };
 }
 
-/** Validates and measures the block at `position`. Returns null at the frame's EndMark. */
-function readBlock(
-  input: Buffer,
-  position: number,
-  frame: FrameHeader,
-  windowBytes: number,
-): Block | null {
+/** Reads the block at `position` and verifies its checksum. Returns null at the frame's EndMark. */
+function readBlock(input: Buffer, position: number, frame: FrameHeader): Block | null {
   const word = readUInt32(input, position);
   if (word === 0) return null;
   const start = position + 4;
   const end = start + (word & ~STORED_FLAG);
   const isStored = (word & STORED_FLAG) !== 0;
   if (end > input.length) throw new Error("lz4 block extends beyond the input");
-  const outputBytes = isStored
-    ? end - start
-    : measureBlock(input, start, end, frame.isIndependent ? 0 : windowBytes);
-  if (outputBytes > frame.blockMaxBytes)
+  if (isStored && end - start > frame.blockMaxBytes)
     throw new Error("lz4 block exceeds the frame's max block size");
   if (frame.hasBlockChecksum && readUInt32(input, end) !== xxHash32(input, start, end)) {
     throw new Error("lz4 block checksum mismatch");
   }
-  return { start, end, isStored, outputBytes };
-}
-
-/**
- * Returns the decompressed size of a block, and validates every length and match distance in it.
- */
-function measureBlock(input: Buffer, start: number, end: number, windowBytes: number): number {
-  let position = start;
-  let length = 0;
-  for (;;) {
-    if (position >= end) throw new Error("lz4 block ends inside a sequence");
-    const token = byteAt(input, position++);
-    let count = token >> 4;
-    if (count === 15) {
-      const more = readMoreLength(input, position, end);
-      count += more;
-      position += Math.floor(more / 255) + 1;
-    }
-    position += count;
-    length += count;
-    if (position > end) throw new Error("lz4 literals extend beyond the block");
-    if (position === end) return length;
-    if (end - position < 2) throw new Error("lz4 match distance is truncated");
-    const distance = input.readUInt16LE(position);
-    position += 2;
-    if (distance === 0 || distance > windowBytes + length) {
-      throw new Error("lz4 match distance is out of range");
-    }
-    count = (token & 0x0f) + MIN_MATCH_BYTES;
-    if ((token & 0x0f) === 15) {
-      const more = readMoreLength(input, position, end);
-      count += more;
-      position += Math.floor(more / 255) + 1;
-    }
-    length += count;
-  }
-}
-
-/**
- * Returns the sum of the extension bytes that follow a length nibble of 15. They occupy floor(sum /
- * 255) + 1 bytes.
- */
-function readMoreLength(input: Buffer, start: number, end: number): number {
-  let position = start;
-  while (position < end && input[position] === 255) position += 1;
-  if (position >= end) throw new Error("lz4 length is truncated");
-  return (position - start) * 255 + byteAt(input, position);
-}
-
-function copyBlocks(input: Buffer, blocks: readonly Block[], outputBytes: number): Buffer {
-  const output = Buffer.allocUnsafe(outputBytes);
-  let written = 0;
-  for (const block of blocks) {
-    if (block.isStored) input.copy(output, written, block.start, block.end);
-    else copyBlock(input, block.start, block.end, output, written);
-    written += block.outputBytes;
-  }
-  return output;
-}
-
-/** Decompresses a block without any checks. The block must have passed `measureBlock`. */
-function copyBlock(input: Buffer, start: number, end: number, output: Buffer, at: number): void {
-  let position = start;
-  let written = at;
-  for (;;) {
-    const token = byteAt(input, position++);
-    let count = token >> 4;
-    if (count === 15) {
-      const more = readMoreLength(input, position, end);
-      count += more;
-      position += Math.floor(more / 255) + 1;
-    }
-    copyLiterals(input, position, output, written, count);
-    written += count;
-    position += count;
-    if (position >= end) return;
-    const distance = input.readUInt16LE(position);
-    position += 2;
-    count = (token & 0x0f) + MIN_MATCH_BYTES;
-    if ((token & 0x0f) === 15) {
-      const more = readMoreLength(input, position, end);
-      count += more;
-      position += Math.floor(more / 255) + 1;
-    }
-    copyMatch(output, written, distance, count);
-    written += count;
-  }
-}
-
-function compressBlock(input: Buffer, start: number, end: number): Buffer {
-  const output = Buffer.allocUnsafe(end - start + Math.ceil((end - start) / 255) + 16);
-  let written = 0;
-  let literalsStart = start;
-  const writeLength = (length: number): void => {
-    let rest = length - 15;
-    for (; rest >= 255; rest -= 255) output[written++] = 255;
-    output[written++] = rest;
+  return {
+    bytes: input.subarray(start, end),
+    isStored,
+    end: end + (frame.hasBlockChecksum ? 4 : 0),
   };
-  const writeLiterals = (literalsEnd: number, matchCode: number): void => {
-    const count = literalsEnd - literalsStart;
-    output[written++] = (Math.min(count, 15) << 4) | matchCode;
-    if (count >= 15) writeLength(count);
-    written += input.copy(output, written, literalsStart, literalsEnd);
-  };
-  const range = {
-    start,
-    lastStart: end - MATCH_FREE_TAIL_BYTES,
-    end: end - LAST_LITERALS_BYTES,
-  };
-  forEachMatch(input, range, (at, distance, length) => {
-    const matchLength = length - MIN_MATCH_BYTES;
-    writeLiterals(at, Math.min(matchLength, 15));
-    output.writeUInt16LE(distance, written);
-    written += 2;
-    if (matchLength >= 15) writeLength(matchLength);
-    literalsStart = at + length;
-  });
-  writeLiterals(end, 0);
-  return output.subarray(0, written);
+}
+
+function decompressBlock(bytes: Buffer, frame: FrameHeader, window: Buffer | null): Buffer {
+  const prefixed = Buffer.allocUnsafe(SIZE_PREFIX_BYTES + bytes.length);
+  // The library allocates the whole limit, so a tiny block must not get the frame's 4 MiB.
+  prefixed.writeUInt32LE(Math.min(frame.blockMaxBytes, bytes.length * MAX_RATIO));
+  bytes.copy(prefixed, SIZE_PREFIX_BYTES);
+  return uncompressSync(prefixed, window);
 }
 
 const PRIME_1 = 0x9e3779b1;
@@ -284,7 +177,7 @@ export function xxHash32(bytes: Buffer, start: number, end: number): number {
     hash = Math.imul(rotate(hash, 17), PRIME_4);
   }
   for (; position < end; position += 1) {
-    hash = (hash + Math.imul(byteAt(bytes, position), PRIME_5)) | 0;
+    hash = (hash + Math.imul(bytes.readUInt8(position), PRIME_5)) | 0;
     hash = Math.imul(rotate(hash, 11), PRIME_1);
   }
   hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);

@@ -18,8 +18,8 @@ const gzipAsync = promisify<Buffer, { readonly level?: number }, Buffer>(gzip);
 const THREAD_MIN_BYTES = 4096;
 
 /**
- * The production Offload: runs gzip on the libuv thread pool. The other codecs have no asynchronous
- * implementation without a native package, so they run inline, at 2 to 5 ms per MiB.
+ * The production Offload: runs gzip on the libuv thread pool. The other codecs are faster, and run
+ * inline.
  */
 export class NodeOffload implements Offload {
   async decompress(type: CompressionType, bytes: Buffer, maxBytes: number): Promise<Buffer> {

@@ -78,6 +78,7 @@ describe("the tarball", () => {
       "@bokuweb/zstd-wasm",
       "@node-rs/crc32",
       "crc-32",
+      "lz4-napi",
       "uplot",
     ]);
     expect(manifest.private).toBeUndefined();

@@ -1,11 +1,11 @@
 import { fc } from "../../../support/fast-check.ts";
+import { snappyCompress } from "hysnappy";
 import { randomBytes } from "node:crypto";
 import { gzipSync } from "node:zlib";
 import { beforeAll, describe, expect, test } from "vitest";
 import type { CompressionType } from "../../../../src/base/offload.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { xxHash32 } from "../../../../src/protocol/records/compression-lz4.ts";
-import { compressBlock } from "../../../../src/protocol/records/compression-snappy.ts";
 import {
   compressSync,
   decompressSync,
@@ -114,7 +114,36 @@ describe("decompression of other producers' formats", () => {
   });
 
   test("reads a raw snappy block without xerial framing (sarama, franz-go)", () => {
-    expect(decompressSync("snappy", compressBlock(text), MIB).equals(text)).toBe(true);
+    expect(decompressSync("snappy", Buffer.from(snappyCompress(text)), MIB).equals(text)).toBe(
+      true,
+    );
+  });
+
+  test("reads a raw snappy block that is too large for the shared decoder", () => {
+    // The size 2^23 + 1, one literal, then copies of 64 bytes at distance 1.
+    const block = Buffer.from("81808004" + "0041" + "fe0100".repeat(2 ** 17), "hex");
+    expect(decompressSync("snappy", block, 9 * MIB).equals(Buffer.alloc(8 * MIB + 1, "A"))).toBe(
+      true,
+    );
+  });
+
+  test.each([
+    ["is shorter than it declares", "0a0041"],
+    ["is longer than it declares", "01044142"],
+    ["copies from before its start", "05020041"],
+  ])("rejects a snappy block that %s", (_, hex) => {
+    expect(outcome("snappy", Buffer.from(hex, "hex"), MIB)).toBe("CORRUPT_MESSAGE");
+  });
+
+  test("limits an lz4 block to the max block size of its frame", () => {
+    const header = compressSync("lz4", text).subarray(0, 7);
+    const frameOf = (lastLengthByte: string): Buffer => {
+      // One literal, a match of 65,299 bytes plus the last length byte, then five literals.
+      const block = Buffer.from(`1f410100${"ff".repeat(256)}${lastLengthByte}504141414141`, "hex");
+      return Buffer.concat([header, uint32(block.length), block, uint32(0)]);
+    };
+    expect(outcome("lz4", frameOf("e7"), MIB)).toHaveLength(65_536);
+    expect(outcome("lz4", frameOf("e8"), MIB)).toBe("CORRUPT_MESSAGE");
   });
 
   test("reads concatenated xerial streams", () => {
