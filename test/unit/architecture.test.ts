@@ -192,7 +192,7 @@ describe("architecture", () => {
 
     test("import no module that does I/O", () => {
       // An allowlist, so that a new module is noticed. These only compute, and
-      // node:module only loads the native CRC-32C. The libraries for schemas are given texts, never paths.
+      // node:module only loads CRC-32C and codecs. The libraries for schemas are given texts, never paths.
       const pure =
         /^(\.|node:(buffer|crypto|module|util|zlib)$|crc-32|@node-rs\/crc32|@bokuweb\/zstd-wasm|hysnappy|lz4-napi|@hyperjump\/json-pointer|avsc|protobufjs|ajv)/;
       const wrong = loaded.flatMap(({ path, imports }) =>

@@ -1,4 +1,5 @@
-import { compressSync, uncompressSync } from "lz4-napi";
+import { createRequire } from "node:module";
+import { KafkaError } from "../errors/kafka-error.ts";
 
 /**
  * The LZ4 frame format, as Kafka has used it since message format v1. `lz4-napi` handles only the
@@ -26,6 +27,10 @@ const MAX_RATIO = 255;
 /** `lz4-napi` puts the decompressed size before a block, and reads it back as the output limit. */
 const SIZE_PREFIX_BYTES = 4;
 const FRAME_HEADER_MIN_BYTES = 7;
+
+type BlockCodec = Pick<typeof import("lz4-napi"), "compressSync" | "uncompressSync">;
+
+const { compressSync, uncompressSync } = loadBlockCodec();
 
 interface Block {
   readonly bytes: Buffer;
@@ -147,6 +152,22 @@ function decompressBlock(bytes: Buffer, frame: FrameHeader, window: Buffer | nul
   prefixed.writeUInt32LE(Math.min(frame.blockMaxBytes, bytes.length * MAX_RATIO));
   bytes.copy(prefixed, SIZE_PREFIX_BYTES);
   return uncompressSync(prefixed, window);
+}
+
+/** The native code is an optional dependency. If it is missing, only the use of LZ4 fails. */
+function loadBlockCodec(): BlockCodec {
+  try {
+    return createRequire(import.meta.url)("lz4-napi") as BlockCodec; // Safe: the package's own type.
+  } catch (error) {
+    const reject = (): never => {
+      throw new KafkaError(
+        "UNSUPPORTED_COMPRESSION_TYPE",
+        "Failed to load the native code for lz4 (lz4-napi). Reinstall Holdfast on this machine, without --omit=optional.",
+        { cause: error },
+      );
+    };
+    return { compressSync: reject, uncompressSync: reject };
+  }
 }
 
 const PRIME_1 = 0x9e3779b1;

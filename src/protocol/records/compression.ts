@@ -16,13 +16,14 @@ export async function loadCodec(type: CompressionType): Promise<void> {
  * Decompresses a batch's records to at most `maxBytes`. Memory use is proportional to that limit,
  * and a false declared size is detected before allocating. `loadCodec` must have resolved.
  *
- * Throws KafkaError CORRUPT_MESSAGE if the data is corrupt or exceeds the limit.
+ * Throws KafkaError CORRUPT_MESSAGE if the data is corrupt or exceeds the limit, and
+ * UNSUPPORTED_COMPRESSION_TYPE if the codec is not installed.
  */
 export function decompressSync(type: CompressionType, bytes: Buffer, maxBytes: number): Buffer {
   try {
     return decompressWithCodec(type, bytes, maxBytes);
   } catch (error) {
-    throw asCorrupt(type, error);
+    throw isCodecMissing(error) ? error : asCorrupt(type, error);
   }
 }
 
@@ -52,6 +53,11 @@ export function compressSync(
 /** Returns the zlib options for a compression level, where null selects the default. */
 export function gzipOptions(level: number | null): { readonly level?: number } {
   return level === null ? {} : { level };
+}
+
+/** Whether an error means that a codec is not installed. The data itself may be valid. */
+export function isCodecMissing(error: unknown): boolean {
+  return error instanceof KafkaError && error.errorName === "UNSUPPORTED_COMPRESSION_TYPE";
 }
 
 /** Wraps a decompression failure in a KafkaError CORRUPT_MESSAGE. */

@@ -1,5 +1,5 @@
 import { batchBaseTimestamp, batchRecordCount } from "../../../protocol/records/batch.ts";
-import { decompressSync } from "../../../protocol/records/compression.ts";
+import { decompressSync, isCodecMissing } from "../../../protocol/records/compression.ts";
 import { batchBody } from "../../../protocol/records/record.ts";
 import { RecordCursor } from "../../../protocol/records/varint.ts";
 
@@ -39,7 +39,8 @@ export function identifyRecords(topic: string, batch: Buffer): IdentifiedBatch {
     const { type, body } = batchBody(batch, 0);
     const records = decompressSync(type, body, MAX_DECOMPRESSED_BYTES);
     return identify(seedOf(topic), records, batchRecordCount(batch), batchBaseTimestamp(batch));
-  } catch {
+  } catch (error) {
+    if (isCodecMissing(error)) throw error;
     // The ledger has the bytes as the client sent them, before the broker validated them.
     return NO_RECORDS;
   }
