@@ -380,7 +380,8 @@ function compat(name: string, minutes: number, files: readonly string[], env = "
 /** Returns a check of Apache Kafka's own tests. It uses all cores, and the tests have timeouts, so it runs alone. */
 function kafkaTests(minutes: number, areas: string): Check {
   const command = `npm run test:kafka -- --results "$RESULTS" ${areas}`;
-  return program("kafka-tests", minutes, command.trim(), "kafka");
+  // `mounts` allows the user namespace in which the tests leave the network.
+  return program("kafka-tests", minutes, command.trim(), "kafka", "mounts");
 }
 
 /** Returns a check of `rounds` kills and as many power losses. A round takes about 9 seconds. */
