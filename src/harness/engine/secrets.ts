@@ -34,7 +34,7 @@ const PASSWORD_POSITIONS = [
 const SECRET_POSITIONS = [
   // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
   // It comes first, because after "token:" the name of the header would pass for the secret.
-  /(authorization(?:[\\"']* *[=:]|\\*["'],) *)((?<="\w+: *)(?:\\.|[^"\n])+|(?<='\w+: *)[^'\n]+|.+)/gi,
+  /(authorization(?:[\\"'\]]* *[=:]|\\*["'],) *)((?:(?<="\w+: *)(?:\\.|[^"\n])+|(?<='\w+: *)[^'\n]+)(?:["'][\w$].*)?|.+)/gi,
   ...PASSWORD_POSITIONS,
   // nats://SECRET@bus
   /(:\/\/)([^\s/:@?#"']+)(?=@)/g,
@@ -146,6 +146,8 @@ function secretsOf(options: readonly RunOptions[], inherited: Environment, proje
     [inherited, project, ...envs, ...options.flatMap(headersOf)],
     isSecretName,
   );
+  // An application may print the token of "Bearer TOKEN" alone.
+  const tokens = named.flatMap((value) => /^\w+ ([\w.~+/=-]+)$/.exec(value)?.[1] ?? []);
   const secretArguments = processes.flatMap(({ command }) =>
     command.filter((each, index) => isSecretArgument(each, command[index - 1])),
   );
@@ -164,7 +166,11 @@ function secretsOf(options: readonly RunOptions[], inherited: Environment, proje
   );
   const envValues = valuesOf(envs, (name, value) => isLong(value) && !holdsTopics(name, value));
   return {
-    values: anySpellingOf([...named.filter(isDistinctive), ...secretArguments, ...credentials]),
+    values: anySpellingOf([
+      ...[...named, ...tokens].filter(isDistinctive),
+      ...secretArguments,
+      ...credentials,
+    ]),
     paths: anyOf(addresses.flatMap(pathsInUrl), asUrlPath),
     envValues: anyOf(envValues.flatMap(spellingsOf).filter(isLong), asTemplate),
     credentials: anySpellingOf(credentials),
