@@ -126,7 +126,8 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
       log.say(`${prefix}The run waits up to ${seconds} s for progress (--recovery-timeout).`);
     },
     onLikelyFinding(finding, audited) {
-      if (finding === null) log.say(`${prefix}The records of the likely finding have arrived.`);
+      if (finding === null)
+        log.say(`${prefix}The records of the likely finding have arrived, maybe too late.`);
       else log.setApart(likelyLines(log, prefix, finding, audited));
     },
     onWarning(sentence) {
