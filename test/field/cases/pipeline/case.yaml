@@ -41,3 +41,13 @@ variants:
       pipeline.py:
         "True}": 'True, "delivery.timeout.ms": 3000}'
         "shop.raise_error": "shop.log"
+  delivery-timeout-after-many-retries:
+    verdict: failed
+    harm: [missing]
+    cause: A send that has timed out is logged, and its input is committed.
+    causeCodes: [committed-after-error]
+    note: With a steady backoff, the producer makes so many attempts that the advice names only the timeout.
+    edits:
+      pipeline.py:
+        "True}": 'True, "delivery.timeout.ms": 3000, "retry.backoff.max.ms": 100}'
+        "shop.raise_error": "shop.log"

@@ -33,3 +33,22 @@ variants:
     causeCodes: [blocked]
     description:
       guarantee: [skips-invalid]
+  skips-invalid:
+    verdict: passed
+    description:
+      guarantee: [skips-invalid]
+    edits:
+      warehouse.py:
+        "in orders:": "in filter(is_valid, orders):"
+        "def store(": |-
+          def is_valid(order):
+              if order.value() is None:
+                  return False
+              try:
+                  return int(json.loads(order.value())["id"]) >= 0
+              except (KeyError, TypeError, ValueError) as error:
+                  shop.log(error)
+                  return False
+
+
+          def store(

@@ -22,7 +22,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "check-results": "billing/send-not-awaited",
   "commit-after-processing": "pipeline/commit-before-flush",
   "copy-records": "rows-share-one-array/buggy",
-  "delivery-timeout": "pipeline/delivery-timeout-logged",
+  "delivery-timeout": "pipeline/delivery-timeout-after-many-retries",
   "drop-nothing": "centrifugo-drops-polled-records/buggy",
   "durable-state": "join/memory",
   earliest: "offset-reset-latest",
@@ -35,7 +35,7 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
   "keep-order": "upsert/stale",
   "keep-stored": "outbox-batch-is-deleted/buggy",
   "min-isr-2": "min-isr-1",
-  "no-auto-commit": "pipeline/default-auto-commit",
+  "no-auto-commit": "auto-commit-with-background-writer/buggy",
   "no-unclean-election": "unclean-election",
   "offsets-in-transaction": "transactions/offsets-after-transaction",
   "one-partition-per-send": "kafkajs-retry-skips-partition/buggy",
@@ -56,16 +56,6 @@ const SHOWN_BY: Readonly<Partial<Record<Change, string>>> = {
 };
 const ROWS = Object.entries(SHOWN_BY);
 
-/** The changes that still lack evidence, because their faulty variant or its twin has no recorded run. Add none. */
-const UNPROVEN: readonly Change[] = [
-  "delivery-timeout",
-  "handle-tombstones",
-  "idempotent-sink",
-  "no-auto-commit",
-  "offsets-in-transaction",
-  "transactions",
-];
-
 /** For each workaround of a client's bug that has no faulty variant, a correct application that needed it to pass. */
 const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transactions.py" } as const;
 
@@ -73,7 +63,7 @@ const NEEDED_BY = { "no-rebootstrap": "test/field/cases/transactions/transaction
 function timelineOf(name: string): string | undefined {
   const flat = name.replace("/", "-");
   const folder = name.replace(/\/buggy$/, "");
-  return [`core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder, flat]
+  return [flat, `core-${flat}`, `pitfall-${name}`, `reported-${folder}`, folder]
     .map((each) => `${FIXTURE_DIRECTORY}/${each}.br`)
     .find((path) => existsSync(path));
 }
@@ -97,14 +87,14 @@ test.for(Object.entries(NEEDED_BY))("%s is the config that %s sets", ([change, p
   expect(readFileSync(path, "utf8")).toContain(`"${configs[0]?.name}": "${configs[0]?.value}"`);
 });
 
-test("each faulty variant has failed in a recorded run and a twin has passed, except for the unproven changes", () => {
+test("each faulty variant has failed in a recorded run and a twin has passed", () => {
   const unproven = ROWS.filter(([, name]) => {
     if (PITFALLS.includes(name)) return false;
     const [faulty] = variantsOf(name);
     const twins = variantsOf(name.split("/")[0]!).filter(({ verdict }) => verdict === "passed");
     return !(faulty.verdict === "failed" && isShown(faulty) && twins.some(isShown));
   });
-  expect(unproven.map(([change]) => change)).toEqual(UNPROVEN);
+  expect(unproven.map(([change]) => change)).toEqual([]);
 });
 
 const SAMPLED_ROWS = ROWS.filter(([, name]) => {
