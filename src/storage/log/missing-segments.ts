@@ -80,13 +80,12 @@ function findHoleAtStart(options: LogOptions, evidence: SegmentEvidence): Hole[]
   // A sole replica accepts a later start at startup. It may have gained replicas when it is reopened.
   const acceptsLaterStart = replicaRole === "sole" && knownEpochs === undefined;
   if (acceptsLaterStart || endOffset <= logStartOffset) return [];
-  // The placeholder may start below the log start offset, which can lie inside a batch.
-  let offset = firstEpochOffset(evidence, endOffset);
-  // A replica that fetched a compacted log has its first epoch at the first batch that was left. A
-  // placeholder there would advance the log start offset.
-  if (options.config.cleanupPolicy.compacts && offset < endOffset)
-    offset = Math.min(offset, Math.max(logStartOffset, endOffset - MAX_RELATIVE_OFFSET));
-  return offset < endOffset ? [{ offset, endOffset }] : [];
+  const epochOffset = firstEpochOffset(evidence, endOffset);
+  if (epochOffset >= endOffset) return [];
+  // The placeholder may start below the log start offset, which can lie inside a batch, but must not
+  // advance it. The first epoch starts above it if this replica fetched a log that was once compacted.
+  const startOffset = Math.max(logStartOffset, endOffset - MAX_RELATIVE_OFFSET);
+  return [{ offset: Math.min(epochOffset, startOffset), endOffset }];
 }
 
 /** Returns the lowest offset at which the log's first batch can have been, going by its epochs. */

@@ -1,6 +1,16 @@
 import { expect, test } from "vitest";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
-import { leaderOf, logOf, offsetsOn, run, write, writeSegment } from "./support/three-brokers.ts";
+import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
+import { offsetFileName } from "../../../src/storage/format/file-names.ts";
+import {
+  expectEverywhere,
+  leaderOf,
+  logOf,
+  offsetsOn,
+  run,
+  write,
+  writeSegment,
+} from "./support/three-brokers.ts";
 import { PARTITION } from "./support/three-nodes.ts";
 
 const COMPACTED = { "cleanup.policy": "compact,delete", "min.cleanable.dirty.ratio": "0" };
@@ -42,5 +52,31 @@ test.each([
       await until(world, isInSync, "all replicas are in sync");
       expect(leaderOf(world).id).toBe(copy.id);
       expect(await offsetsOn(world, diverged)).toEqual(offsets);
+    }),
+);
+
+test.each(["compact", "delete"])(
+  "a copy of a compacted log keeps its start offset when it loses its first segment, with cleanup.policy=%s",
+  { timeout: 60_000 },
+  (policy) =>
+    run(COMPACTED, async (world) => {
+      await write(world, ["hot", "hot", "hot"]);
+      await writeSegment(world, ["second"]);
+      await world.sleep(5_000);
+      const copy = world.brokers.find((node) => node !== leaderOf(world))!;
+      await copy.stop();
+      copy.wipe();
+      await copy.start();
+      await expectEverywhere(world, [2, 3]);
+      await writeSegment(world, ["last"]);
+      await new TopicAdmin(world, "admin").setConfig(PARTITION.topic, "cleanup.policy", policy);
+
+      const { directory } = logOf(world, copy);
+      await copy.stop();
+      copy.powerOff();
+      await copy.disk.durable.remove(`${directory}/${offsetFileName(0, ".log")}`);
+      await copy.start();
+      await expectEverywhere(world, [2, 3, 4]);
+      expect(logOf(world, copy).logStartOffset).toBe(0);
     }),
 );
