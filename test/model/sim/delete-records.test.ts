@@ -6,7 +6,14 @@ import { ReplicaManager } from "../../../src/replica/manager.ts";
 import { formCluster, isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../src/sim/cluster/drive.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
-import { PARTITION, threeNodes } from "./support/three-nodes.ts";
+import {
+  expectEverywhere,
+  leaderOf,
+  logOf,
+  run as runOnThreeBrokers,
+  write,
+} from "./support/three-brokers.ts";
+import { checkReplicas, PARTITION, threeNodes } from "./support/three-nodes.ts";
 import { assignmentOf, batch, LOG_CONFIG } from "../../unit/replica/support.ts";
 import { diskWorld, LOG_DIRECTORY } from "../../support/sim-world.ts";
 
@@ -89,4 +96,30 @@ test.each([
     expect(world.result.findings).toEqual([]);
     expect(startOffset).toBe(7);
   },
+);
+
+test(
+  "a deposed leader fetches the records again that it alone has deleted",
+  { timeout: 60_000 },
+  () =>
+    runOnThreeBrokers({ "min.insync.replicas": "2" }, async (world) => {
+      checkReplicas(world);
+      await write(world, ["a", "b"]);
+      const deposed = leaderOf(world);
+      const replicas = must(deposed.process?.replicas, "the leader is running");
+      const partition = must(replicas.partition(PARTITION.topic, 0), "the partition is open");
+      world.isolate(deposed);
+      // Truncating this segment will leave the log without records, and without a leader epoch.
+      logOf(world, deposed).rollSegment();
+      await write(world, ["uncommitted"], 1);
+      expect((await replicas.deletions.deleteBefore(partition, 2, 1_000)).isTimedOut).toBe(true);
+      // This write checkpoints the new start of the epoch.
+      await write(world, ["uncommitted"], 1);
+      await world.sleep(20_000);
+      expect(logOf(world, deposed).logStartOffset).toBe(2);
+      await write(world, ["c"]);
+
+      world.rpc.links.healAll();
+      await expectEverywhere(world, [0, 1, 2]);
+    }),
 );

@@ -212,12 +212,14 @@ export class PartitionTracker {
   }
 
   /** Checks that a truncation removes no committed batch (invariant `no-committed-truncation`). */
-  onTruncate(nodeId: number, endOffset: number): void {
+  onTruncate(nodeId: number, { logStartOffset }: PartitionLog, endOffset: number): void {
     if (this.#mayLose) return;
     const shadow = this.shadow(nodeId);
     let batch = this.#lastCommitted();
     while (batch !== null && batch.nextOffset > shadow.endOffset) batch = batch.previous;
-    const isKept = batch === null || !shadow.has(batch) || batch.nextOffset <= endOffset;
+    // The records below the log start are gone already, as on a deposed leader that alone deleted them.
+    const firstRemoved = Math.max(endOffset, logStartOffset);
+    const isKept = batch === null || !shadow.has(batch) || batch.nextOffset <= firstRemoved;
     this.#result.check(
       "no-committed-truncation",
       isKept,

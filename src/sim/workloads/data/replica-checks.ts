@@ -327,14 +327,14 @@ export class ReplicaChecks {
       const isAlreadyLost = log.corruptRanges.some(
         (range) => range.offset <= endOffset && range.endOffset >= log.logEndOffset,
       );
-      if (!(log.mayLackEpochs && isAlreadyLost)) tracker.onTruncate(node.id, endOffset);
+      if (!(log.mayLackEpochs && isAlreadyLost)) tracker.onTruncate(node.id, log, endOffset);
       await truncateTo(endOffset);
       tracker.shadow(node.id).truncateTo(log.logEndOffset);
     };
     const startAt = log.truncateFullyAndStartAt.bind(log);
     log.truncateFullyAndStartAt = async (offset) => {
       // A follower that has missed a purge copies the log again (rule `no-missed-purge`).
-      if (log.logEndOffset >= tracker.purgedEndOffset) tracker.onTruncate(node.id, offset);
+      if (log.logEndOffset >= tracker.purgedEndOffset) tracker.onTruncate(node.id, log, offset);
       await startAt(offset);
       tracker.shadow(node.id).beginAt(offset);
     };
