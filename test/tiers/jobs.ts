@@ -380,7 +380,7 @@ function compat(name: string, minutes: number, files: readonly string[], env = "
 /** Returns a check of Apache Kafka's own tests. It uses all cores, and the tests have timeouts, so it runs alone. */
 function kafkaTests(minutes: number, areas: string): Check {
   const command = `npm run test:kafka -- --results "$RESULTS" ${areas}`;
-  // `mounts` allows the user namespace in which the tests leave the network.
+  // `mounts` allows the user namespace in which the tests run without network access.
   return program("kafka-tests", minutes, command.trim(), "kafka", "mounts");
 }
 
