@@ -29,7 +29,7 @@ const BROKER_CONFIG = {
 
 /** Cases for configs that necessarily differ: addresses and directories. */
 const LOCATION_CASES =
-  /^configs\/broker: (advertised\.listeners|controller\..*|listener\.security\.protocol\.map|listeners|log\.dirs?)$/;
+  /^configs\/broker: (advertised\.listeners|controller\.(listener\.names|quorum\.(bootstrap\.servers|voters))|listener\.security\.protocol\.map|listeners|log\.dirs?)$/;
 
 interface Difference {
   readonly name: string;
