@@ -74,6 +74,11 @@ test("both tools match Kafka's when the first bootstrap server is dead", async (
   await new KafkaTools({ bootstrap }).run("kafka-topics", create);
   await cluster.node(1).stop();
   await startReassignment(bootstrap, { partitionIndex: 1, replicas: [1] });
+  // Holdfast lists a fenced broker for five more seconds, and both tools must get the same list.
+  for (const server of cluster.brokers.slice(1)) {
+    const listing = async () => (await runStandIn(server, "kafka-broker-api-versions", [])).stdout;
+    await expect.poll(listing, { timeout: START_TIMEOUT_MS }).not.toContain(deadServer);
+  }
 
   const description = await expectSame(bootstrap, "kafka-topics", [
     "--describe",
