@@ -97,6 +97,7 @@ test("a single node loads only the listed packages", async () => {
       "fastify",
       "fastq",
       "find-my-way",
+      "hysnappy",
       "ipaddr.js",
       "leven",
       "long",
