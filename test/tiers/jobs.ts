@@ -277,7 +277,7 @@ const WEEKLY_JOBS: readonly Job[] = [
   ]),
   job(
     "corpus",
-    score("core", 45, "core"),
+    score("core", 55, "core"),
     score("study", 75, "$(basename -a test/field/cases/study-*) --parallel 2"),
   ),
   // These checks run several clusters at once, or have a budget in wall time, so each has the machine to itself.
