@@ -96,7 +96,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   {
     name: "local-loss-stays-local: missing first segments are not detected",
     file: "storage/log/missing-segments.ts",
-    from: "return offset < endOffset ? [{ offset, endOffset }] : [];",
+    from: "return [{ offset: Math.min(epochOffset, startOffset), endOffset }];",
     to: "return [];",
   },
   {
