@@ -124,6 +124,13 @@ export type RpcAdmission =
 export type RpcService = (opening: RpcOpening) => RpcAdmission;
 
 /**
+ * The flow control window of a stream, from the accepting side to the opener (decision 0017).
+ * - `small`: the stream stays open on a link of 1 Mbit/s, but carries only 128 KiB per round trip.
+ * - `large`: the stream is faster, but is lost if so much queues on a slow link that a ping times out.
+ */
+export type RpcWindow = "small" | "large";
+
+/**
  * The transport between nodes: streams of opaque messages (docs/internals/architecture.md). A
  * listener ends a stream on a message larger than `maxMessageBytes`. Its own messages have no limit,
  * because a response can hold a record batch of any size.
@@ -135,12 +142,16 @@ export interface Rpc {
    * EACCES, ….
    */
   listen(address: RpcAddress, services: ReadonlyMap<string, RpcService>): Promise<Listener>;
-  /** Connects and sends the `opening` handshake. The outcome is reported to `listener`. */
+  /**
+   * Connects and sends the `opening` handshake. The outcome is reported to `listener`. The window is
+   * small by default. The simulator has no flow control, and ignores it.
+   */
   open(
     address: RpcAddress,
     service: string,
     opening: Buffer,
     listener: RpcStreamListener,
+    window?: RpcWindow,
   ): RpcStream;
 }
 

@@ -12,6 +12,7 @@ import {
   type RpcStream,
   type RpcStreamListener,
   OPEN_TIMED_OUT,
+  type RpcWindow,
 } from "../base/rpc.ts";
 import { nodeIdIn } from "./hello.ts";
 
@@ -74,6 +75,7 @@ export class FaultyRpc implements Rpc {
     service: string,
     opening: Buffer,
     listener: RpcStreamListener,
+    window?: RpcWindow,
   ): RpcStream {
     const { rpc } = this.#dependencies;
     const remote = addressText(address);
@@ -83,16 +85,12 @@ export class FaultyRpc implements Rpc {
       stream.onLinksChanged();
       return stream;
     }
-    stream.attach(
-      rpc.open(address, service, opening, {
-        ...stream.innerListener,
-        onOpen: (peerHello) => {
-          const peerId = nodeIdIn(peerHello);
-          if (peerId !== null) this.#nodeIds.set(remote, peerId);
-          stream.onOpen(peerId, peerHello);
-        },
-      }),
-    );
+    const onOpen = (peerHello: Buffer): void => {
+      const peerId = nodeIdIn(peerHello);
+      if (peerId !== null) this.#nodeIds.set(remote, peerId);
+      stream.onOpen(peerId, peerHello);
+    };
+    stream.attach(rpc.open(address, service, opening, { ...stream.innerListener, onOpen }, window));
     return stream;
   }
 

@@ -24,6 +24,7 @@ import {
   type RpcStream,
   type RpcStreamListener,
   type RpcTls,
+  type RpcWindow,
   OPEN_TIMED_OUT,
 } from "../base/rpc.ts";
 import { COMMON_OPTIONS, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
@@ -43,18 +44,17 @@ const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 const MAX_CONNECTIONS = 4_096;
 
 /**
- * The flow control window from server to client, the direction in which records travel. It is small
- * so that a slow link does not look dead (decision 0017): the ack of a ping waits behind at most one
+ * The flow control windows from server to client, the direction in which records travel. With the small
+ * one, a slow link does not look dead (decision 0017): the ack of a ping waits behind at most one
  * window, however large the message, and the listener receives window updates in the meantime.
  *
  * The other direction must keep HTTP/2's 64 KiB, which always fits into a socket buffer: Node 20 stops
  * reading while a write is pending, so two ends that both filled their socket buffers would deadlock.
  */
-const WINDOW_BYTES = 128 * 1024;
+const WINDOW_BYTES: Record<RpcWindow, number> = { small: 128 * 1024, large: 8 * 1024 * 1024 };
 
 const CLIENT_OPTIONS: ChannelOptions = {
   "grpc.max_receive_message_length": -1,
-  "grpc-node.flow_control_window": WINDOW_BYTES,
   // Each stream has its own connection, so that heartbeats never queue behind records.
   "grpc.use_local_subchannel_pool": 1,
   // A channel serves one connection attempt. `PeerLink` decides when to try again.
@@ -103,8 +103,9 @@ export class GrpcRpc implements Rpc {
     service: string,
     opening: Buffer,
     listener: RpcStreamListener,
+    window: RpcWindow = "small",
   ): RpcStream {
-    const client = this.#createClient(address);
+    const client = this.#createClient(address, window);
     const metadata = helloMetadata(opening);
     const call = client.makeBidiStreamRequest(`/${service}`, passThrough, passThrough, metadata);
     const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => stream.finish(OPEN_TIMED_OUT));
@@ -133,13 +134,17 @@ export class GrpcRpc implements Rpc {
     return stream;
   }
 
-  #createClient(address: RpcAddress): Client {
+  #createClient(address: RpcAddress, window: RpcWindow): Client {
     // The host comes from another node. grpc-js throws on a line break, and the resolver of Node 20
     // would cut the name off at a zero byte. With a space instead, the lookup simply fails.
     const host = address.host.replaceAll(/[^!-~]/g, " ") || "localhost";
     // The scheme is explicit because a host may be named like one, such as "unix".
     const target = `dns:///${addressText({ host, port: address.port })}`;
-    const options = { ...COMMON_OPTIONS, ...CLIENT_OPTIONS };
+    const options = {
+      ...COMMON_OPTIONS,
+      ...CLIENT_OPTIONS,
+      "grpc-node.flow_control_window": WINDOW_BYTES[window],
+    };
     const tls = this.#tls;
     if (tls === null) return new Client(target, credentials.createInsecure(), options);
     const ssl = credentials.createSsl(

@@ -10,6 +10,7 @@ import {
   type RpcAddress,
   type RpcEnd,
   type RpcStream,
+  type RpcStreamListener,
 } from "../base/rpc.ts";
 import { encodeHello, type Hello, checkHello, REACHED_ITSELF } from "./hello.ts";
 
@@ -27,6 +28,11 @@ export interface PeerLinkOptions {
   readonly nodeId: number | null;
   /** Returns this node's handshake. Called for each new stream. */
   readonly hello: () => Hello;
+  /**
+   * Whether streams get the large flow control window. A slow link loses such a stream, so the stream that directly
+   * replaces a lost one gets the small window. A peer that was killed makes that attempt fail, and the next is large again.
+   */
+  readonly prefersLargeWindow?: boolean;
 }
 
 export interface PeerLinkListener {
@@ -52,6 +58,8 @@ const REOPEN_TIMEOUT_MS = 200;
 /** How long attempts must fail before the peer is logged as unreachable. A quick restart is not. */
 const UNREACHABLE_AFTER_MS = 5_000;
 const UNREACHABLE_REPEAT_MS = 60_000;
+/** How long the small window is kept. On a link that is still slow, each try of the large one costs about 4 seconds. */
+const SMALL_WINDOW_MS = 60_000;
 
 /**
  * A stream to one node that reconnects whenever it ends. After a stream that was open for a while, the first
@@ -66,6 +74,8 @@ export class PeerLink {
   #peer: Hello | null = null;
   #openedAtMs = -Infinity;
   #backoffMs = 0;
+  /** Whether the previous attempt opened a stream that was then lost. */
+  #followsLoss = false;
   #retry: Timer | null = null;
   #downTimer: Timer | null = null;
   /** The last rejection that was logged, so that retries do not repeat it. */
@@ -103,18 +113,29 @@ export class PeerLink {
     return this.#stream?.queuedBytes ?? 0;
   }
 
+  /** Whether the open stream has had the small window for long enough. `reconnect` then opens one with the large window. */
+  get isLargeWindowDue(): boolean {
+    return (
+      this.#peer !== null &&
+      this.#followsLoss &&
+      this.#dependencies.clock.nowMs() - this.#openedAtMs >= SMALL_WINDOW_MS
+    );
+  }
+
   /** Opens the first stream. The owner calls this once. */
   start(): void {
     const { rpc } = this.#dependencies;
-    const { address, service, hello } = this.#options;
+    const { address, service, hello, prefersLargeWindow = false } = this.#options;
     this.#retry = null;
-    this.#stream = rpc.open(address, service, encodeHello(hello()), {
+    const listener: RpcStreamListener = {
       onOpen: (peerHello) => this.#onOpen(peerHello),
       onMessage: (message) => {
         if (this.#peer !== null) this.#listener.onMessage(this.#peer, message);
       },
       onEnd: (end) => this.#onEnd(end),
-    });
+    };
+    const window = prefersLargeWindow && !this.#followsLoss ? "large" : "small";
+    this.#stream = rpc.open(address, service, encodeHello(hello()), listener, window);
   }
 
   /** Sends a message, or drops it if no stream is open or being opened. */
@@ -171,6 +192,7 @@ export class PeerLink {
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
     if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
+    this.#followsLoss = this.#peer !== null && end.kind === "lost";
     this.#maybeLogLoss(end);
     this.#stream = null;
     this.#peer = null;

@@ -222,7 +222,7 @@ export class ReplicationReceiver {
     }
     const link = new PeerLink(
       this.#dependencies,
-      { service: REPLICATION_SERVICE, address, nodeId: leaderId, hello },
+      { service: REPLICATION_SERVICE, address, nodeId: leaderId, hello, prefersLargeWindow: true },
       {
         onOpen: () => this.#wake(),
         onMessage: (_leader, bytes) => this.#onMessage(link, bytes),
@@ -268,6 +268,12 @@ export class ReplicationReceiver {
       if (whole !== null) this.#onFrame(followed, whole);
     }
     for (const end of message.sessionEnds) this.#onSessionEnd(end);
+    // A reconnect discards partial frames, so a batch that takes longer than the small window lasts would never arrive.
+    if (link.isLargeWindowDue && !this.#hasPartialFrames()) link.reconnect();
+  }
+
+  #hasPartialFrames(): boolean {
+    return [...this.#bySlot.values()].some(({ parts }) => parts.length > 0);
   }
 
   #onFrame(followed: Followed | undefined, received: Frame): void {

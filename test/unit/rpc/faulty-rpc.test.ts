@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import type { RpcEnd, RpcStream } from "../../../src/base/rpc.ts";
 import { encodeHello } from "../../../src/rpc/hello.ts";
@@ -193,4 +193,12 @@ test("fails a pending open as soon as the partition heals", async () => {
   await run(100);
   block([]);
   expect(client.ends).toEqual(["lost"]);
+});
+
+test("passes the flow control window on", () => {
+  const process = new SimNodes().process("one");
+  const open = vi.spyOn(process.rpc, "open");
+  const rpc = new FaultyRpc(process, { nodeId: 1, nodes: [] });
+  rpc.open({ host: "two", port: 1000 }, SERVICE, hello(1), new Side().listener, "large");
+  expect(open.mock.lastCall?.at(-1)).toBe("large");
 });

@@ -15,7 +15,14 @@ import {
 } from "@grpc/grpc-js";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Clock } from "../../../src/base/clock.ts";
-import { PING_MS, type RpcEnd, type RpcService, type RpcStream } from "../../../src/base/rpc.ts";
+import {
+  PING_MS,
+  type RpcEnd,
+  type RpcService,
+  type RpcStream,
+  type RpcStreamListener,
+  type RpcWindow,
+} from "../../../src/base/rpc.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { HELLO_KEY } from "../../../src/rpc/grpc-call.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
@@ -33,16 +40,17 @@ function helloWith(text: string): Metadata {
 }
 
 /** Opens a stream with `GrpcRpc` and records its events. */
-function open(port: number, options: { clock?: Clock; host?: string } = {}) {
+function open(port: number, options: { clock?: Clock; host?: string; window?: RpcWindow } = {}) {
   const { clock = new ManualClock(), host = "127.0.0.1" } = options;
   const received: string[] = [];
   const ends: RpcEnd[] = [];
   const rpc = new GrpcRpc({ clock }, { tls: null });
-  const stream = rpc.open({ host, port }, SERVICE, Buffer.from("me"), {
+  const listener: RpcStreamListener = {
     onOpen: (hello) => void received.push(hello.toString()),
     onMessage: (message) => void received.push(message.toString()),
     onEnd: (end) => void ends.push(end),
-  });
+  };
+  const stream = rpc.open({ host, port }, SERVICE, Buffer.from("me"), listener, options.window);
   onTestFinished(() => stream.destroy());
   return { stream, received, ends };
 }
@@ -206,7 +214,7 @@ describe("keepalive", () => {
    * Opens a stream through a proxy that can drop all traffic, or queue the server's bytes as a slow link does.
    * The test controls the timers of grpc-js.
    */
-  async function openThroughProxy() {
+  async function openThroughProxy(window: RpcWindow = "small") {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
     const clock = new ManualClock();
@@ -227,7 +235,7 @@ describe("keepalive", () => {
         .on("error", () => undefined);
       toClient.pipe(socket);
     });
-    const client = open(await portOf(proxy), { clock: new ManualClock() });
+    const client = open(await portOf(proxy), { clock: new ManualClock(), window });
     await spinUntil(() => client.received.length > 0);
     /** Waits for two round trips, by which time both ends have received the acks of earlier pings. */
     const roundTrips = async (): Promise<void> => {
@@ -269,6 +277,15 @@ describe("keepalive", () => {
     while (!isSettled()) await trickle();
     expect([client.ends, server.ends]).toEqual([[], []]);
     expect(client.received[1]).toHaveLength(1_000_000);
+  });
+
+  test("reports a stream with the large window as lost on a slow link", async () => {
+    const { client, server, network, trickle } = await openThroughProxy("large");
+    network.isSlow = true;
+    server.streams[0]!.send(Buffer.alloc(1_000_000));
+    await spinUntil(() => network.queue.length >= 1_000_000);
+    while (client.ends.length === 0 && client.received.length === 1) await trickle();
+    expect(client.ends).toMatchObject([{ kind: "lost" }]);
   });
 
   test("keeps a stream open while the peer acknowledges pings", async () => {

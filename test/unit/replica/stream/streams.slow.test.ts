@@ -541,6 +541,52 @@ describe("replication streams", () => {
     expect(led.sessions.size).toBe(1);
   });
 
+  describe("the flow control window", () => {
+    let led: TestLeaderPartition;
+    let followed: TestFollowerLog;
+
+    beforeEach(async () => {
+      led = lead(0);
+      followed = follow(0);
+      await world.nodes.runFor(2_000);
+    });
+
+    async function appendAfter(delayMs: number): Promise<void> {
+      await world.nodes.runFor(delayMs);
+      led.append();
+      await world.nodes.runFor(100);
+    }
+
+    test("is small for a minute after a stream was lost", async () => {
+      world.nodes.net.breakConnections("node-1", "node-2");
+      await appendAfter(55_000);
+      expect(follower.windows).toEqual(["large", "small"]);
+      await appendAfter(10_000);
+      await appendAfter(120_000);
+      expect(follower.windows).toEqual(["large", "small", "large"]);
+      expectEqual(led, followed);
+    });
+
+    test("stays small until a batch that is sent in parts has arrived", async () => {
+      world.nodes.net.breakConnections("node-1", "node-2");
+      await world.nodes.runFor(65_000);
+      led.append({ sizeBytes: 4 * MIB });
+      await world.nodes.runFor(1_000);
+      expect(follower.windows).toEqual(["large", "small", "large"]);
+      expect(leader.wire.recordBytes).toBe(4 * MIB);
+      expectEqual(led, followed);
+    });
+
+    test("is large after the leader was killed and restarted", async () => {
+      leader.kill();
+      await world.nodes.runFor(100);
+      const restarted = await world.leader(1);
+      await world.nodes.runFor(2_000);
+      expect(restarted.wire.openedCount).toBe(1);
+      expect(follower.windows.at(-1)).toBe("large");
+    });
+  });
+
   test("loses nothing across a network partition", async () => {
     const led = lead(0);
     const followed = follow(0);

@@ -1,7 +1,13 @@
 import { uuidFromBytes } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { Listener } from "../../../../src/base/net.ts";
-import type { Rpc, RpcAddress, RpcService, RpcStream } from "../../../../src/base/rpc.ts";
+import type {
+  Rpc,
+  RpcAddress,
+  RpcService,
+  RpcStream,
+  RpcWindow,
+} from "../../../../src/base/rpc.ts";
 import type { Hello } from "../../../../src/rpc/hello.ts";
 import { ReplicationSenders } from "../../../../src/replica/stream/replication-senders.ts";
 import { ReplicationReceivers } from "../../../../src/replica/stream/replication-receivers.ts";
@@ -120,6 +126,8 @@ export interface TestFollower {
   readonly rpc: SimRpcHost;
   readonly clock: ProcessClock;
   readonly receivers: ReplicationReceivers;
+  /** The flow control window of each connection attempt. */
+  readonly windows: readonly (RpcWindow | undefined)[];
   readonly warnings: string[];
   kill(): void;
 }
@@ -175,8 +183,13 @@ export class StreamWorld {
     const { rpc, clock } = this.nodes.process(`node-${id}`);
     const { logger, warnings } = listeningLogger();
     const random = this.nodes.random.fork(`node ${id}`);
+    const windows: (RpcWindow | undefined)[] = [];
+    const open: Rpc["open"] = (address, service, opening, listener, window) => {
+      windows.push(window);
+      return rpc.open(address, service, opening, listener);
+    };
     const receivers = new ReplicationReceivers(
-      { rpc, clock, random, logger },
+      { rpc: { open }, clock, random, logger },
       {
         hello: () => helloOf(id, brokerEpoch()),
         addressOf: (leaderId) => this.addresses.get(leaderId) ?? null,
@@ -187,7 +200,7 @@ export class StreamWorld {
       clock.kill();
       rpc.kill();
     };
-    return { rpc, clock, receivers, warnings, kill };
+    return { rpc, clock, receivers, windows, warnings, kill };
   }
 }
 
