@@ -1,4 +1,5 @@
 // Starts either broker as its users would, and reads its use of resources from Linux's /proc.
+import assert from "node:assert/strict";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -35,12 +36,15 @@ const COMMON_CONFIG = {
 };
 
 const CLOCK_TICKS_PER_SECOND = 100;
+const GC_METRIC = "nodejs_gc_duration_seconds";
 
 /** A node in combined mode (broker and controller). */
 interface ClusterNode {
   readonly pid: number;
   readonly port: number;
   readonly logDirectory: string;
+  /** The port of Holdfast's HTTP endpoint. Kafka has none. */
+  readonly adminPort?: number;
 }
 
 export interface Cluster {
@@ -113,6 +117,22 @@ export function cpuSecondsOf({ nodes }: Cluster): number {
   return sum(ticks) / CLOCK_TICKS_PER_SECOND;
 }
 
+/** Returns the full garbage collections of all nodes since the first call, or null for Kafka. */
+export async function fullCollectionsOf({ nodes }: Cluster): Promise<number | null> {
+  const counts: number[] = [];
+  for (const { adminPort } of nodes) {
+    if (adminPort === undefined) return null;
+    const metrics = await (await fetch(`http://127.0.0.1:${adminPort}/metrics`)).text();
+    assert(metrics.includes(`# TYPE ${GC_METRIC} `), `The node has no metric ${GC_METRIC}`);
+    // The series appears with the first full collection.
+    const count = new RegExp(`^${GC_METRIC}_count\\{kind="major"\\} (\\d+)`, "m").exec(
+      metrics,
+    )?.[1];
+    counts.push(Number(count ?? 0));
+  }
+  return sum(counts);
+}
+
 /** Returns the sum of the nodes' resident set sizes. */
 export function residentMiBOf({ nodes }: Cluster): number {
   const statuses = nodes.map(({ pid }) => readFileSync(`/proc/${pid}/status`, "utf8"));
@@ -143,10 +163,12 @@ async function prepareKafka(folders: readonly string[]): ReturnType<Prepare> {
 }
 
 async function prepareHoldfast(folders: readonly string[]): ReturnType<Prepare> {
-  const ports = await freePorts(2 * folders.length);
+  const ports = await freePorts(3 * folders.length);
+  const adminPorts = ports.splice(2 * folders.length);
   const controllerPorts = ports.splice(folders.length);
   const voters = controllerPorts.map((port, index) => `${index + 1}@127.0.0.1:${port}`);
   const startNode = async (logDirectory: string, index: number): Promise<ClusterNode> => {
+    const adminPort = adminPorts[index]!;
     const { pid, port } = await BrokerProcess.start({
       dataDirectory: logDirectory,
       overrides: {
@@ -157,11 +179,11 @@ async function prepareHoldfast(folders: readonly string[]): ReturnType<Prepare> 
         "controller.quorum.voters": voters.join(","),
         "offsets.topic.replication.factor": folders.length,
         "holdfast.cluster.id": "SG9sZGZhc3QtYmVuY2gtMQ",
-        "holdfast.admin.address": "127.0.0.1:0",
+        "holdfast.admin.address": `127.0.0.1:${adminPort}`,
         ...COMMON_CONFIG,
       },
     });
-    return { pid, port, logDirectory };
+    return { pid, port, logDirectory, adminPort };
   };
   return () => Promise.all(folders.map(startNode));
 }

@@ -27,7 +27,12 @@ export function withResults(page: string, results: Results): string {
 export function tablesOf(rows: readonly Row[]): string {
   return Object.entries(TABLES)
     .map(([name, heading]) => {
-      const lines = rows.filter(({ table }) => table === name).map(lineOf);
+      const inTable = rows.filter(({ table }) => table === name);
+      // A metric that only Holdfast has is first recorded after all of Kafka's workloads.
+      const workloads = new Set(inTable.map(({ workload }) => workload));
+      const lines = [...workloads]
+        .flatMap((each) => inTable.filter(({ workload }) => workload === each))
+        .map(lineOf);
       const header = ["| Workload | Metric | Holdfast | Kafka | Ratio |", `${"| --- ".repeat(5)}|`];
       return [`## ${heading}`, "", ...header, ...lines].join("\n");
     })
@@ -47,8 +52,11 @@ function summaryOf(results: Results): string {
 
 function lineOf({ workload, metric, holdfast, kafka }: Row, index: number, rows: Row[]): string {
   const title = rows[index - 1]?.workload === workload ? "" : workload;
-  const ratio = TWO_DIGITS.format(median(holdfast) / median(kafka));
-  return `| ${[title, metric, cellOf(holdfast), cellOf(kafka), ratio].join(" | ")} |`;
+  const comparison =
+    kafka.length === 0
+      ? ["", ""]
+      : [cellOf(kafka), TWO_DIGITS.format(median(holdfast) / median(kafka))];
+  return `| ${[title, metric, cellOf(holdfast), ...comparison].join(" | ")} |`;
 }
 
 function cellOf(values: readonly number[]): string {

@@ -19,7 +19,7 @@ export interface Workload {
 /** The values of one run of a workload, by their label on the page. */
 export type Metrics = Readonly<Record<string, number>>;
 
-/** One row of a table: a metric of a workload, with each system's value in each round. */
+/** One row of a table: a metric of a workload, with each system's value in each round. Kafka may have none. */
 export interface Row extends Workload, Readonly<Record<System, number[]>> {
   readonly metric: string;
 }

@@ -3,13 +3,20 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KafkaTools } from "../support/kafka-tools.ts";
-import { type Cluster, cpuSecondsOf } from "./cluster.ts";
+import { type Cluster, cpuSecondsOf, fullCollectionsOf } from "./cluster.ts";
 import type { Interval } from "./plan.ts";
 import type { Metrics } from "./results.ts";
 import { sum } from "./statistics.ts";
 
 const RECORD_BYTES = 1024;
 const PRODUCER_CONFIG = ["acks=all", "batch.size=262144", "linger.ms=5"];
+
+/** The resources that all nodes have used so far. */
+interface Usage {
+  readonly cpuSeconds: number;
+  /** Null for Kafka. */
+  readonly fullCollections: number | null;
+}
 
 /** Produces as fast as the cluster allows. After the interval, it continues until `minRecordCount` records are acknowledged. */
 export async function measureProducer(
@@ -35,7 +42,7 @@ export async function measureProducer(
     return {
       recordCount: ackedCount(),
       timeMs: performance.now(),
-      cpuSeconds: cpuSecondsOf(cluster),
+      usage: await usageOf(cluster),
     };
   };
   const start = await sampleAfter(unmeasuredSeconds);
@@ -45,7 +52,8 @@ export async function measureProducer(
   return metricsOf(
     end.recordCount - start.recordCount,
     end.timeMs - start.timeMs,
-    end.cpuSeconds - start.cpuSeconds,
+    start.usage,
+    end.usage,
   );
 }
 
@@ -56,17 +64,26 @@ export async function measureConsumer(
   recordCount: number,
 ): Promise<Metrics> {
   const args = ["--topic", topic, "--num-records", String(recordCount), "--timeout", "60000"];
-  const startCpuSeconds = cpuSecondsOf(cluster);
+  const start = await usageOf(cluster);
   const output = await new KafkaTools(cluster).run("kafka-consumer-perf-test", args);
-  const cpuSeconds = cpuSecondsOf(cluster) - startCpuSeconds;
+  const end = await usageOf(cluster);
   const [header = [], values = []] = output.split("\n").map((line) => line.split(", "));
   const column = (name: string) => Number(values[header.indexOf(name)]);
   const consumed = column("data.consumed.in.nMsg");
   assert(consumed >= recordCount, `The consumer did not read ${recordCount} records:\n${output}`);
-  return metricsOf(consumed, column("fetch.time.ms"), cpuSeconds);
+  return metricsOf(consumed, column("fetch.time.ms"), start, end);
 }
 
-function metricsOf(recordCount: number, durationMs: number, cpuSeconds: number): Metrics {
-  const bytes = recordCount * RECORD_BYTES;
-  return { "MB/s": bytes / 1e6 / (durationMs / 1000), "CPU s/GB": cpuSeconds / (bytes / 1e9) };
+async function usageOf(cluster: Cluster): Promise<Usage> {
+  return { cpuSeconds: cpuSecondsOf(cluster), fullCollections: await fullCollectionsOf(cluster) };
+}
+
+function metricsOf(recordCount: number, durationMs: number, start: Usage, end: Usage): Metrics {
+  const gigabytes = (recordCount * RECORD_BYTES) / 1e9;
+  const metrics = {
+    "MB/s": (gigabytes * 1000) / (durationMs / 1000),
+    "CPU s/GB": (end.cpuSeconds - start.cpuSeconds) / gigabytes,
+  };
+  if (start.fullCollections === null || end.fullCollections === null) return metrics;
+  return { ...metrics, "full GCs/GB": (end.fullCollections - start.fullCollections) / gigabytes };
 }

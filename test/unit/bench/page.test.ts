@@ -47,6 +47,19 @@ describe("the tables", () => {
     expect(text).toMatch(/## Latency[^#]+\| First .+\n\| Later [^]+## Failover[^#]+\| Killed /);
   });
 
+  test("show a metric that only Holdfast has with its workload, and without a ratio", () => {
+    const rows: Row[] = [];
+    addRound(rows, "kafka", STARTUP, { ms: 4 });
+    addRound(rows, "kafka", { table: "startup", workload: "Three nodes" }, { ms: 8 });
+    addRound(rows, "holdfast", STARTUP, { ms: 2, GCs: 0 });
+    addRound(rows, "holdfast", { table: "startup", workload: "Three nodes" }, { ms: 2 });
+    expect(tablesOf(rows).split("\n").slice(4, 7)).toEqual([
+      "| One node | ms | 2 (2–2) | 4 (4–4) | 0.50 |",
+      "|  | GCs | 0 (0–0) |  |  |",
+      "| Three nodes | ms | 2 (2–2) | 8 (8–8) | 0.25 |",
+    ]);
+  });
+
   test("reject a value that a workload failed to parse", () => {
     expect(() => addRound([], "kafka", STARTUP, { ms: NaN })).toThrow(
       "One node: ms of kafka is NaN",
