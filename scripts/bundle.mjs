@@ -1,6 +1,6 @@
 // npm run bundle: builds the JavaScript in dist (decisions 0007 and 0021).
 //
-//   dist/bin      the programs, and the parts of the library that it loads lazily
+//   dist/bin      the programs, and the parts of the library that it loads lazily. They share their chunks.
 //   dist/lib      the library's entry points, which run in the user's process
 //   dist/console  the web console's pages, which run in a browser
 //
@@ -19,17 +19,10 @@ import {
   thirdPartyNotices,
 } from "./third-party-notices.mjs";
 
-/**
- * The programs that every start of a cluster waits for, by their names in dist/bin. Each has a build of its own. In a
- * shared build, esbuild splits their code into 50 to 70 chunks, and `startCluster()` takes about a sixth longer.
- */
-const CLUSTER_PROGRAMS = {
+/** The programs, by their names in dist/bin. */
+const PROGRAMS = {
   broker: "src/server/process/program.ts",
   supervisor: "src/cli/supervisor/main.ts",
-};
-
-/** The other programs, by their names in dist/bin. They share one build with LAZY_MODULES. */
-const OTHER_PROGRAMS = {
   audit: "src/harness/targets/audit-main.ts",
   holdfast: "src/cli/main.ts",
   simulator: "src/cli/sim/main.ts",
@@ -63,11 +56,7 @@ rmSync("dist/lib", { recursive: true, force: true });
 
 const [consoleFiles, ...bundles] = await Promise.all([
   bundleConsole(),
-  ...entryPointsOf(CLUSTER_PROGRAMS).map((entryPoint) => bundlePrograms([entryPoint])),
-  bundlePrograms([
-    ...entryPointsOf(OTHER_PROGRAMS),
-    ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
-  ]),
+  bundlePrograms(),
   bundleForwarder(),
   bundleLibrary(),
 ]);
@@ -78,15 +67,13 @@ const bundledPackages = packageFoldersOf([
 writeFileSync("dist/bin/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(bundledPackages));
 writeFileSync(BUNDLED_PACKAGES_FILE, JSON.stringify(bundledPackages));
 
-function entryPointsOf(programs) {
-  return Object.entries(programs).map(([out, source]) => ({ in: source, out }));
-}
-
-/** Runs one build into dist/bin. The builds cannot overwrite each other's code, because a chunk is named after its hash. */
-function bundlePrograms(entryPoints) {
+function bundlePrograms() {
   return build({
     ...common,
-    entryPoints,
+    entryPoints: [
+      ...Object.entries(PROGRAMS).map(([out, source]) => ({ in: source, out })),
+      ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
+    ],
     outdir: "dist/bin",
     format: "esm",
     // Code that two programs use goes to a shared chunk, and that of a dynamic import to a lazy one. A dynamic

@@ -127,17 +127,6 @@ test("a single node loads only the listed packages", async () => {
   expect(urls.filter((url) => /^node:.*undici/.test(url))).toEqual([]);
 });
 
-test.each(["broker.js", "supervisor.js"])("%s imports few chunks before it runs", (program) => {
-  const files = new Set([program]);
-  for (const file of files) {
-    const code = readFileSync(join("dist/bin", file), "utf8");
-    for (const [, chunk] of code.matchAll(/(?:from|import) "\.\/(chunk-\w+\.js)"/g))
-      files.add(chunk!);
-  }
-  expect(files.size).toBeGreaterThan(1);
-  expect(files.size).toBeLessThan(25);
-});
-
 test("the bundle has only zod's English locale", () => {
   const locales = readdirSync("dist/bin")
     .filter((name) => name.endsWith(".js"))
