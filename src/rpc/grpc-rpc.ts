@@ -44,7 +44,7 @@ const MAX_MESSAGE_BYTES = 128 * 1024 * 1024;
 const MAX_CONNECTIONS = 4_096;
 
 /**
- * The flow control windows from server to client, the direction in which records travel. With the small
+ * The HTTP/2 windows from server to client, the direction in which records travel. With the small
  * one, a slow link does not look dead (decision 0017): the ack of a ping waits behind at most one
  * window, however large the message, and the listener receives window updates in the meantime.
  *

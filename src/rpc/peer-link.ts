@@ -29,7 +29,7 @@ export interface PeerLinkOptions {
   /** Returns this node's handshake. Called for each new stream. */
   readonly hello: () => Hello;
   /**
-   * Whether streams get the large flow control window. A slow link loses such a stream, so the stream that directly
+   * Whether streams get the large HTTP/2 window. A slow link loses such a stream, so the stream that directly
    * replaces a lost one gets the small window. A peer that was killed makes that attempt fail, and the next is large again.
    */
   readonly prefersLargeWindow?: boolean;
@@ -75,7 +75,7 @@ export class PeerLink {
   #openedAtMs = -Infinity;
   #backoffMs = 0;
   /** Whether the previous attempt opened a stream that was then lost. */
-  #followsLoss = false;
+  #wasLastStreamLost = false;
   #retry: Timer | null = null;
   #downTimer: Timer | null = null;
   /** The last rejection that was logged, so that retries do not repeat it. */
@@ -117,7 +117,7 @@ export class PeerLink {
   get isLargeWindowDue(): boolean {
     return (
       this.#peer !== null &&
-      this.#followsLoss &&
+      this.#wasLastStreamLost &&
       this.#dependencies.clock.nowMs() - this.#openedAtMs >= SMALL_WINDOW_MS
     );
   }
@@ -134,7 +134,7 @@ export class PeerLink {
       },
       onEnd: (end) => this.#onEnd(end),
     };
-    const window = prefersLargeWindow && !this.#followsLoss ? "large" : "small";
+    const window = prefersLargeWindow && !this.#wasLastStreamLost ? "large" : "small";
     this.#stream = rpc.open(address, service, encodeHello(hello()), listener, window);
   }
 
@@ -192,7 +192,7 @@ export class PeerLink {
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
     if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
-    this.#followsLoss = this.#peer !== null && end.kind === "lost";
+    this.#wasLastStreamLost = this.#peer !== null && end.kind === "lost";
     this.#maybeLogLoss(end);
     this.#stream = null;
     this.#peer = null;
@@ -235,7 +235,7 @@ export class PeerLink {
     this.#dependencies.logger.info(
       { peerId: nodeId, address, service, cause: message },
       `Lost the connection to node ${nodeId}: it was closed, or a ping got no response within ${PING_MS} ms. ` +
-        "If this repeats while both nodes run, check for an overloaded node or a link below 1 Mbit/s.",
+        "If this repeats every few seconds while both nodes run, check for an overloaded node or a link below 1 Mbit/s.",
     );
   }
 

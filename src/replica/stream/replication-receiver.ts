@@ -268,7 +268,7 @@ export class ReplicationReceiver {
       if (whole !== null) this.#onFrame(followed, whole);
     }
     for (const end of message.sessionEnds) this.#onSessionEnd(end);
-    // A reconnect discards partial frames, so a batch that takes longer than the small window lasts would never arrive.
+    // Wait for partial batches: a reconnect discards them, so a batch that needs over a minute would never arrive.
     if (link.isLargeWindowDue && !this.#hasPartialFrames()) link.reconnect();
   }
 

@@ -195,7 +195,7 @@ test("fails a pending open as soon as the partition heals", async () => {
   expect(client.ends).toEqual(["lost"]);
 });
 
-test("passes the flow control window on", () => {
+test("passes the HTTP/2 window on", () => {
   const process = new SimNodes().process("one");
   const open = vi.spyOn(process.rpc, "open");
   const rpc = new FaultyRpc(process, { nodeId: 1, nodes: [] });

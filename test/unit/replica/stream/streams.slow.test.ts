@@ -541,7 +541,7 @@ describe("replication streams", () => {
     expect(led.sessions.size).toBe(1);
   });
 
-  describe("the flow control window", () => {
+  describe("the HTTP/2 window", () => {
     let led: TestLeaderPartition;
     let followed: TestFollowerLog;
 

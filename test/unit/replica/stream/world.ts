@@ -126,7 +126,7 @@ export interface TestFollower {
   readonly rpc: SimRpcHost;
   readonly clock: ProcessClock;
   readonly receivers: ReplicationReceivers;
-  /** The flow control window of each connection attempt. */
+  /** The HTTP/2 window of each connection attempt. */
   readonly windows: readonly (RpcWindow | undefined)[];
   readonly warnings: string[];
   kill(): void;
