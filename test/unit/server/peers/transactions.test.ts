@@ -53,8 +53,8 @@ async function setUp() {
   const { rpc: host, clock } = nodes.process("node-2");
   const sent: Buffer[] = [];
   const rpc: Pick<Rpc, "open"> = {
-    open: (...call) => {
-      const stream = host.open(...call);
+    open: (address, service, opening, listener) => {
+      const stream = host.open(address, service, opening, listener);
       const send = stream.send.bind(stream);
       stream.send = (message) => {
         sent.push(message);
