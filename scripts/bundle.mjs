@@ -96,7 +96,7 @@ function bundlePrograms() {
 function bundleForwarder() {
   return build({
     ...common,
-    entryPoints: ["src/harness/application/compose/forwarder-main.ts"],
+    entryPoints: ["src/run/application/compose/forwarder-main.ts"],
     outfile: "dist/bin/forwarder.cjs",
     format: "iife",
   });

@@ -1,7 +1,7 @@
 import type { ExplorationDetails } from "./harness/report/exploration/types.ts";
 import type { RunReport } from "./harness/report/reporter.ts";
-import type { ExploreOptions } from "./harness/engine/explore/options.ts";
-import type { RunOptions } from "./harness/engine/options.ts";
+import type { ExploreOptions } from "./run/engine/explore/options.ts";
+import type { RunOptions } from "./run/engine/options.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-types.ts";
 
 export type { Logger } from "./base/logger.ts";
@@ -43,14 +43,10 @@ export type { RequestAction } from "./intercept/faults/action-types.ts";
 export type { DistinctFailure } from "./harness/report/exploration/types.ts";
 export type { RunDetails } from "./harness/report/reporter.ts";
 export type { KnownEntry, FindingSignature } from "./harness/timeline/known-entry.ts";
-export type { DeliveryOptions } from "./harness/application/delivery/spec.ts";
-export type { DependencyOptions } from "./harness/application/dependency-option.ts";
-export type { RequestStep } from "./harness/application/delivery/common/request-step.ts";
-export type {
-  ApplicationOptions,
-  ProcessOptions,
-  SetupStep,
-} from "./harness/application/options.ts";
+export type { DeliveryOptions } from "./run/application/delivery/spec.ts";
+export type { DependencyOptions } from "./run/application/dependency-option.ts";
+export type { RequestStep } from "./run/application/delivery/common/request-step.ts";
+export type { ApplicationOptions, ProcessOptions, SetupStep } from "./run/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";
 export type { ScenarioName } from "./harness/faults/scenarios/table.ts";
@@ -103,7 +99,7 @@ export type {
  */
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
-  const runner = await import("./harness/engine/run.ts");
+  const runner = await import("./run/engine/run.ts");
   return runner.run(options);
 }
 
@@ -126,7 +122,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
 export async function explore(
   options: ExploreOptions,
 ): Promise<RunReport & { readonly exploration: ExplorationDetails }> {
-  const explorer = await import("./harness/engine/explore/explore.ts");
+  const explorer = await import("./run/engine/explore/explore.ts");
   return explorer.explore(options);
 }
 

@@ -10,7 +10,7 @@ import { describe, expect, test } from "vitest";
  * in the folder.
  */
 const LAYERS: Readonly<Record<string, string>> = {
-  src: "base < protocol < rpc, storage, client, intercept < raft, replica < server < harness < lab < sim, console < cli < . < runners",
+  src: "base < protocol < rpc, storage, client, intercept < raft, replica < server < harness < run, lab < sim, console < cli < . < runners",
   "src/protocol": "errors < codec < messages < records < . < requests",
   "src/protocol/messages": ". < internal, metadata",
   "src/storage": "format < disk, segment < journal < log < cleaner < manager",
@@ -31,8 +31,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
-  "src/harness":
-    "timeline < codecs, faults < wire < checks < report < control < targets < application < engine",
+  "src/harness": "timeline < codecs, faults < wire < checks < report < control < targets",
   "src/harness/faults":
     "application.ts, dependency.ts, faults.ts, held-output.ts, plan.ts, steps.ts, target.ts, types.ts < combinations < . < scenarios < outcomes",
   "src/harness/wire": ". < dependency, kafka",
@@ -43,10 +42,11 @@ const LAYERS: Readonly<Record<string, string>> = {
     "types.ts, text.ts, causes.ts, errors.ts, non-delivery.ts, markup.ts < trace, exploration < .",
   "src/harness/control": "api < client, server",
   "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
-  "src/harness/application":
+  "src/run": "application < engine",
+  "src/run/application":
     "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts < delivery < . < processes < dependencies < compose",
-  "src/harness/application/delivery": "common < feeds, sinks < .",
-  "src/harness/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
+  "src/run/application/delivery": "common < feeds, sinks < .",
+  "src/run/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
 };
 
@@ -113,32 +113,32 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets|application|engine)\/|sim\/workloads\/audit\/supervisor\.ts|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^src\/(storage\/disk\/(node-disk|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|sim\/workloads\/audit\/supervisor\.ts|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|harness\/(wire|control|targets|application|engine)\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|harness\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
   },
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {
     module: /^(node:)?zlib$/,
     files:
-      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/(application|wire)\/)/,
+      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/wire\/|run\/application\/)/,
   },
   {
     module: /^(node:)?child_process$/,
     files:
-      /^src\/(harness\/(control|targets|application)\/|cli\/|server\/process\/limits\.ts|storage\/disk\/sync-files\.ts)/,
+      /^src\/(harness\/(control|targets)\/|run\/application\/|cli\/|server\/process\/limits\.ts|storage\/disk\/sync-files\.ts)/,
   },
   {
     module: /^(node:)?http$/,
     files:
-      /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|harness\/(control|targets|application)\/)/,
+      /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|harness\/(control|targets)\/|run\/application\/)/,
   },
   {
     module: /^(node:)?https$/,
-    files: /^src\/(server\/security\/sasl\/jwks\.ts$|harness\/application\/)/,
+    files: /^src\/(server\/security\/sasl\/jwks\.ts$|run\/application\/)/,
   },
   { module: /^(node:)?(worker_threads|cluster|dgram|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },

@@ -5,8 +5,8 @@ import type { AuditReport } from "../../harness/report/types.ts";
 import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { formatScreen } from "../../harness/report/layout.ts";
 import { summaryOf } from "../../harness/report/summary.ts";
-import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
-import { integer, names } from "../../harness/engine/option-table/values.ts";
+import { RUN_OPTIONS } from "../../run/engine/option-table/run.ts";
+import { integer, names } from "../../run/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags, argumentParser } from "../common/flags.ts";
 import { hasColor, liveColumns, print, printResult, withProgress } from "../common/output.ts";
@@ -93,14 +93,14 @@ async function audit(options: Options): Promise<void> {
 }
 
 async function auditSaved(directory: string, given: AuditOptions): Promise<AuditReport> {
-  const { auditSavedRun } = await import("../../harness/engine/saved-audit.ts");
+  const { auditSavedRun } = await import("../../run/engine/saved-audit.ts");
   return auditSavedRun(directory, given);
 }
 
 /** Resolves with the path of the HTML report. */
 async function save(report: AuditReport, directory: string): Promise<string> {
   const { writeReports } = await import("../../harness/report/files.ts");
-  const { withReportDirectory } = await import("../../harness/engine/report-directory.ts");
+  const { withReportDirectory } = await import("../../run/engine/report-directory.ts");
   const { html } = await withReportDirectory(directory, () =>
     writeReports(directory, report).catch((cause: unknown) => {
       const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;

@@ -11,7 +11,7 @@ import { controlToken } from "../../harness/control/client/control-token.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
-import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { addFlags } from "../common/flags.ts";
 import { SECURITY_FLAGS, type SecurityFlags, securityOf } from "../common/security.ts";

@@ -1,5 +1,5 @@
 // Parsers for the values of arguments and options. They check only the syntax; the cluster checks the rest.
-import { integer, pairs, positiveNumber } from "../../harness/engine/option-table/values.ts";
+import { integer, pairs, positiveNumber } from "../../run/engine/option-table/values.ts";
 import { argumentParser } from "./flags.ts";
 
 export const parseInteger = argumentParser(integer.parse);

@@ -1,10 +1,7 @@
 // Derives flags from the definitions of options, and reads their values.
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { messageOf } from "../../client/errors.ts";
-import type {
-  OptionDefinition,
-  OptionTable,
-} from "../../harness/engine/option-table/definition.ts";
+import type { OptionDefinition, OptionTable } from "../../run/engine/option-table/definition.ts";
 
 const REPETITION_HINTS = {
   list: "; may be repeated",

@@ -5,7 +5,7 @@ import type {
   SecurityInfo,
   SecurityOptions,
 } from "../../harness/control/api/security.ts";
-import { boolean, choiceOf } from "../../harness/engine/option-table/values.ts";
+import { boolean, choiceOf } from "../../run/engine/option-table/values.ts";
 
 /** The values of `SECURITY_FLAGS`, and of the option `security`. */
 export interface SecurityFlags {

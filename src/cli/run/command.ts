@@ -1,6 +1,6 @@
 import { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { OptionTable } from "../../harness/engine/option-table/definition.ts";
+import type { OptionTable } from "../../run/engine/option-table/definition.ts";
 import {
   APPLICATION_OPTIONS,
   CLUSTER_OPTIONS,
@@ -10,8 +10,8 @@ import {
   RUN_OPTIONS,
   TARGET_OPTIONS,
   TIME_LIMIT_OPTIONS,
-} from "../../harness/engine/option-table/run.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
+} from "../../run/engine/option-table/run.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 import { printDiagnostic, printResult } from "../common/output.ts";
 import { SECURITY_FLAGS } from "../common/security.ts";

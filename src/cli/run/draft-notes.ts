@@ -1,7 +1,7 @@
 // The words of `holdfast init`: what it has seen, and what the user must or may add to the draft.
 import { addressText, parseAddress } from "../../base/address.ts";
-import type { Observation, Store } from "../../harness/engine/observation.ts";
-import { FAILURE } from "../../harness/engine/output-search.ts";
+import type { Observation, Store } from "../../run/engine/observation.ts";
+import { FAILURE } from "../../run/engine/output-search.ts";
 import { formatList } from "../../harness/report/text.ts";
 import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
 import { nameOf } from "./server-guesses.ts";

@@ -1,8 +1,8 @@
 // Writes the result of `holdfast init` into the text of holdfast.yaml, between the user's own keys and comments.
 import { isDeepStrictEqual } from "node:util";
 import { type Document, isCollection, isMap, isNode, isSeq, parseDocument } from "yaml";
-import { SHELL } from "../../harness/application/execution/process-tree.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
+import { SHELL } from "../../run/application/execution/process-tree.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
 import { printable } from "../../harness/report/text.ts";
 import { KEYS, UNFILLED } from "./run-file.ts";
 

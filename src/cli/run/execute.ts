@@ -8,17 +8,17 @@ import { reportPathsOf } from "../../harness/report/files.ts";
 import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
 import { breakdownsIn } from "../../harness/report/verdict.ts";
 import { printable, shellQuoted } from "../../harness/report/text.ts";
-import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
-import type { RequestStep } from "../../harness/application/delivery/common/request-step.ts";
-import { longFormOf } from "../../harness/application/dependency-option.ts";
-import { originOf } from "../../harness/application/location.ts";
-import type { ExploreOptions } from "../../harness/engine/explore/options.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
-import { type Replay, retargeted, withTimeLimits } from "../../harness/engine/replay.ts";
-import { replayRun } from "../../harness/engine/run.ts";
-import { mainCommandOf, processesOf } from "../../harness/application/processes/spec.ts";
-import { readSavedRun } from "../../harness/engine/saved-run.ts";
-import { Redactor } from "../../harness/engine/secrets.ts";
+import { exitCodeOfSignal } from "../../run/application/execution/exit.ts";
+import type { RequestStep } from "../../run/application/delivery/common/request-step.ts";
+import { longFormOf } from "../../run/application/dependency-option.ts";
+import { originOf } from "../../run/application/location.ts";
+import type { ExploreOptions } from "../../run/engine/explore/options.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
+import { type Replay, retargeted, withTimeLimits } from "../../run/engine/replay.ts";
+import { replayRun } from "../../run/engine/run.ts";
+import { mainCommandOf, processesOf } from "../../run/application/processes/spec.ts";
+import { readSavedRun } from "../../run/engine/saved-run.ts";
+import { Redactor } from "../../run/engine/secrets.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,
@@ -55,7 +55,7 @@ export async function exploreInTerminal(
   options: Omit<ExploreOptions, "reporters">,
   isJson: boolean,
 ): Promise<void> {
-  const { explore } = await import("../../harness/engine/explore/explore.ts");
+  const { explore } = await import("../../run/engine/explore/explore.ts");
   const reporters = [reporterOf(options, { json: isJson })];
   await runUntilSignal((signal) => explore({ ...options, reporters, signal }));
 }
@@ -66,7 +66,7 @@ export async function mergeInTerminal(
   destination: string,
   isJson: boolean,
 ): Promise<void> {
-  const { merge } = await import("../../harness/engine/explore/shards.ts");
+  const { merge } = await import("../../run/engine/explore/shards.ts");
   const report = await merge(directories, destination);
   await reporterOf({ report: destination }, { json: isJson }).onEnd?.(report);
   await writeAnnotations(report);

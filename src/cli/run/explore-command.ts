@@ -1,6 +1,6 @@
 import { Command } from "commander";
-import { EXPLORE_OPTIONS } from "../../harness/engine/explore/option-table.ts";
-import { PLAN_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { EXPLORE_OPTIONS } from "../../run/engine/explore/option-table.ts";
+import { PLAN_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 import { addRunFlags, type CliFlags, runOptionsOf } from "./command.ts";
 

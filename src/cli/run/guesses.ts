@@ -1,9 +1,9 @@
 // How `holdfast init` completes a description: it guesses from one trial, and keeps the guesses that the next one confirms.
-import { NEW_TOPIC_PARTITIONS } from "../../harness/application/delivery/feeds/topic.ts";
+import { NEW_TOPIC_PARTITIONS } from "../../run/application/delivery/feeds/topic.ts";
 import { SCHEMA_REGISTRY } from "../../harness/faults/dependency.ts";
-import type { Observation } from "../../harness/engine/observation.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
-import { FAILURE } from "../../harness/engine/output-search.ts";
+import type { Observation } from "../../run/engine/observation.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
+import { FAILURE } from "../../run/engine/output-search.ts";
 import { dependencyGuessesOf, type Guess, localServersOf, type Machine } from "./server-guesses.ts";
 
 export const KAFKA_PORT = 9092;

@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { RUN_OPTIONS } from "../../harness/engine/option-table/run.ts";
+import { RUN_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 
 /** The options that `init` most often cannot guess. It takes all others from holdfast.yaml. */

@@ -2,10 +2,10 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import { type Observation, observe } from "../../harness/engine/observation.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
-import { filesIn } from "../../harness/engine/output-search.ts";
-import { HIDDEN, Redactor } from "../../harness/engine/secrets.ts";
+import { type Observation, observe } from "../../run/engine/observation.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
+import { filesIn } from "../../run/engine/output-search.ts";
+import { HIDDEN, Redactor } from "../../run/engine/secrets.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import type { Reporter } from "../../harness/report/reporter.ts";
 import { OutputTail } from "../../harness/report/terminal.ts";

@@ -1,6 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
 import { printDiagnostic } from "../common/output.ts";
-import { exitCodeOfSignal } from "../../harness/application/execution/exit.ts";
+import { exitCodeOfSignal } from "../../run/application/execution/exit.ts";
 
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as const;
 /** A wrapper such as npx forwards the signal that the terminal has already sent to this process. */

@@ -1,11 +1,11 @@
 // `holdfast run --list`: the steps that a run would play. It starts neither a cluster nor the application.
 import { groupBy } from "../../base/group-by.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { configOf, requestedStepsOf, type RunConfig } from "../../harness/engine/config.ts";
-import { withLastFailed } from "../../harness/engine/last-failed.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
-import { split } from "../../harness/engine/parts.ts";
-import { scenariosOf } from "../../harness/engine/strategies/rounds.ts";
+import { configOf, requestedStepsOf, type RunConfig } from "../../run/engine/config.ts";
+import { withLastFailed } from "../../run/engine/last-failed.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
+import { split } from "../../run/engine/parts.ts";
+import { scenariosOf } from "../../run/engine/strategies/rounds.ts";
 import { partsOf } from "../../harness/faults/combinations/table.ts";
 import type { PlanStep } from "../../harness/faults/plan.ts";
 import { DEFAULT_OUTAGE_MS } from "../../harness/faults/play.ts";

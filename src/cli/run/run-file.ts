@@ -5,7 +5,7 @@ import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import { SCHEMA_KIT } from "../../harness/engine/option-table/schema-kit.ts";
+import { SCHEMA_KIT } from "../../run/engine/option-table/schema-kit.ts";
 import { RUN_FLAGS, type RunFlags } from "./flags.ts";
 
 export const DEFAULT_FILE = "holdfast.yaml";

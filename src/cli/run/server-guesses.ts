@@ -1,11 +1,11 @@
 // Guesses from where an application takes the address of a server, so that `holdfast init` can put a relay there.
 import { lookup } from "node:dns/promises";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
-import { parseLocation, schemeAt } from "../../harness/application/location.ts";
-import { longFormOf } from "../../harness/application/dependency-option.ts";
-import { type Environment, processesOf } from "../../harness/application/processes/spec.ts";
-import type { Observation } from "../../harness/engine/observation.ts";
-import type { RunOptions } from "../../harness/engine/options.ts";
+import { parseLocation, schemeAt } from "../../run/application/location.ts";
+import { longFormOf } from "../../run/application/dependency-option.ts";
+import { type Environment, processesOf } from "../../run/application/processes/spec.ts";
+import type { Observation } from "../../run/engine/observation.ts";
+import type { RunOptions } from "../../run/engine/options.ts";
 import { LOOPBACK } from "../../harness/targets/nodes/ports.ts";
 
 /** The variables that lead to tools, and not to a server of the application. */

@@ -1,4 +1,4 @@
-// What scenarios need of the application's processes. src/harness/application/processes implements it.
+// What scenarios need of the application's processes. src/run/application/processes implements it.
 import type { InputVariant } from "../timeline/run-events.ts";
 import type { DependencyControl } from "./dependency.ts";
 import type { CallSummary, FetchSummary, WriteSummary } from "./traffic-summary.ts";

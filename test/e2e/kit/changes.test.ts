@@ -1,7 +1,7 @@
 // The operations that change a topic or a broker, with kafkajs as the observer.
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import { probeTcp } from "../../../src/harness/application/processes/readiness.ts";
+import { probeTcp } from "../../../src/run/application/processes/readiness.ts";
 import { FAST_FAILOVER, send, sendOnce, valuesIn } from "./kafkajs.ts";
 
 let cluster: Cluster;

@@ -10,8 +10,8 @@ import { failedRun, type GroupRun } from "../../../src/lab/matrix/results.ts";
 import { observe, type WriterAck } from "./observe.ts";
 import { clusterOf, type Experiment, planOf } from "./plan.ts";
 import type { Reporter } from "../../../src/harness/report/reporter.ts";
-import { run } from "../../../src/harness/engine/run.ts";
-import { openSavedEvidence } from "../../../src/harness/engine/saved-run.ts";
+import { run } from "../../../src/run/engine/run.ts";
+import { openSavedEvidence } from "../../../src/run/engine/saved-run.ts";
 import type { WriterJob } from "./writer.ts";
 
 const clock = new SystemClock();

@@ -87,7 +87,7 @@ describe("the tarball", () => {
 
   test.each([
     ["the broker", "src/server/broker.ts"],
-    ["the runner", "src/harness/engine/run.ts"],
+    ["the runner", "src/run/engine/run.ts"],
     ["fastify", "node_modules/fastify/fastify.js"],
   ])("has one copy of %s", async (_, source) => {
     // esbuild starts the code of each source file with its path.

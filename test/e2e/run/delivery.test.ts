@@ -4,12 +4,12 @@ import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { groupLag } from "../../../src/client/group-lag.ts";
 import { describeTopic } from "../../../src/client/live-topic.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import type { DeliveryOptions } from "../../../src/harness/application/delivery/spec.ts";
-import type { DeliveryTracker } from "../../../src/harness/application/delivery/tracker.ts";
+import type { DeliveryOptions } from "../../../src/run/application/delivery/spec.ts";
+import type { DeliveryTracker } from "../../../src/run/application/delivery/tracker.ts";
 import { killNow } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
-import { finish, trackerOf } from "../../unit/harness/application/delivery/support.ts";
+import { finish, trackerOf } from "../../unit/run/application/delivery/support.ts";
 
 let cluster: Cluster;
 

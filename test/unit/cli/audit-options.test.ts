@@ -1,7 +1,7 @@
 import { Command } from "commander";
 import { describe, expect, test } from "vitest";
 import { addFlags } from "../../../src/cli/common/flags.ts";
-import { RUN_OPTIONS } from "../../../src/harness/engine/option-table/run.ts";
+import { RUN_OPTIONS } from "../../../src/run/engine/option-table/run.ts";
 
 describe("--fail-on", () => {
   const parse = (...args: string[]) =>

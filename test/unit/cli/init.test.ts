@@ -8,12 +8,12 @@ import { revised } from "../../../src/cli/run/draft.ts";
 import { complete, inputTopicOf } from "../../../src/cli/run/guesses.ts";
 import { checkHasNoSecret, composeFilesIn } from "../../../src/cli/run/init.ts";
 import { readDraft, readRunFile } from "../../../src/cli/run/run-file.ts";
-import { withAddresses } from "../../../src/harness/application/address-placeholders.ts";
-import { configOf } from "../../../src/harness/engine/config.ts";
-import type { Observation } from "../../../src/harness/engine/observation.ts";
-import type { RunOptions } from "../../../src/harness/engine/options.ts";
-import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/harness/engine/output-search.ts";
-import { psqlOf } from "../../../src/harness/engine/table-search.ts";
+import { withAddresses } from "../../../src/run/application/address-placeholders.ts";
+import { configOf } from "../../../src/run/engine/config.ts";
+import type { Observation } from "../../../src/run/engine/observation.ts";
+import type { RunOptions } from "../../../src/run/engine/options.ts";
+import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/run/engine/output-search.ts";
+import { psqlOf } from "../../../src/run/engine/table-search.ts";
 import { describeDoubt } from "../../../src/harness/report/doubts.ts";
 
 const NOTHING: Observation = {

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { runCommand } from "../../../src/cli/run/command.ts";
 import { mergeFlags, optionsOf } from "../../../src/cli/run/flags.ts";
 import { readRunFile, runFileJsonSchema } from "../../../src/cli/run/run-file.ts";
-import { configOf } from "../../../src/harness/engine/config.ts";
+import { configOf } from "../../../src/run/engine/config.ts";
 
 function read(text: string) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-yaml-"));

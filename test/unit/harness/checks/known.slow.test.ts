@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse as parseYaml } from "yaml";
-import { configOf } from "../../../../src/harness/engine/config.ts";
-import { RUN_OPTIONS } from "../../../../src/harness/engine/option-table/run.ts";
-import { SCHEMA_KIT } from "../../../../src/harness/engine/option-table/schema-kit.ts";
-import { redactFact } from "../../../../src/harness/engine/redacted.ts";
-import { Redactor } from "../../../../src/harness/engine/secrets.ts";
+import { configOf } from "../../../../src/run/engine/config.ts";
+import { RUN_OPTIONS } from "../../../../src/run/engine/option-table/run.ts";
+import { SCHEMA_KIT } from "../../../../src/run/engine/option-table/schema-kit.ts";
+import { redactFact } from "../../../../src/run/engine/redacted.ts";
+import { Redactor } from "../../../../src/run/engine/secrets.ts";
 import { formatEntry } from "../../../../src/harness/report/known.ts";
 import { auditCluster } from "../../../../src/harness/report/audit.ts";
 import { combine } from "../../../../src/harness/report/combine.ts";

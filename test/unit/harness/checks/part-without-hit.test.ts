@@ -1,7 +1,7 @@
 // A run with several jobs drops the doubt `no-fault-hit` of one part if another part has hit.
 import { expect, test, vi } from "vitest";
 import { CHECKS } from "../../../../src/harness/checks/findings/all.ts";
-import { partOf } from "../../../../src/harness/engine/parts.ts";
+import { partOf } from "../../../../src/run/engine/parts.ts";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { RUN } from "../../../support/audit-reports.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import {
   parseSchemaFile,
   readSchema,
-} from "../../../../src/harness/application/delivery/common/schema-file.ts";
+} from "../../../../src/run/application/delivery/common/schema-file.ts";
 import { IdMatcher } from "../../../../src/harness/checks/evidence/id-matcher.ts";
 import { Decoder } from "../../../../src/harness/codecs/decoder.ts";
 import { loadSchema } from "../../../../src/harness/codecs/load.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { partOf, reportOfParts } from "../../../../src/harness/engine/parts.ts";
+import { partOf, reportOfParts } from "../../../../src/run/engine/parts.ts";
 import { renderHtml } from "../../../../src/harness/report/html.ts";
 import type { Report, RunReport } from "../../../../src/harness/report/reporter.ts";
 import type { AuditReport, Step } from "../../../../src/harness/report/types.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { configOf } from "../../../../../src/harness/engine/config.ts";
-import { exploreConfigOf } from "../../../../../src/harness/engine/explore/config.ts";
+import { configOf } from "../../../../../src/run/engine/config.ts";
+import { exploreConfigOf } from "../../../../../src/run/engine/explore/config.ts";
 import { FAULTS } from "../../../../../src/harness/faults/combinations/faults.ts";
 import {
   COMBINATIONS,

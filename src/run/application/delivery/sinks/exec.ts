@@ -1,0 +1,49 @@
+import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import { runShell } from "../../execution/shell.ts";
+import type { EndpointContext, EndpointKind } from "../common/endpoint.ts";
+import { commandWithSaved } from "../common/request-step.ts";
+import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit, visitLines } from "./sink.ts";
+
+export const EXEC_SINK: EndpointKind<SinkSpec> = {
+  form: "exec:COMMAND",
+  prefix: /^exec:/,
+  parse: (command) => ({
+    open: ({ env, saved = {} }) => new ExecSink(() => commandWithSaved(command, saved), env),
+  }),
+};
+
+/** The lines that a shell command prints, such as the rows of a query. */
+export class ExecSink implements Sink {
+  readonly isQuery = true;
+  readonly #command: () => string;
+  readonly #env: EndpointContext["env"];
+  readonly #timeoutMs: number;
+  readonly #closed = new AbortController();
+
+  constructor(command: () => string, env: EndpointContext["env"], timeoutMs = QUERY_TIMEOUT_MS) {
+    this.#command = command;
+    this.#env = env;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async read(visit: Visit, signal: AbortSignal): Promise<void> {
+    visitLines(await this.#run(signal), visit);
+  }
+
+  async readFinal(visit: Visit): Promise<readonly SinkGap[]> {
+    await this.read(visit, this.#closed.signal);
+    return [];
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #run(signal: AbortSignal): Promise<string> {
+    signal.throwIfAborted();
+    const options = { env: this.#env, timeoutMs: this.#timeoutMs, signal };
+    const { stdout, failure } = await runShell(this.#command(), options);
+    if (failure !== null) throw new Error(`the command ${failure}`);
+    return stdout;
+  }
+}

@@ -1,0 +1,79 @@
+import { sleep } from "../../../client/wait.ts";
+import { printable } from "../../../harness/report/text.ts";
+import { exitOf } from "./exit.ts";
+import { addOwnClient } from "./own-clients.ts";
+import { ProcessExecution, type ProcessExecutionOptions } from "./process-execution.ts";
+import { SHELL } from "./process-tree.ts";
+
+const MAX_STDOUT_LENGTH = 256 * 1024 ** 2;
+const MAX_QUOTED_LENGTH = 500;
+const MAX_TAIL_LENGTH = 1_000;
+
+export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
+  /** The lines of its input, which it need not read. */
+  readonly stdin?: readonly string[];
+  /** Whether `failure` must not quote stdout. */
+  readonly isStdoutSecret?: boolean;
+  readonly timeoutMs: number;
+  readonly signal: AbortSignal;
+}
+
+export interface ShellResult {
+  readonly stdout: string;
+  /** The end of stdout, and then that of stderr. */
+  readonly tail: string;
+  /** Null unless it has exited by itself. */
+  readonly code: number | null;
+  /** Continues the sentence "The command". */
+  readonly status: string;
+  /** Null if the command has succeeded. Otherwise it continues the sentence "The command", and quotes its last output. */
+  readonly failure: string | null;
+}
+
+/** Runs a shell command, and then kills whatever it has left running, other than daemons. */
+export async function runShell(
+  command: string,
+  { stdin, isStdoutSecret, timeoutMs, signal, ...options }: ShellOptions,
+): Promise<ShellResult> {
+  const output = { stdout: "", stderr: "" };
+  const ended = new AbortController();
+  const execution = new ProcessExecution({
+    ...options,
+    command: [...SHELL, command],
+    stdin: stdin === undefined ? "ignore" : "pipe",
+    onText(text, stream) {
+      if (stream === "stderr") output.stderr = (output.stderr + text).slice(-2 * MAX_TAIL_LENGTH);
+      else if (output.stdout.length <= MAX_STDOUT_LENGTH) output.stdout += text;
+      else ended.abort();
+    },
+  });
+  if (stdin !== undefined) execution.endInput(stdin.map((line) => `${line}\n`).join(""));
+  const timeout = sleep(timeoutMs, AbortSignal.any([signal, ended.signal]));
+  const outcome = await Promise.race([execution.exited, timeout]).finally(addOwnClient(execution));
+  ended.abort();
+  execution.requestStop("SIGKILL");
+  await execution.close(0);
+  const { stdout, stderr } = output;
+  const isFlood = stdout.length > MAX_STDOUT_LENGTH;
+  const code = typeof outcome === "number" && !isFlood ? outcome : null;
+  const result = { stdout, tail: `${tailOf(stdout)}\n${tailOf(stderr)}`, code };
+  if (isFlood) {
+    const status = `printed more than ${MAX_STDOUT_LENGTH} characters`;
+    return { ...result, status, failure: status };
+  }
+  const unfinished = signal.aborted ? "was interrupted" : `did not finish within ${timeoutMs} ms`;
+  const status = outcome === undefined ? unfinished : exitOf(outcome, null).status;
+  if (code === 0) return { ...result, status, failure: null };
+  const quote = quoteOf(stderr) || (isStdoutSecret === true ? "" : quoteOf(stdout));
+  return { ...result, status, failure: quote === "" ? status : `${status} (${printable(quote)})` };
+}
+
+function quoteOf(text: string): string {
+  return tailOf(text, MAX_QUOTED_LENGTH).trim().replaceAll(/\s+/g, " ");
+}
+
+/** Leaves out a word that has lost its beginning: the rest of a secret would not be recognized. */
+function tailOf(text: string, maxLength = MAX_TAIL_LENGTH): string {
+  if (text.length <= maxLength) return text;
+  return text.slice(-maxLength).replace(/^\S*/, "…");
+}

@@ -1,0 +1,133 @@
+import { ignore } from "../../../base/ignore.ts";
+import type { Liveness } from "../../../harness/checks/liveness/liveness.ts";
+import type { Block, WaitStatus } from "../../../harness/checks/liveness/types.ts";
+import { type HeldRequest, TRIGGER_APIS } from "../../../harness/faults/target.ts";
+import type { WaitGoal } from "../../../harness/timeline/run-events.ts";
+import type { LiveState } from "./monitor.ts";
+
+/** The things that an operator does about an application that makes no progress. */
+export interface Operator {
+  /** Resolves with the reasons why the cluster is not healthy. */
+  clusterProblems(): Promise<readonly string[]>;
+  restart(): Promise<void>;
+  /** Tries to get a blocked application past its input, and resolves with whether that was possible. */
+  skip(block: Block): Promise<boolean>;
+}
+
+interface WaitHooks {
+  readonly onBegin?: () => void;
+  readonly isCalledOff?: () => boolean;
+}
+
+/** Waits for the application for as long as the liveness check says, and records each wait. */
+export class Recovery {
+  readonly liveness: Liveness;
+  readonly #state: LiveState;
+  readonly #operator: Operator;
+  #lastWait: Promise<unknown> = Promise.resolve();
+
+  constructor(state: LiveState, liveness: Liveness, operator: Operator) {
+    this.liveness = liveness;
+    this.#state = state;
+    this.#operator = operator;
+  }
+
+  /** Whether the run ends because the application is blocked. */
+  get hasGivenUp(): boolean {
+    return this.liveness.deliveries.irregular.givenUpAt !== null;
+  }
+
+  /** Waits on a healthy cluster, and resolves with whether the application works. */
+  async waitFor(
+    goal: "recovery" | "catch-up" | "end",
+    signal: AbortSignal,
+    hooks?: WaitHooks,
+  ): Promise<boolean> {
+    const status = await this.#wait({ goal }, signal, hooks);
+    if (status.state === "blocked") this.#giveUp(status.block);
+    if (status.state !== "recovered" && status.state !== "called-off")
+      this.#state.append({
+        kind: "cluster-health",
+        problems: await this.#operator.clusterProblems(),
+      });
+    return this.liveness.hasRecovered;
+  }
+
+  /** Restarts a stalled application, so that its stall hides no other harm. Resolves with whether it works again. */
+  async restart(signal: AbortSignal): Promise<boolean> {
+    if (!this.liveness.isStalled || signal.aborted) return false;
+    await this.#operator.restart();
+    return await this.waitFor("recovery", signal);
+  }
+
+  /** While the node that held a request is down, waits until another has served one like it. Resolves with whether it has. */
+  async waitUntilServed(held: HeldRequest, downMs: number, signal: AbortSignal): Promise<boolean> {
+    const { api, leader: downNode, topic, partition, groups, transactionalIds, isAcksAll } = held;
+    const request = { api, topic, partition, groups, transactionalIds, isAcksAll };
+    const failover = { downNode, downMs, server: TRIGGER_APIS[api], ...request };
+    const status = await this.#wait({ goal: "failover", ...failover }, signal);
+    return status.state === "recovered" && status.isIdle !== true;
+  }
+
+  /** Waits for all input so far while the feed is silent. */
+  async waitWhileIdle(signal: AbortSignal): Promise<void> {
+    await this.#wait({ goal: "idle" }, signal);
+  }
+
+  /** Waits until the application has got past the invalid or unusual input. Resolves with what became of each block. */
+  async unblock(signal: AbortSignal): Promise<("skipped" | "given-up")[]> {
+    const skipped: number[] = [];
+    for (;;) {
+      const status = await this.#wait({ goal: "input" }, signal);
+      const outcomes = skipped.map(() => "skipped" as const);
+      if (status.state !== "blocked") return outcomes;
+      const { block } = status;
+      // An application that keeps its own offsets returns to the input, however often its group is moved.
+      if (signal.aborted || skipped.includes(block.input) || !(await this.#operator.skip(block))) {
+        this.#giveUp(block);
+        return [...outcomes, "given-up"];
+      }
+      skipped.push(block.input);
+    }
+  }
+
+  /** Waits until the option `check` passes, and resolves with whether it has. */
+  async waitForCheck(onBegin: () => void, signal: AbortSignal): Promise<boolean> {
+    const { state } = await this.#wait({ goal: "check" }, signal, { onBegin });
+    return state === "recovered";
+  }
+
+  /** A timeline has one wait at a time, so those that begin together are queued. */
+  #wait(goal: WaitGoal, signal: AbortSignal, hooks: WaitHooks = {}): Promise<WaitStatus> {
+    const wait = this.#lastWait.then(() => this.#waitNow(goal, signal, hooks));
+    this.#lastWait = wait.catch(ignore);
+    return wait;
+  }
+
+  async #waitNow(
+    goal: WaitGoal,
+    signal: AbortSignal,
+    { onBegin, isCalledOff }: WaitHooks,
+  ): Promise<WaitStatus> {
+    const state = this.#state;
+    const { liveness } = this;
+    const isCutOff = (): boolean => state.nowMs > liveness.cutOffMs;
+    const isOver = (): boolean =>
+      liveness.wait?.goal.isMet === true ||
+      (liveness.wait?.isOverAt(state.nowMs) === true && !isCutOff());
+    const mayEnd = (): boolean =>
+      isOver() || isCutOff() || signal.aborted || isCalledOff?.() === true;
+    // The inputs and arrivals from before the wait must precede it on the timeline.
+    await state.syncDelivery(signal);
+    state.append({ kind: "wait-begin", ...goal });
+    onBegin?.();
+    // Another event may come between the end of `until` and the next line.
+    while (!mayEnd()) await state.until(mayEnd, signal);
+    state.append({ kind: "wait-end", ...(!isOver() && { isCalledOff: true }) });
+    return liveness.lastStatus;
+  }
+
+  #giveUp({ input }: Block): void {
+    if (!this.hasGivenUp) this.#state.append({ kind: "given-up", input });
+  }
+}

@@ -1,0 +1,52 @@
+import { expect } from "vitest";
+import { SystemClock } from "../../../../../src/base/clock.ts";
+import {
+  type DeliveryOptions,
+  deliverySpecOf,
+} from "../../../../../src/run/application/delivery/spec.ts";
+import {
+  DeliveryTracker,
+  type DeliveryTrackerDependencies,
+} from "../../../../../src/run/application/delivery/tracker.ts";
+import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
+import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
+import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
+
+/** Returns a tracker whose timeline has only live readers, and adds its events to `events`. */
+export function trackerOf(
+  options: DeliveryOptions,
+  dependencies: Partial<DeliveryTrackerDependencies> = {},
+  events: RunEvent[] = [],
+): DeliveryTracker {
+  const { clock = new SystemClock() } = dependencies;
+  const deliveries = new Deliveries();
+  const readers: EventReader[] = [deliveries, { read: (event) => void events.push(event) }];
+  return new DeliveryTracker(deliverySpecOf(options), {
+    deliveries,
+    timeline: {
+      nowMs: () => clock.wallMs(),
+      follow(reader) {
+        readers.push(reader);
+        return reader;
+      },
+      append(fact) {
+        for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
+      },
+    },
+    clock,
+    env: {},
+    instanceCount: 1,
+    hasDriver: false,
+    connect: () => expect.unreachable(),
+    schemaRegistryUrl: "",
+    requestsTo: () => expect.unreachable(),
+    writeStdin: () => expect.unreachable(),
+    ...dependencies,
+  });
+}
+
+/** Ends the run, and resolves with its deliveries. */
+export async function finish(tracker: DeliveryTracker): Promise<DeliveryTracker["deliveries"]> {
+  await tracker.finish();
+  return tracker.deliveries;
+}

@@ -1,0 +1,527 @@
+import { once } from "node:events";
+import {
+  appendFileSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { createServer as createHttpServer } from "node:http";
+import { type AddressInfo, createServer, type Server } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { beforeEach, describe, expect, onTestFinished, test } from "vitest";
+import { ignore } from "../../../../../src/base/ignore.ts";
+import { httpRequest } from "../../../../../src/run/application/delivery/common/http-request.ts";
+import { ExecSink } from "../../../../../src/run/application/delivery/sinks/exec.ts";
+import type { DeliveryOptions } from "../../../../../src/run/application/delivery/spec.ts";
+import type { DeliveryTrackerDependencies } from "../../../../../src/run/application/delivery/tracker.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
+import { ManualClock } from "../../../../support/manual-clock.ts";
+import { until } from "../../../../support/until.ts";
+import { finish, trackerOf } from "./support.ts";
+
+const accepted = String.raw`stdout:accepted (\S+)`;
+const { signal } = new AbortController();
+let path: string;
+
+beforeEach(() => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-delivery-"));
+  path = join(directory, "lines");
+  return () => rmSync(directory, { recursive: true });
+});
+
+async function prepare(
+  options: DeliveryOptions,
+  writeStdin = (_line: string) => Promise.resolve(false),
+) {
+  const clock = new ManualClock();
+  const tracker = trackerOf(options, { clock, writeStdin });
+  await tracker.prepare();
+  const print = (line: string, process = "application") =>
+    tracker.onOutput({ timeMs: clock.wallMs(), process, stream: "stdout", text: line });
+  const accept = (...ids: string[]) => {
+    for (const id of ids) print(`accepted ${id}`);
+  };
+  const poll = async () => {
+    await tracker.poll();
+    return tracker.deliveries;
+  };
+  const pollLater = async () => {
+    await clock.advance(1_000);
+    return poll();
+  };
+  const finalSink = async () => (await finish(tracker)).sinks[0]!.contents!;
+  return { tracker, clock, print, accept, poll, pollLater, finalSink };
+}
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  return (server.address() as AddressInfo).port;
+}
+
+test("an input that was not accepted is pending while one of two sinks has it", async () => {
+  const bodies: string[] = [];
+  const server = createHttpServer((request, response) => {
+    void text(request).then((body) => {
+      bodies.push(body);
+      response.writeHead(500).end();
+    });
+  });
+  writeFileSync(path, "");
+  const { tracker, print, pollLater } = await prepare({
+    feed: `http://127.0.0.1:${await listen(server)}/`,
+    expect: [`exec:cat ${path}`, "stdout:event (.*)"],
+  });
+  tracker.pauseFeed(true);
+  tracker.startFeed();
+  await tracker.feedControl!.send([null, null]);
+  expect((await pollLater()).ids).toEqual([]);
+  writeFileSync(path, bodies[1]!);
+  const deliveries = await pollLater();
+  expect([deliveries.unaccepted.get(0)?.error, deliveries.isPending(0)]).toEqual([
+    expect.stringContaining("HTTP 500"),
+    true,
+  ]);
+  writeFileSync(path, "");
+  expect((await pollLater()).firstPending).toBe(1);
+  writeFileSync(path, bodies[1]!);
+  expect((await pollLater()).firstPending).toBe(0);
+  print(`event ${bodies[1]}`);
+  expect((await pollLater()).isPending(0)).toBe(false);
+  expect((await finish(tracker)).ids).toHaveLength(1);
+});
+
+test.for([
+  [undefined, 1],
+  [[2], 0],
+] as const)(
+  "with outputsPerInput %j, one output completes %d inputs",
+  async ([outputsPerInput, count]) => {
+    const { accept, print, poll } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+      outputsPerInput,
+    });
+    accept("a");
+    print("done a");
+    expect((await poll()).arrivedCount).toBe(count);
+  },
+);
+
+describe("accepted ids", () => {
+  test("a poll that may lag reads a sink again only for an id that stays pending", async () => {
+    const { tracker, clock, print, accept, poll } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+    });
+    accept("a");
+    print("done a");
+    print("done b");
+    await poll();
+    await clock.advance(1_000);
+    accept("b");
+    await tracker.poll({ mayLag: true });
+    expect(tracker.deliveries.arrivedCount).toBe(1);
+    await clock.advance(500);
+    await tracker.poll({ mayLag: true });
+    expect(tracker.deliveries.arrivedCount).toBe(2);
+  });
+
+  test("an arrival counts although it was read before its acceptance", async () => {
+    const { print, accept, poll, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: ["stdout:done (.*)"],
+    });
+    accept("a");
+    print("done b");
+    print("done b", "other");
+    expect(await poll()).toMatchObject({ ids: ["a"], arrivedCount: 0 });
+    accept("b", "c", "b");
+    expect(await pollLater()).toMatchObject({
+      ids: ["a", "b", "c"],
+      arrivedCount: 1,
+      arrivalCount: 2,
+      firstPending: 0,
+      newestArrived: 1,
+    });
+    expect(await finalSink()).toMatchObject({ inputs: [1, 1], partitions: [0, 1], error: null });
+  });
+
+  test("polls count the different outputs of an input once, however often they read them", async () => {
+    const { print, accept, pollLater } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+    accept("a", "pending");
+    for (const side of ["debit", "credit", "debit"]) print(`done a ${side}`);
+    await pollLater();
+    expect((await pollLater()).sinks[0]!.seenCount(0)).toBe(2);
+  });
+
+  test("short reported ids need a location", async () => {
+    const { tracker, accept } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+    accept("1", "2", "3");
+    await expect(tracker.poll()).rejects.toThrow("id-at: /id");
+    await expect(tracker.finish()).rejects.toMatchObject({ code: "INVALID_ARGUMENT" });
+  });
+
+  test("a short reported id counts only at its location", async () => {
+    const options = { accepted, expect: ["stdout:done (.*)"], idAt: ["/id"] };
+    const { tracker, accept, print } = await prepare(options);
+    accept("1", "2", "3");
+    print('done {"id":2,"quantity":1}');
+    expect((await finish(tracker)).sinks[0]!.contents!.inputs).toEqual([1]);
+  });
+
+  test("a poll before the preparation does not accept the ids of an earlier run", async () => {
+    const options = { accepted: `file:${path}`, expect: ["stdout:(.*)"] };
+    await prepare(options);
+    writeFileSync(path, "old\n");
+    const tracker = trackerOf(options);
+    await tracker.poll();
+    await tracker.prepare();
+    expect((await finish(tracker)).ids).toEqual([]);
+  });
+
+  test("the incomplete last line of the accepted file never counts", async () => {
+    const { tracker, poll } = await prepare({ accepted: `file:${path}`, expect: ["stdout:(.*)"] });
+    appendFileSync(path, "a\r\n\nb-");
+    expect((await poll()).ids).toEqual(["a"]);
+    appendFileSync(path, "1\nc-");
+    expect((await finish(tracker)).ids).toEqual(["a", "b-1"]);
+  });
+});
+
+describe.each(["feed", "accepted"] as const)("the file of --%s", (option) => {
+  const options = () => ({ [option]: `file:${path}`, expect: ["stdout:(.*)"] });
+
+  test("is refused and kept if no run has written it", async () => {
+    writeFileSync(path, "a year of work\n");
+    await expect(prepare(options())).rejects.toThrow("no run has written it");
+    expect(readFileSync(path, "utf8")).toBe("a year of work\n");
+  });
+
+  test.each(["has ended", "was killed"])("is emptied after a run that %s", async (end) => {
+    const { tracker } = await prepare(options());
+    appendFileSync(path, "order-1\n");
+    if (end === "has ended") await tracker.finish();
+    await prepare(options());
+    expect(readFileSync(path, "utf8")).toBe("");
+  });
+
+  test("is refused if the user has written it since the last run", async () => {
+    await finish((await prepare(options())).tracker);
+    writeFileSync(path, "a year of work\n");
+    await expect(prepare(options())).rejects.toThrow("no run has written it");
+  });
+});
+
+test("an id is reused if another line reports it again", async () => {
+  const { tracker, accept } = await prepare({ accepted, expect: ["stdout:done (.*)"] });
+  accept("a accepted a", "b", "c", "b");
+  expect(await finish(tracker)).toMatchObject({ ids: ["a", "b", "c"], reused: new Set([1]) });
+});
+
+describe("a fed id with a location", () => {
+  const KINDS = {
+    debit: String.raw`pattern:debit (\S+)`,
+    credit: String.raw`pattern:credit (\S+)`,
+  };
+
+  test.for<[NonNullable<DeliveryOptions["idAt"]>[number], string[], boolean]>([
+    ["/id", ['{"id":ID}'], true],
+    ["/id", ['{"id":"UUID"}'], true],
+    ["/id", ['ERROR gave up on {"id":ID}'], false],
+    [KINDS, ["debit ID at 1", "credit ID at 1"], true],
+    [KINDS, ["debit ID and credit ID"], true],
+    [KINDS, ["debit ID at 1", "debit ID at 2"], false],
+  ])("at %j of %j has arrived: %s", async ([idAt, lines, hasArrived]) => {
+    const sent: string[] = [];
+    const { tracker, print, poll } = await prepare(
+      { feed: "stdin", value: "{id} {uuid}", expect: ["stdout:(.*)"], idAt: [idAt] },
+      (line) => Promise.resolve(sent.push(line) > 0),
+    );
+    tracker.startFeed();
+    await tracker.stopFeed();
+    const [id = "", uuid = ""] = sent[0]!.trim().split(" ");
+    for (const line of lines)
+      print(line.replaceAll(/(UU)?ID/g, (name) => (name === "ID" ? id : uuid)));
+    expect((await poll()).hasArrived(0)).toBe(hasArrived);
+    expect((await finish(tracker)).isComplete((sink) => sink.finalCount(0))).toBe(hasArrived);
+  });
+});
+
+describe("file sink", () => {
+  const options = () => ({ accepted, expect: [`file:${path}`] });
+
+  test("skips the old contents, and waits for an incomplete line", async () => {
+    writeFileSync(path, "7-2\n");
+    const { accept, pollLater, finalSink } = await prepare(options());
+    accept("7-1", "7-2", "7-12");
+    appendFileSync(path, "7-1");
+    expect(await pollLater()).toMatchObject({ arrivedCount: 0 });
+    appendFileSync(path, "2\n");
+    expect(await finalSink()).toMatchObject({ inputs: [2], error: null });
+  });
+
+  test("reflects a file that the application has truncated and written again", async () => {
+    writeFileSync(path, "x\n");
+    const { accept, pollLater, finalSink } = await prepare(options());
+    accept("a", "b", "c");
+    appendFileSync(path, "a\n");
+    expect(await pollLater()).toMatchObject({ arrivedCount: 1 });
+    writeFileSync(path, "b\nc\nc");
+    expect(await finalSink()).toMatchObject({ inputs: [1, 2, 2], error: null });
+  });
+
+  test.for([
+    ["b\nc\n", []],
+    ["a\nb\nc\n", [{ kind: "old-rows", inputs: [1] }]],
+  ] as const)("has a gap if a rewrite may have kept an old line: %j", async ([lines, gaps]) => {
+    writeFileSync(path, "b\n");
+    const { accept, finalSink } = await prepare(options());
+    accept("a", "b", "c");
+    writeFileSync(path, lines);
+    expect((await finalSink()).gaps).toEqual(gaps);
+  });
+
+  test("has a gap if ids may be in a rotated file", async () => {
+    const { accept, pollLater, finalSink } = await prepare(options());
+    accept("a", "b");
+    appendFileSync(path, "a\n");
+    await pollLater();
+    renameSync(path, `${path}.1`);
+    appendFileSync(path, "b\n");
+    expect((await finalSink()).gaps).toEqual([{ kind: "rotated" }]);
+  });
+});
+
+describe("exec sink", () => {
+  test("does not run at every poll", async () => {
+    const { tracker, pollLater } = await prepare({
+      feed: "stdin",
+      expect: [`exec:echo >> ${path}`],
+    });
+    await tracker.poll();
+    await tracker.poll();
+    await pollLater();
+    expect(readFileSync(path, "utf8")).toBe("\n\n");
+  });
+
+  test("has a gap for each id that it held before the run", async () => {
+    writeFileSync(path, "a\nb\n");
+    const { accept, finalSink } = await prepare({ accepted, expect: [`exec:cat ${path}`] });
+    accept("a", "b", "c");
+    appendFileSync(path, "c\na\n");
+    expect((await finalSink()).gaps).toEqual([{ kind: "old-rows", inputs: [0, 1] }]);
+  });
+
+  test.for<[string, string, string[], number[]]>([
+    ["has the id of a later input", "a\nc\n", ["c"], [0, 2]],
+    ["has only ids of the baseline", "a\nb\n", ["c"], []],
+    ["is followed by no input", "a\nb\n", [], [0, 1]],
+  ])("fails before the run, and its first result %s", async ([, rows, later, inputs]) => {
+    const { tracker, accept, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [`exec:cat ${path}`],
+    });
+    tracker.deliveries.read({ kind: "phase", phase: "baseline", timeMs: 0 });
+    accept("a");
+    writeFileSync(path, rows);
+    await pollLater();
+    accept("b");
+    await pollLater();
+    tracker.deliveries.read({ kind: "phase", phase: "faults", timeMs: 0 });
+    accept(...later);
+    appendFileSync(path, "c\n");
+    await pollLater();
+    const { gaps } = await finalSink();
+    expect(gaps).toEqual(inputs.length === 0 ? [] : [{ kind: "old-rows", inputs }]);
+  });
+
+  test("has an error if the command fails", async () => {
+    const { poll, finalSink } = await prepare({
+      accepted,
+      expect: ["exec:echo oops >&2; exit 3"],
+    });
+    expect((await poll()).sinkError).toContain("exited with code 3 (oops).");
+    expect((await finalSink()).error).toContain("exited with code 3 (oops).");
+  });
+
+  test("rejects if the command hangs", async () => {
+    await expect(new ExecSink(() => "sleep 600", {}, 1).read(ignore, signal)).rejects.toThrow(
+      "did not finish within 1 ms",
+    );
+  });
+
+  test("leaves no background process", async () => {
+    // The read ends only when the background process has closed its stdout.
+    await expect(
+      new ExecSink(() => "sleep 600 &", {}).read(ignore, signal),
+    ).resolves.toBeUndefined();
+  });
+});
+
+describe("HTTP", () => {
+  test("the last response of a server that has stopped is its final contents", async () => {
+    let body = "";
+    const server = createHttpServer((_, response) => response.end(body));
+    const { clock, accept, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [`http://127.0.0.1:${await listen(server)}`],
+    });
+    accept("a", "b");
+    body = '["b"]';
+    for (let poll = 0; poll < 3; poll += 1) await pollLater();
+    await once(server.close(), "close");
+    expect(await finalSink()).toMatchObject({
+      inputs: [1],
+      gaps: [{ kind: "server-stopped", firstMs: clock.wallMs() - 2_000, lastMs: clock.wallMs() }],
+    });
+  });
+
+  test("a request without a response rejects", async () => {
+    const url = `http://127.0.0.1:${await listen(createHttpServer())}`;
+    await expect(httpRequest(url, { timeoutMs: 1, signal })).rejects.toThrow("within 1 ms");
+  });
+
+  test("a 2xx response accepts an input only if it matches acceptedBody", async () => {
+    const bodies = ['{"error":"NOT_STORED"}', '{"offset":7}'];
+    const server = createHttpServer((_, response) => response.end(bodies.shift()));
+    const feed = `http://127.0.0.1:${await listen(server)}/`;
+    const { tracker, clock, poll } = await prepare({ feed, acceptedBody: '"offset":' });
+    tracker.startFeed();
+    await until(async () => (await poll()).inputError !== null, "the input fails");
+    expect(tracker.deliveries.inputError).toBe(
+      'the response does not match --accepted-body: {"error":"NOT_STORED"}',
+    );
+    await clock.advance(100);
+    expect((await finish(tracker)).ids).toHaveLength(1);
+  });
+
+  test("only a 2xx response accepts an input", async () => {
+    const requests: string[] = [];
+    const server = createHttpServer((request, response) => {
+      void text(request).then((body) => {
+        const count = requests.push(
+          `${request.url} ${request.headers["content-type"]} ${String(request.headers["x-id"])} ${body}`,
+        );
+        return response.writeHead(count === 1 ? 503 : 202).end("busy");
+      });
+    });
+    const feed = `http://127.0.0.1:${await listen(server)}/{id}`;
+    const { tracker, clock, poll } = await prepare({
+      feed,
+      headers: { "X-Id": "{id}" },
+      expect: ["stdout:(.*)"],
+    });
+    tracker.startFeed();
+    await until(async () => (await poll()).inputError === "HTTP 503: busy", "the input fails");
+    await clock.advance(100);
+    const { ids, partitions } = await finish(tracker);
+    expect(partitions).toEqual([0]);
+    expect(requests[1]).toBe(`/${ids[0]} application/json ${ids[0]} {"id":${ids[0]}}`);
+  });
+});
+
+describe("line feeds", () => {
+  const options = { value: "n={id}", expect: ["stdout:(.*)"] };
+
+  test("the file feed replaces the old contents, and its ids differ between runs", async () => {
+    const firstIds = new Set<string | undefined>();
+    for (let run = 0; run < 2; run += 1) {
+      const { tracker } = await prepare({ feed: `file:${path}`, ...options });
+      tracker.startFeed();
+      const [id] = (await finish(tracker)).ids;
+      expect(id).toMatch(/^[3-9]\d{13}$/);
+      expect(readFileSync(path, "utf8")).toBe(`n=${id}\n`);
+      firstIds.add(id);
+    }
+    expect(firstIds.size).toBe(2);
+  });
+
+  test("the stdin feed accepts only the lines that were written", async () => {
+    const lines: string[] = [];
+    const { tracker, clock } = await prepare({ feed: "stdin", ...options }, (line) =>
+      Promise.resolve(lines.push(line) !== 2),
+    );
+    tracker.startFeed();
+    await clock.advance(200);
+    expect((await finish(tracker)).ids.map((id) => `n=${id}`)).toEqual([lines[0], lines[2]]);
+  });
+
+  test("the TCP feed connects again after the server has closed the connection", async () => {
+    const lines: string[] = [];
+    const server = createServer((socket) =>
+      socket.once("data", (line) => socket.on("close", () => lines.push(String(line))).end()),
+    );
+    const { tracker, clock } = await prepare({ feed: `tcp:${await listen(server)}`, ...options });
+    tracker.startFeed();
+    await until(() => lines.length === 1, "the first connection has closed");
+    await clock.advance(100);
+    await until(() => lines.length === 2, "the second connection has closed");
+    const { ids, partitions } = await finish(tracker);
+    expect([ids.map((id) => `n=${id}\n`), partitions]).toEqual([lines, [0, 1]]);
+  });
+});
+
+test("without a sink, the feed keeps pace with the commits", async () => {
+  const { tracker, clock, pollLater } = await prepare({ feed: "stdin" }, () =>
+    Promise.resolve(true),
+  );
+  // The lines stand in for the records of a topic.
+  const { deliveries } = tracker;
+  deliveries.source = { name: "topic:orders", topic: "orders", isFed: true, hasDriver: false };
+  deliveries.offsets.push(...Array.from({ length: 1_000 }, (_, offset) => offset));
+  const sentAfterCommit = async (offset: number): Promise<number> => {
+    const offsets = [{ topic: "orders", partition: 0, offset }];
+    const lag = { group: "counter", startMs: 0, pending: 0, committed: offset, offsets };
+    deliveries.read({ kind: "group-lag", timeMs: clock.wallMs(), ...lag });
+    await tracker.poll();
+    const { length } = deliveries.ids;
+    return (await pollLater()).ids.length - length;
+  };
+  tracker.startFeed();
+  expect((await pollLater()).ids.length).toBeGreaterThanOrEqual(10);
+  expect(await sentAfterCommit(1)).toBeLessThanOrEqual(2);
+  expect(await sentAfterCommit(deliveries.ids.length)).toBeGreaterThanOrEqual(10);
+  await tracker.finish();
+});
+
+test("the feed keeps its rate from the beginning of a step to its end, although the sink lags", async () => {
+  const clock = new ManualClock();
+  const readers = [] as EventReader[];
+  const append = (fact: RunFact): void => {
+    for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
+  };
+  const timeline: DeliveryTrackerDependencies["timeline"] = {
+    nowMs: () => clock.wallMs(),
+    follow(reader) {
+      readers.push(reader);
+      return reader;
+    },
+    append,
+  };
+  let count = 0;
+  const writeStdin = () => Promise.resolve((count += 1) > 0);
+  const tracker = trackerOf(
+    { feed: "stdin", expect: ["stdout:(.*)"] },
+    { clock, timeline, writeStdin },
+  );
+  const sentAfter = async (fact: RunFact): Promise<number> => {
+    append(fact);
+    count = 0;
+    await clock.advance(5_000);
+    return count;
+  };
+  await tracker.prepare();
+  tracker.startFeed();
+  await tracker.poll();
+  expect(await sentAfter({ kind: "step-begin", names: [] })).toBeGreaterThanOrEqual(50);
+  expect(
+    await sentAfter({ kind: "step-end", name: "", steps: [], outcome: "hit" }),
+  ).toBeLessThanOrEqual(11);
+  await tracker.finish();
+});
