@@ -1,12 +1,15 @@
 import { InvariantError, must } from "../../base/assert.ts";
+import { DiskError } from "../../base/disk.ts";
 import type { Random } from "../../base/random.ts";
 import type { Rpc } from "../../base/rpc.ts";
+import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { ReplicaKey } from "../../raft/core/voters.ts";
 import type { CommittedBatch } from "../../raft/log/committed-batches.ts";
 import type { RaftClient } from "../../raft/raft-client.ts";
 import { FollowerPartition } from "../../replica/partition/follower-partition.ts";
 import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { MetadataImage, PartitionImage } from "../../server/metadata/image.ts";
+import { DirectoryError } from "../../storage/format/directory-error.ts";
 import { SimClock } from "../runtime/clock.ts";
 import { SimNet } from "../runtime/net.ts";
 import { SimRpcNet } from "../runtime/rpc.ts";
@@ -264,7 +267,10 @@ export class ClusterWorld implements NodeWatcher {
     if (node.refusesToStart) return;
     const stack = error instanceof Error ? error.stack : "";
     // A node may legitimately fail to start on a failing disk.
-    const isExplained = error instanceof Error && /DiskError|KafkaError/.test(error.name);
+    const isExplained =
+      error instanceof DiskError ||
+      error instanceof KafkaError ||
+      (error instanceof DirectoryError && error.isDiskFailure);
     if (isExplained && this.plan.mayFailToStart) return;
     this.result.report("crash", `Node ${node.id} failed to start: ${text}\n${stack ?? ""}`);
   }

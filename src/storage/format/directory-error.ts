@@ -27,6 +27,11 @@ export class DirectoryError extends Error {
     super(message, options);
     this.code = code;
   }
+
+  /** Whether the disk is full or failing, as opposed to a wrong configuration or wrong contents. */
+  get isDiskFailure(): boolean {
+    return this.code === "NO_SPACE" || this.code === "NOT_WRITABLE";
+  }
 }
 
 /**

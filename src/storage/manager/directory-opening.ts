@@ -58,9 +58,7 @@ export async function openDirectories(
       return true;
     } catch (error) {
       const directoryError = asDirectoryError(path, error);
-      const isDiskError =
-        directoryError instanceof DirectoryError &&
-        ["NOT_WRITABLE", "NO_SPACE"].includes(directoryError.code);
+      const isDiskError = directoryError instanceof DirectoryError && directoryError.isDiskFailure;
       if (!isDiskError || path === metadataPath) throw directoryError;
       unusable.push({ path, error: directoryError });
       const remedy =
