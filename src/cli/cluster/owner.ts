@@ -3,7 +3,7 @@ import { ClusterError } from "../../client/errors.ts";
 import type { CodedAssumption } from "../../harness/checks/types.ts";
 import type { NodeLogEntry } from "../../harness/control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../harness/control/api/types.ts";
-import { Supervisor } from "../../harness/control/client/supervisor.ts";
+import { SupervisorConnection } from "../../harness/control/client/supervisor-connection.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../../harness/report/assumptions.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import { profileDefaults } from "../../server/config/profiles.ts";
@@ -17,7 +17,7 @@ const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 /** The process of `cluster up`: it owns the supervisor, and reports what happens to the nodes. */
 export class ClusterOwner {
   readonly #isJson: boolean;
-  readonly #supervisor: Supervisor;
+  readonly #supervisor: SupervisorConnection;
   readonly #prompt: Prompt;
   /** The nodes' warnings during startup. One about an ignored config may invalidate the user's test. */
   readonly #warnings = new Set<string>();
@@ -28,7 +28,7 @@ export class ClusterOwner {
 
   constructor(isJson: boolean) {
     this.#isJson = isJson;
-    this.#supervisor = new Supervisor({
+    this.#supervisor = new SupervisorConnection({
       onLog: (entry) => this.#onLog(entry),
       onProgress: printDiagnostic,
       onInfo: (info) => this.#onInfo(info),

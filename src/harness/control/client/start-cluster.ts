@@ -9,7 +9,7 @@ import { checked } from "./arguments.ts";
 import { Cluster } from "./cluster.ts";
 import { HttpConnection } from "./http-connection.ts";
 import { controlToken } from "./control-token.ts";
-import { Supervisor } from "./supervisor.ts";
+import { SupervisorConnection } from "./supervisor-connection.ts";
 
 /** A logger with pino's calling convention. `console` works too. */
 export type ClusterLogger = {
@@ -83,7 +83,7 @@ export async function startTarget(
   const { logger, onProgress, signal, ...spec } = checked(options);
   if (logger !== undefined) checkLogger(logger);
   signal?.throwIfAborted();
-  const supervisor = new Supervisor({
+  const supervisor = new SupervisorConnection({
     onProgress,
     onLog: logger && ((entry) => log(logger, entry)),
   });

@@ -25,13 +25,13 @@ function supervisorArguments(): string[] {
 }
 
 /**
- * A supervisor process that this process owns. When this process exits, for whatever reason, the IPC
- * channel closes and the supervisor ends the cluster.
+ * The IPC connection to a supervisor process that this process spawns and owns. When this process
+ * exits, for whatever reason, the channel closes and the supervisor ends the cluster.
  *
  * This class uses no timers, so a test's fake timers cannot affect it. It keeps this process alive
  * only during a call, so a test that forgets `close()` still exits.
  */
-export class Supervisor implements Connection {
+export class SupervisorConnection implements Connection {
   /** Resolves when the supervisor has exited. Unlike `waitForExit`, it does not keep this process alive. */
   readonly exited: Promise<void>;
   readonly #child: ChildProcess;
