@@ -3,7 +3,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Application } from "typedoc";
+import { Application, ReflectionGroup } from "typedoc";
 
 const PAGE = "docs/reference/api.md";
 const HEADER = `# API reference
@@ -57,6 +57,7 @@ async function render() {
     });
     const project = await application.convert();
     if (project === undefined) throw new Error("TypeDoc failed; see its errors above");
+    moveToFirstSection(project, "Starting a cluster", ["startCluster", "ClusterOptions"]);
     await application.generateOutputs(project);
     return (
       readFileSync(join(out, "README.md"), "utf8")
@@ -67,4 +68,14 @@ async function render() {
   } finally {
     rmSync(out, { recursive: true });
   }
+}
+
+/** Takes the named exports out of the sections of their kinds, and begins the page with them. */
+function moveToFirstSection(project, title, names) {
+  const first = new ReflectionGroup(title, project);
+  first.children = names.map((name) => project.getChildByName(name));
+  for (const group of project.groups) {
+    group.children = group.children.filter((child) => !first.children.includes(child));
+  }
+  project.groups.unshift(first);
 }

@@ -18,7 +18,7 @@ const guides = ["docs/broker", "docs/testing", "examples"]
 
 test("each stable function exists, and is used", () => {
   const names = promisedIn("### Node", "Functions");
-  expect(absentFrom(sectionOf("api.md", "## Functions"), "### NAME\\(", names)).toEqual([]);
+  expect(absentFrom(read("docs/reference/api.md"), "### NAME\\(", names)).toEqual([]);
   expect(absentFrom(guides, "\\bNAME\\(", names)).toEqual([]);
 });
 
