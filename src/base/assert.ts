@@ -1,5 +1,5 @@
 /**
- * A violated internal invariant, which means a bug. Only the active controller and the test tool's
+ * A violated internal invariant, which means a bug. Only the active controller and the test kit's
  * audit catch it; anywhere else the process exits (see "Errors" in docs/internals/conventions.md).
  */
 export class InvariantError extends Error {
