@@ -25,7 +25,6 @@ const PROGRAMS = {
   supervisor: "src/cli/supervisor/main.ts",
   audit: "src/harness/targets/audit-main.ts",
   holdfast: "src/cli/main.ts",
-  simulator: "src/cli/sim/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",
 };
 

@@ -10,8 +10,6 @@ import { exploreCommand, mergeCommand } from "./run/explore-command.ts";
 import { initCommand } from "./run/init-command.ts";
 import { explainCommand } from "./explain/command.ts";
 import { labCommand } from "./lab/command.ts";
-import { launchSimulator } from "./sim/launch.ts";
-import { simCommand } from "./sim/command.ts";
 
 /** The package's root. This file and the bundle in dist/bin are both two levels below it. */
 const PACKAGE_URL = new URL("../../", import.meta.url);
@@ -21,7 +19,7 @@ Exit codes:
   0   Success
   1   Failure
   2   Invalid command line
-  3   A run, an audit or the simulator found lost data or a broken guarantee
+  3   A run, an audit or the lab found lost data or a broken guarantee
   4   Inconclusive: data loss is neither shown nor ruled out
   78  Invalid broker configuration`;
 
@@ -48,7 +46,6 @@ export function holdfastProgram(): Command {
       .command("broker", "Run one node from a server.properties file", {
         executableFile: fileURLToPath(new URL("bin/broker", PACKAGE_URL)),
       })
-      .addCommand(simCommand().action(() => launchSimulator(PACKAGE_URL, process.argv.slice(3))))
       .addCommand(doctorCommand())
       .addCommand(labCommand(PACKAGE_URL))
       .addCommand(explainCommand())

@@ -350,7 +350,7 @@ function pitfalls(minutes: number, volume: string): Check {
 }
 
 function simulation(workload: string, minutes: number, options: string): Check {
-  const command = `bin/holdfast sim --workload ${workload} --seeds ${seeds(10_000)} ${options}`;
+  const command = `npm run --silent sim -- --workload ${workload} --seeds ${seeds(10_000)} ${options}`;
   return program(`sim-${workload}`, minutes, command);
 }
 

@@ -10,6 +10,7 @@ import { describe, expect, test } from "vitest";
  * in the folder.
  */
 const LAYERS: Readonly<Record<string, string>> = {
+  "": "src < test",
   src: "base < protocol < rpc, storage, client, intercept < raft, replica < server < harness < run, lab < sim, console < cli < . < runners",
   "src/protocol": "errors < codec < messages < records < . < requests",
   "src/protocol/messages": ". < internal, metadata",
@@ -26,7 +27,6 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/intercept": ". < faults < ledger < supervised",
   "src/lab": "matrix < page",
   "src/sim": "checker, runtime < clients < cluster < workloads",
-  "src/sim/workloads": "data, matrix, node, quorum < groups, transactions < audit",
   "src/console": "api < server, web",
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
@@ -47,7 +47,9 @@ const LAYERS: Readonly<Record<string, string>> = {
     "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts < delivery < . < processes < dependencies < compose",
   "src/run/application/delivery": "common < feeds, sinks < .",
   "src/run/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
-  "src/cli": "common < cluster, doctor, run, sim, supervisor < console, explain, lab < .",
+  "src/cli": "common < cluster, doctor, run, supervisor < console, explain, lab < .",
+  "test/sim": "clients < cluster < workloads < .",
+  "test/sim/workloads": "data, node, quorum < groups, transactions < audit",
 };
 
 interface SourceFile {
@@ -56,10 +58,13 @@ interface SourceFile {
   readonly imports: readonly string[];
 }
 
-const files = readdirSync("src", { recursive: true, encoding: "utf8" })
-  .filter((name) => /\.tsx?$/.test(name))
-  .map((name): SourceFile => {
-    const path = join("src", name);
+/** The sources, and the simulator's workloads, which must be as deterministic as the broker. */
+const files = ["src", "test/sim"]
+  .flatMap((root) =>
+    readdirSync(root, { recursive: true, encoding: "utf8" }).map((name) => join(root, name)),
+  )
+  .filter((path) => /\.tsx?$/.test(path))
+  .map((path): SourceFile => {
     const text = readFileSync(path, "utf8");
     return { path, text, imports: importsOf(text) };
   });
@@ -113,7 +118,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^src\/(storage\/disk\/(node-disk|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|sim\/workloads\/audit\/supervisor\.ts|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
@@ -170,7 +175,10 @@ describe("architecture", () => {
   test("only the process entry points and the simulator choose a disk implementation", () => {
     const wrong = files
       .filter(
-        (file) => !/^src\/(storage\/disk|server\/process|harness\/targets|sim)\//.test(file.path),
+        (file) =>
+          !/^src\/(storage\/disk|server\/process|harness\/targets|sim)\/|^test\/sim\//.test(
+            file.path,
+          ),
       )
       .filter((file) => dependenciesOf(file).some((path) => path.startsWith("src/storage/disk/")));
     expect(wrong.map((file) => file.path)).toEqual([]);

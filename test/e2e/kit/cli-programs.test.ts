@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
-import { CliProcess, holdfast, textWith } from "../../support/cli.ts";
+import { CliProcess } from "../../support/cli.ts";
 
 test("holdfast broker runs a broker in its own process, with the thread pool that it configures", async () => {
   await withTemporaryFolder(async (folder) => {
@@ -14,24 +14,6 @@ test("holdfast broker runs a broker in its own process, with the thread pool tha
     expect(Number(/^Threads:\s+(\d+)/m.exec(status)![1])).toBeGreaterThan(32);
     cli.child.kill("SIGTERM");
     expect(await cli.exited).toMatchObject({ code: 0 });
-  });
-});
-
-test("holdfast sim runs seeds in worker processes, and reports them as JSON", async () => {
-  const { code, stdout } = await holdfast("sim --workload node --seed 1 --once --json");
-  expect(code).toBe(0);
-  expect(JSON.parse(stdout)).toMatchObject({
-    summary: { workload: "node", seeds: 1, failed: 0 },
-    seeds: [{ seed: 1, hash: textWith(/^[\da-f]+$/), problems: [] }],
-  });
-});
-
-test("holdfast sim rejects an unknown workload", async () => {
-  expect(await holdfast("sim --workload x")).toEqual({
-    code: 2,
-    stdout: "",
-    stderr:
-      'error: Unknown workload "x". Valid workloads: audit, data, groups, load, node, quorum, transactions',
   });
 });
 

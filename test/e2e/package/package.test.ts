@@ -275,14 +275,15 @@ describe("npx holdfast-kafka", () => {
     }
   });
 
-  test("runs the simulator", async () => {
-    const args = ["--no", "--", "holdfast-kafka", "sim", "--workload", "node", "--seeds", "1"];
-    expect(await project.outputOf("npx", args)).toMatch(/^1 seeds .* 0 failed$/m);
+  const LAB = "lab --cell acks=all,min-isr=2,flush=never/leader-crash --seeds 1";
+
+  test("runs a cell of the lab", async () => {
+    const args = ["--no", "--", "holdfast-kafka", ...LAB.split(" ")];
+    expect(await project.outputOf("npx", args)).toContain("as expected");
   });
 
-  test("finishes a simulation whose output pipe is closed early", async () => {
-    const script =
-      "npx --loglevel=error --no -- holdfast-kafka sim --workload node --seeds 1 | true; echo ${PIPESTATUS[0]}";
+  test("finishes a cell whose output pipe is closed early", async () => {
+    const script = `npx --loglevel=error --no -- holdfast-kafka ${LAB} | true; echo \${PIPESTATUS[0]}`;
     expect((await project.outputOf("bash", ["-c", script])).trim()).toBe("0");
   });
 });

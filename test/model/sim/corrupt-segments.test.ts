@@ -4,7 +4,7 @@ import { SeededRandom } from "../../../src/base/random.ts";
 import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
-import { corruptSegmentsFault } from "../../../src/sim/workloads/data/corrupt-segments.ts";
+import { corruptSegmentsFault } from "../../sim/workloads/data/corrupt-segments.ts";
 import type { Log } from "../../../src/storage/log/log.ts";
 import { batch } from "../../unit/replica/support.ts";
 import { checkReplicas, PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";

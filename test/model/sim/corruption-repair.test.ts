@@ -4,7 +4,7 @@ import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { type DataScript, runDataSeed } from "../../../src/sim/workloads/data/run.ts";
+import { type DataScript, runDataSeed } from "../../sim/workloads/data/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {

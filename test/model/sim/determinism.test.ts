@@ -3,7 +3,7 @@ import type { Disk } from "../../../src/base/disk.ts";
 import type { Ports } from "../../../src/base/ports.ts";
 import type { Random } from "../../../src/base/random.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
-import { type NodeRunResult, runNodeSeed } from "../../../src/sim/workloads/node/run.ts";
+import { type NodeRunResult, runNodeSeed } from "../../sim/workloads/node/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {

@@ -6,9 +6,9 @@ import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { DEFAULT_PLAN } from "../../../src/sim/cluster/plan.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
-import { Triggers } from "../../../src/sim/cluster/triggers.ts";
+import { Triggers } from "../../sim/cluster/triggers.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { Operator } from "../../../src/sim/workloads/quorum/operator.ts";
+import { Operator } from "../../sim/workloads/quorum/operator.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";
 
 /** Resolves at the moment of the next election, before the winner has replicated anything. */

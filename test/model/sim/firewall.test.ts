@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { LeaderPartition } from "../../../src/replica/partition/leader-partition.ts";
 import { isInSync, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
-import { checkMajorityServes } from "../../../src/sim/cluster/firewall.ts";
+import { checkMajorityServes } from "../../sim/cluster/firewall.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";

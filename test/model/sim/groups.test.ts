@@ -4,8 +4,8 @@ import { APIS } from "../../../src/protocol/apis.ts";
 import type { ConsumerGroupHeartbeatRequest } from "../../../src/protocol/messages/68-consumer-group-heartbeat.ts";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { RetryingClient } from "../../../src/sim/clients/retrying-client.ts";
-import { emptyCoverage } from "../../../src/sim/workloads/groups/coverage.ts";
-import { runGroupSeed } from "../../../src/sim/workloads/groups/run.ts";
+import { emptyCoverage } from "../../sim/workloads/groups/coverage.ts";
+import { runGroupSeed } from "../../sim/workloads/groups/run.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 
 /** The first few seeds are normally enough. */

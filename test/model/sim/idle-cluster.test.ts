@@ -1,10 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
-import {
-  checkIdleClusterStaysUnfenced,
-  type ShortFault,
-} from "../../../src/sim/cluster/idle-cluster.ts";
+import { checkIdleClusterStaysUnfenced, type ShortFault } from "../../sim/cluster/idle-cluster.ts";
 import { collectFindings, runScript, threeNodes } from "./support/three-nodes.ts";
 
 // Invariant `idle-cluster-stays-unfenced`. With a single voter, no follower can name the leader to a

@@ -2,11 +2,11 @@ import { parseArgs } from "node:util";
 import { assert, must } from "../../../src/base/assert.ts";
 import type * as OffloadModule from "../../../src/server/process/offload.ts";
 import type { SeedOptions, WorldRunResult } from "../../../src/sim/cluster/drive.ts";
-import type * as AuditModule from "../../../src/sim/workloads/audit/run.ts";
-import type * as DataModule from "../../../src/sim/workloads/data/run.ts";
-import type * as GroupModule from "../../../src/sim/workloads/groups/run.ts";
-import type * as QuorumModule from "../../../src/sim/workloads/quorum/run.ts";
-import type * as TransactionModule from "../../../src/sim/workloads/transactions/run.ts";
+import type * as AuditModule from "../../sim/workloads/audit/run.ts";
+import type * as DataModule from "../../sim/workloads/data/run.ts";
+import type * as GroupModule from "../../sim/workloads/groups/run.ts";
+import type * as QuorumModule from "../../sim/workloads/quorum/run.ts";
+import type * as TransactionModule from "../../sim/workloads/transactions/run.ts";
 import { partOf } from "../../support/parts.ts";
 import { importEdited, planting } from "../planted-sources.ts";
 import { PLANTED_AUDIT_BUGS } from "./planted-audit-bugs.ts";
@@ -29,27 +29,27 @@ interface Workload {
 const WORKLOADS: Readonly<Record<string, Workload>> = {
   audit: {
     bugs: PLANTED_AUDIT_BUGS,
-    entry: "src/sim/workloads/audit/run.ts",
+    entry: "test/sim/workloads/audit/run.ts",
     runOf: (module) => (module as typeof AuditModule).runAuditSeed,
   },
   data: {
     bugs: PLANTED_DATA_BUGS,
-    entry: "src/sim/workloads/data/run.ts",
+    entry: "test/sim/workloads/data/run.ts",
     runOf: (module) => (module as typeof DataModule).runDataSeed,
   },
   groups: {
     bugs: PLANTED_GROUP_BUGS,
-    entry: "src/sim/workloads/groups/run.ts",
+    entry: "test/sim/workloads/groups/run.ts",
     runOf: (module) => (module as typeof GroupModule).runGroupSeed,
   },
   quorum: {
     bugs: PLANTED_QUORUM_BUGS,
-    entry: "src/sim/workloads/quorum/run.ts",
+    entry: "test/sim/workloads/quorum/run.ts",
     runOf: (module) => (module as typeof QuorumModule).runQuorumSeed,
   },
   transactions: {
     bugs: PLANTED_TRANSACTION_BUGS,
-    entry: "src/sim/workloads/transactions/run.ts",
+    entry: "test/sim/workloads/transactions/run.ts",
     runOf: (module) => (module as typeof TransactionModule).runTransactionSeed,
   },
 };

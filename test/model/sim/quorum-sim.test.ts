@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { RULES } from "../../../src/sim/runtime/check-result.ts";
-import { type QuorumRunResult, runQuorumSeed } from "../../../src/sim/workloads/quorum/run.ts";
+import { type QuorumRunResult, runQuorumSeed } from "../../sim/workloads/quorum/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {

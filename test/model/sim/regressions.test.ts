@@ -13,8 +13,8 @@ import { SimConsumer } from "../../../src/sim/clients/consumer.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import { SECOND_DIRECTORY } from "../../../src/sim/cluster/plan.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { ReplicaChecks } from "../../../src/sim/workloads/data/replica-checks.ts";
-import { checkKillIsDetected } from "../../../src/sim/workloads/data/run.ts";
+import { ReplicaChecks } from "../../sim/workloads/data/replica-checks.ts";
+import { checkKillIsDetected } from "../../sim/workloads/data/run.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";
 import { batch } from "../../unit/replica/support.ts";
 

@@ -6,7 +6,7 @@ import { ClusterClient } from "../../../src/sim/clients/cluster-client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { CLUSTER_ID, DEFAULT_PLAN } from "../../../src/sim/cluster/plan.ts";
-import { Triggers } from "../../../src/sim/cluster/triggers.ts";
+import { Triggers } from "../../sim/cluster/triggers.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";
 

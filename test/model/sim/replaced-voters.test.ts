@@ -3,8 +3,8 @@ import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import { grownQuorumConfigOf } from "../../../src/sim/cluster/plan.ts";
-import { Triggers } from "../../../src/sim/cluster/triggers.ts";
-import { Operator } from "../../../src/sim/workloads/quorum/operator.ts";
+import { Triggers } from "../../sim/cluster/triggers.ts";
+import { Operator } from "../../sim/workloads/quorum/operator.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";
 
 // The log of a dynamic quorum begins with a single voter, node 1, whose disk is replaced here.

@@ -4,7 +4,7 @@ import { SeededRandom } from "../../../src/base/random.ts";
 import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
-import { Triggers } from "../../../src/sim/cluster/triggers.ts";
+import { Triggers } from "../../sim/cluster/triggers.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import type { NewFaultRule } from "../../../src/storage/disk/fault-rules.ts";
 import { runScript, threeNodes } from "./support/three-nodes.ts";

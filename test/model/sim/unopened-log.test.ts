@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { InlineOffload } from "../../../src/server/process/offload.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
-import { runDataSeed } from "../../../src/sim/workloads/data/run.ts";
+import { runDataSeed } from "../../sim/workloads/data/run.ts";
 
 let offload: InlineOffload;
 beforeAll(async () => {

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { createVitest } from "vitest/node";
-import { WORKLOADS } from "../../../src/cli/sim/workloads.ts";
+import { WORKLOADS } from "../../sim/workloads.ts";
 import { REAL_CELLS } from "../../e2e/lab/plan.ts";
 import { partOf } from "../../support/parts.ts";
 import {

@@ -10,8 +10,8 @@ import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
 import { type ClusterPlan, DEFAULT_PLAN } from "../../../../src/sim/cluster/plan.ts";
 import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import { ClusterWorld, type PartitionRef } from "../../../../src/sim/cluster/world.ts";
-import { planOf } from "../../../../src/sim/workloads/data/plan.ts";
-import { ReplicaChecks } from "../../../../src/sim/workloads/data/replica-checks.ts";
+import { planOf } from "../../../sim/workloads/data/plan.ts";
+import { ReplicaChecks } from "../../../sim/workloads/data/replica-checks.ts";
 
 /** The only partition of the cluster's only topic. */
 export const PARTITION: PartitionRef = { topic: "orders", partitionIndex: 0 };

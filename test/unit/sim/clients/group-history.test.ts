@@ -3,7 +3,7 @@ import {
   GroupHistory,
   type MemberRequest,
   type Write,
-} from "../../../../src/sim/clients/group-history.ts";
+} from "../../../sim/clients/group-history.ts";
 
 const R = "group/topic-0";
 const KEPT = { mayExpire: false };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { ClusterNode } from "../../../../../src/sim/cluster/node.ts";
 import { MemoryDisk } from "../../../../../src/sim/runtime/memory-disk.ts";
-import { soundEndOffset } from "../../../../../src/sim/workloads/data/stored-log.ts";
+import { soundEndOffset } from "../../../../sim/workloads/data/stored-log.ts";
 import { offsetFileName } from "../../../../../src/storage/format/file-names.ts";
 import { addCompactionGaps } from "../../../../../src/storage/log/compaction-gaps.ts";
 import { batchOf } from "../../../storage/support/log-world.ts";
