@@ -14,16 +14,26 @@ const MIN_ENV_LENGTH = 16;
 
 const SECRET_WORD = String.raw`password|passwd|passphrase|secret|token|credentials?|authorization|(?:api|access|private).?key|secret.?key|[_.-](?:pass|pwd)(?![a-z])`;
 const SECRET_FLAG = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
-const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|\\".*?\\"`;
+/** A quoted value in JSON that is itself in a JSON string, so that each of its quotes and backslashes is escaped once more. */
+const QUOTED_IN_STRING = String.raw`\\"(?:[^\\\n]|\\[^"\\]|\\\\(?:\\.|[^\\]))*\\"`;
+const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|${QUOTED_IN_STRING}`;
+/** The text between a name and its value: the name's closing quotes or brackets, then an operator or the gap between two columns. */
+const SEPARATOR = String.raw`[\\"'\]]*(?:[ \t]*(?:=>|:=| ->|[=:])|\t| [ \t])[ \t]*`;
+/** A value in JSON or a similar notation whose end is certain, because a comma or a closing bracket follows it. */
+const DELIMITED = String.raw`(?:${QUOTED}|\[ *(?:(?:${QUOTED})[, ]*)*\]|null|true|false|\[hidden\])(?= *[,})\]])`;
+/** The rest of a header that is in quotes as a whole, as in `curl -H "Name: value"`. */
+const REST_OF_QUOTED_HEADER = String.raw`(?:(?<="\w+:[ \t]*)(?:\\.|[^"\n])+|(?<='\w+:[ \t]*)[^'\n]+)(?:["'][\w$].*)?`;
+/** Matches a value of which only quotes and closing brackets are left to hide. */
+const ALREADY_HIDDEN = /^["'\\]*\[hidden\]["'\\})\]]*$/;
 
 /** Each pattern captures the text that announces a password, and then the password. */
 const PASSWORD_POSITIONS = [
   // postgres://app:SECRET@db
   /(:\/\/[^\s/:@]*:)([^\s/]+)(?=@)/g,
-  // password=SECRET, "password": "SECRET"
-  after(String.raw`(?:${SECRET_WORD}|;pwd)(?:\\?["'])? ?[=:] *`, /(?:Bearer |Basic )?[^\s"'&;,]+/),
+  // password=SECRET, "password": "SECRET", [password] => SECRET
+  after(String.raw`(?:${SECRET_WORD}|;pwd)${SEPARATOR}`, /(?:Bearer |Basic )?[^\s"'&;,]+/),
   // --password SECRET
-  after(String.raw`(?<![\w-])${SECRET_FLAG} +`, /[^\s"'-]\S*/),
+  after(String.raw`(?<![\w-])${SECRET_FLAG}[ \t]+`, /[^\s"'-]\S*/),
   // curl -u app:SECRET
   /(\bcurl\b.{0,200}? (?:-u|--user) +["']?[^\s:]+:)([^\s"']+)/gi,
   /(\bBearer )([\w.~+/=-]{8,})/gi,
@@ -34,7 +44,10 @@ const PASSWORD_POSITIONS = [
 const SECRET_POSITIONS = [
   // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
   // It comes first, because after "token:" the name of the header would pass for the secret.
-  /(authorization(?:[\\"'\]]* *[=:]|\\*["'],) *)((?:(?<="\w+: *)(?:\\.|[^"\n])+|(?<='\w+: *)[^'\n]+)(?:["'][\w$].*)?|.+)/gi,
+  new RegExp(
+    String.raw`(authorization(?:${SEPARATOR}|\\*["'],[ \t]*))(${REST_OF_QUOTED_HEADER}|${DELIMITED}|.+)`,
+    "gi",
+  ),
   ...PASSWORD_POSITIONS,
   // nats://SECRET@bus
   /(:\/\/)([^\s/:@?#"']+)(?=@)/g,
@@ -89,7 +102,7 @@ export class Redactor {
     const { paths, values } = this.#secrets;
     const rest = text.replace(paths, `/${HIDDEN}`).replace(values, HIDDEN);
     return replaceAt(SECRET_POSITIONS, rest, (secret) =>
-      secret.replaceAll(/["'\\]/g, "") === HIDDEN ? secret : HIDDEN,
+      ALREADY_HIDDEN.test(secret) ? secret : HIDDEN,
     );
   }
 }

@@ -44,8 +44,20 @@ test.for([
   ["Authorization: Basic YTpi next", "Authorization: [hidden]"],
   ["Authorization: Token abc\nnext", "Authorization: [hidden]\nnext"],
   ['authorization: Digest username="app", response="abc"', "authorization: [hidden]"],
-  ['{"Authorization":["ApiKey abc"]}', '{"Authorization":[hidden]'],
-  ["[('Authorization', 'Token abc')]", "[('Authorization', [hidden]"],
+  ['{"Authorization":["ApiKey abc"]}', '{"Authorization":[hidden]}'],
+  ["[('Authorization', 'Token abc')]", "[('Authorization', [hidden])]"],
+  ['{"authorization":"Token abc","id":1}', '{"authorization":[hidden],"id":1}'],
+  ['{"authorization": ["a", "b"], "id": 1}', '{"authorization": [hidden], "id": 1}'],
+  ['{"authorization":null,"token":"abc"}', '{"authorization":[hidden],"token":[hidden]}'],
+  ['{"authorization":[hidden],"id":1}', '{"authorization":[hidden],"id":1}'],
+  ['{"Authorization"=>"Token abc", "id"=>1}', '{"Authorization"=>[hidden], "id"=>1}'],
+  ["{ authorization: 'Token abc', id: 1 }", "{ authorization: [hidden], id: 1 }"],
+  ['{"authorization": "Token " + "abc"}', '{"authorization": [hidden]'],
+  ['{"authorization": "Token abc, cut sho', '{"authorization": [hidden]'],
+  ["Authorization\tToken abc", "Authorization\t[hidden]"],
+  ['[password] => abc, :token=>"a b"', "[password] => [hidden], :token=>[hidden]"],
+  ["mysql --password \t abc -e x", "mysql --password \t [hidden] -e x"],
+  ["the password is wrong", "the password is wrong"],
   ['curl -H "Authorization: Token abc" api', 'curl -H "Authorization: [hidden]" api'],
   [`-H 'Authorization: Token t="abc"' api`, "-H 'Authorization: [hidden]' api"],
   ['curl -H "Authorization: Token "abc api', 'curl -H "Authorization: [hidden]'],
@@ -62,6 +74,21 @@ test.for([
   ["sent 1 to orders", "sent 1 to orders"],
 ] as const)("%s becomes %s", ([text, expected]) => {
   expect(redact(text)).toBe(expected);
+});
+
+test.for([" => ", "=>", " -> ", " := ", "  = ", "\t=\t", ":\t", "\t", "  ", "      "])(
+  "hides a password after the separator %j",
+  (separator) => {
+    for (const value of ["abc", '"a b"'])
+      expect(redact(`password${separator}${value} next`)).toBe(`password${separator}[hidden] next`);
+  },
+);
+
+test("hides all of a header with quotes in it, in JSON that is itself in a JSON string", () => {
+  const headers = { authorization: 'Digest username="app", response="abc"', id: 1 };
+  expect(redact(JSON.stringify(JSON.stringify(headers)))).toBe(
+    String.raw`"{\"authorization\":[hidden],\"id\":1}"`,
+  );
 });
 
 test("no text of the timeline keeps a secret", () => {
