@@ -30,7 +30,7 @@ export interface VanishedDeliveries extends Deliveries {
 /** The reads of one client id from one partition. They are kept by client id, because a Fetch request names no group. */
 export interface Reader {
   readonly clientId: string;
-  /** The offsets that were delivered to the client, except those in `vanished`. */
+  /** The offsets of the records that were delivered to the client, except those in `vanished`. It has no transaction markers. */
   readonly fetched: OffsetSet;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
@@ -38,6 +38,8 @@ export interface Reader {
   readonly partialBatchOffsets: Set<number>;
   /** The delivered records that the final log lacks, by leader epoch and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
+  /** The offsets of the delivered transaction markers that the final log lacks. */
+  readonly vanishedMarkers: OffsetSet;
   /** The aborted records that were delivered under read_uncommitted. */
   aborted: Deliveries | null;
   /** For each offset that ListOffsets(latest) has returned to this client, when it first did. */
@@ -112,7 +114,10 @@ export class Consumers {
     for (const fetched of event.partitions) {
       this.#logs.of(fetched)?.noteDeletion(fetched.logStartOffset);
       const resumed = this.#resumePartialBatch(event, fetched);
-      for (const batch of fetched.batches) this.#readBatch(event, resumed, batch);
+      for (const batch of fetched.batches) {
+        if (batch.isControl) this.#readMarker(event, fetched, batch);
+        else this.#readBatch(event, resumed, batch);
+      }
       this.#noteDelivery(event, fetched);
     }
   }
@@ -323,10 +328,16 @@ export class Consumers {
     group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
   }
 
+  #readMarker({ clientId }: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
+    const log = this.#logs.of(fetched);
+    if (log !== undefined && hasVanished(log, batch))
+      this.#reader(log, clientId).vanishedMarkers.add(batch.baseOffset, batch.lastOffset);
+  }
+
   #readBatch(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
     const first = Math.max(batch.baseOffset, fetched.fetchOffset);
     const last = batch.lastOffset;
-    if (batch.isControl || first > last) return;
+    if (first > last) return;
     const count = Math.min(batch.recordCount, last - first + 1);
     const log = this.#logs.of(fetched);
     const isAborted = batch.isTransactional && log?.slotAt(last) === "aborted";
@@ -357,6 +368,7 @@ export class Consumers {
       fetchedCount: 0,
       partialBatchOffsets: new Set(),
       vanished: new Map(),
+      vanishedMarkers: new OffsetSet(),
       aborted: null,
       latestLookups: new Map(),
     }));

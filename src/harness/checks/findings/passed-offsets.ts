@@ -47,12 +47,17 @@ function isAboutFinalLog(
   const epochStartMs = evidence.epochStartMs(log, previous.first);
   if (timeMs < epochStartMs) return false;
   // After a truncation, a consumer goes on committing the old records that it has buffered.
-  const hasReadOldRecord = readers.some(({ vanished }) =>
-    [...vanished.values()].some(({ offsets }) => offsets.within(previous).length > 0),
+  const hasReadOldTail = readers.some(
+    ({ vanished, vanishedMarkers }) =>
+      vanishedMarkers.within(previous).length > 0 ||
+      [...vanished.values()].some(({ offsets }) => offsets.within(previous).length > 0),
   );
+  // A consumer's position also moves past transaction markers, which `fetched` lacks, so look at the record before them.
+  let lastRecord = offset - 1;
+  while (log.slotAt(lastRecord) === "marker") lastRecord -= 1;
   return (
-    !hasReadOldRecord ||
-    fetched.within(previous).length > 0 ||
+    !hasReadOldTail ||
+    fetched.within({ first: lastRecord, last: lastRecord }).length > 0 ||
     readers.some(({ latestLookups }) => (latestLookups.get(offset) ?? -Infinity) > epochStartMs)
   );
 }

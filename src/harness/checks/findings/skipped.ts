@@ -54,7 +54,7 @@ export function findSkipped(
         log,
         clientId,
         group,
-        explanation: explain(evidence, progress, gap, commit),
+        explanation: explain(evidence, progress, gap, skipped, commit),
       });
       tally.addStored(skipped, commit.timeMs);
     }
@@ -95,24 +95,31 @@ function wasAddedAfter({ cluster, source }: Evidence, log: LogIndex, timeMs: num
   );
 }
 
+/** Explains the records `skipped`. The `gap` around them may also hold transaction markers, which never count as fetched. */
 function explain(
   evidence: Evidence,
   progress: GroupProgress,
   gap: OffsetRange,
+  skipped: readonly OffsetRange[],
   commit: Commit,
 ): Explanation {
   const { log, readers, commits } = progress;
   const replaced = readers
     .flatMap(({ vanished }) => [...vanished.values()])
-    .find(({ offsets }) => offsets.within(gap).length > 0);
+    .find(({ offsets }) => skipped.some((range) => offsets.within(range).length > 0));
   if (replaced !== undefined) {
     const { nodeId, endMs } = replaced;
     const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });
     return { ...loss, cause: { code: "offsets-reused" } };
   }
-  const lookupMs = readers
-    .map(({ latestLookups }) => latestLookups.get(gap.last + 1))
-    .find((timeMs) => timeMs !== undefined && timeMs <= commit.timeMs);
+  const lastSkipped = skipped.at(-1)?.last ?? gap.last;
+  const [, lookupMs] =
+    readers
+      .flatMap(({ latestLookups }) => [...latestLookups])
+      .find(
+        ([endOffset, timeMs]) =>
+          endOffset > lastSkipped && endOffset <= gap.last + 1 && timeMs <= commit.timeMs,
+      ) ?? [];
   if (lookupMs === undefined)
     return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);

@@ -130,6 +130,66 @@ describe("skipped", () => {
     expect(findings[1]!.sampleKeys).toEqual(["8", "9"]);
   });
 
+  test("reports a skip although the last commit follows a marker at the offset of a truncated record", async () => {
+    const script = withTenRecords({ isUncleanElectionEnabled: true });
+    script.fetch(0, 2);
+    script.commit(3);
+    script.sendUnique(3);
+    script.fetch(10, 12);
+    script.commit(13);
+    script.elect(2, { keep: 10, isUnclean: true });
+    script.sendUnique(1, { isTransactional: true });
+    script.endTransaction("committed");
+    script.fetch(10, 11);
+    script.commit(12);
+    expect(await script.findings()).toContain("error skipped orders-0 7 at 3-9");
+  });
+
+  test("ignores a commit that follows a truncated marker", async () => {
+    const script = withTenRecords({ isUncleanElectionEnabled: true });
+    script.sendUnique(2, { isTransactional: true });
+    script.endTransaction("committed");
+    script.fetch(0, 12);
+    script.elect(2, { keep: 10, isUnclean: true });
+    script.sendUnique(5);
+    script.commit(13);
+    const { findings } = await script.audit();
+    expect(findings.map(({ kind }) => kind)).toEqual(["lost", "read-then-lost"]);
+  });
+
+  test("blames a reset to the end although a marker is the first thing written after it", async () => {
+    const script = withTenRecords();
+    script.fetch(0, 2);
+    script.commit(3);
+    script.sendUnique(1, { isTransactional: true });
+    script.lookUpLatest();
+    script.endTransaction("committed");
+    script.sendUnique(1);
+    script.fetch(11, 12);
+    script.commit(13);
+    expect((await script.audit()).findings).toMatchObject([
+      { offsets: [{ first: 3, last: 10 }], causeCode: "reset-to-end" },
+    ]);
+  });
+
+  test("does not blame a truncation if only a marker has taken the offset of a truncated record", async () => {
+    const script = withTenRecords({ isUncleanElectionEnabled: true });
+    script.fetch(0, 2);
+    script.commit(3);
+    script.sendUnique(1, { isTransactional: true });
+    script.sendUnique(1);
+    script.fetch(11, 11);
+    script.elect(2, { keep: 11, isUnclean: true });
+    script.endTransaction("committed");
+    script.sendUnique(1);
+    script.fetch(11, 12);
+    script.commit(13);
+    const { findings } = await script.audit();
+    expect(findings.filter(({ kind }) => kind === "skipped")).toMatchObject([
+      { offsets: [{ first: 3, last: 10 }], causeCode: "sought-past" },
+    ]);
+  });
+
   test.each<[string, (script: Script) => void]>([
     ["a commit that failed", (script) => script.commit(10, { isAcknowledged: false })],
     [
