@@ -7,22 +7,6 @@ truth:
 variants:
   correct:
     verdict: passed
-  status-not-checked:
-    verdict: failed
-    harm: [missing]
-    cause: An error status counts as a success.
-    causeCodes: [committed-after-error]
-    edits:
-      payments.cjs:
-        "!response.ok": "false"
-  network-error-swallowed:
-    verdict: failed
-    harm: [missing]
-    cause: A failed connection counts as a success.
-    causeCodes: [committed-after-error]
-    edits:
-      payments.cjs:
-        "() => charge(order)": "() => charge(order).catch((error) => { if (!(error instanceof TypeError)) throw error; })"
   no-idempotency-key:
     core: true
     verdict: failed

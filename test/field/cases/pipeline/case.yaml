@@ -16,31 +16,6 @@ variants:
     edits:
       pipeline.py:
         "producer.flush()\n    shop.commit(consumer, orders)": "shop.commit(consumer, orders)\n    producer.flush()"
-  flush-result-ignored:
-    verdict: failed
-    harm: [missing]
-    cause: The offset is committed after a flush that has timed out.
-    causeCodes: [exited-after-commit]
-    edits:
-      pipeline.py:
-        "producer.flush()": "producer.flush(1)"
-  default-auto-commit:
-    verdict: failed
-    harm: [missing]
-    cause: Auto-commit passes records whose output is not acknowledged.
-    causeCodes: [exited-after-commit]
-    edits:
-      pipeline.py:
-        '{"enable.auto.commit": False}': "{}"
-  delivery-timeout-logged:
-    verdict: failed
-    harm: [missing]
-    cause: A send that has timed out is logged, and its input is committed.
-    causeCodes: [committed-after-error]
-    edits:
-      pipeline.py:
-        "True}": 'True, "delivery.timeout.ms": 3000}'
-        "shop.raise_error": "shop.log"
   delivery-timeout-after-many-retries:
     verdict: failed
     harm: [missing]

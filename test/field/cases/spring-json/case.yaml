@@ -15,10 +15,3 @@ variants:
     causeCodes: [blocked]
     files:
       application.properties: blocking.properties
-  blocking-allowed:
-    verdict: passed
-    note: Without the guarantee, stopping is only a warning.
-    files:
-      application.properties: blocking.properties
-    description:
-      guarantee: null

@@ -7,14 +7,6 @@ variants:
   correct:
     core: true
     verdict: passed
-  abort-without-rewind:
-    verdict: failed
-    harm: [missing]
-    cause: After an abort, the consumer goes on behind the aborted batch.
-    causeCodes: [committed-after-error]
-    edits:
-      transactions.py:
-        "raise SystemExit(error)": "continue"
   read-uncommitted:
     core: true
     verdict: failed

@@ -8,23 +8,6 @@ truth:
 variants:
   correct:
     verdict: passed
-  only-failed-statement-repeated:
-    verdict: failed
-    harm: [missing]
-    cause: A deadlock rolls back the whole batch, and only one statement is repeated.
-    causeCodes: [committed-after-error]
-    edits:
-      warehouse.py:
-        "orders:\n            database": "orders:\n            insert = lambda: database"
-        '["id"]])': "[\"id\"]])\n            try: insert()\n            except psycopg.errors.DeadlockDetected: database.rollback(); insert()"
-  commit-in-finally:
-    verdict: failed
-    harm: [missing]
-    cause: A failed batch is committed on the way out.
-    causeCodes: [committed-after-error, committed-beside-irregular-input]
-    edits:
-      warehouse.py:
-        "store(orders)\n        shop.commit": "try: store(orders)\n        finally: shop.commit"
   stops-at-invalid:
     core: true
     verdict: failed

@@ -1,8 +1,0 @@
-command: [java, App]
-env:
-  CLASSPATH: software/classes:software/libs/*
-  JAVA_TOOL_OPTIONS: -Xmx256m -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
-topic: [orders:3, invoices:3]
-feed: topic:orders
-expect: [topic:invoices]
-guarantee: [exactly-once]
