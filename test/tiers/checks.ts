@@ -24,7 +24,7 @@ export interface Check {
   readonly minutes: number;
   /**
    * A line for bash, run in the repository's root. `$SEED` is the first seed of this run, and
-   * `$RESULTS` an empty folder for files that are worth keeping.
+   * `$RESULTS` an empty folder for files that are worth keeping. The commit tier must not use `$SEED`.
    */
   readonly command: string;
   readonly needs: readonly Toolchain[];

@@ -66,15 +66,20 @@ const SMOKE = "test/e2e/integration/smoke.test.ts";
 /** The checks of the commit tier that install nothing. They go to the lane that is free first. */
 const COMMIT_IN_ANY_LANE = [
   suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND]) }),
-  // A seed that has started runs to its end, and twice.
-  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 0.6, "--max-seconds 10 --jobs 1")),
+  // Each seed runs twice. The numbers of seeds make the workloads take about equally long.
+  simulation("audit", 0.6, "--seeds 1-2 --jobs 1"),
+  simulation("data", 0.6, "--seeds 1-1 --jobs 1"),
+  simulation("groups", 0.6, "--seeds 1-3 --jobs 1"),
+  simulation("node", 0.6, "--seeds 1-8 --jobs 1"),
+  simulation("quorum", 0.6, "--seeds 1-2 --jobs 1"),
+  simulation("transactions", 0.6, "--seeds 1-1 --jobs 1"),
   model("partition", 0.5, "--small"),
-  model("corruption", 0.3, `--part ${partOfTheNight(151)}`),
+  model("corruption", 0.3, "--part 1/151"),
 ];
 
 /**
- * The commit tier. Only the seeds differ between commits. All checks that install toolchains share a lane,
- * because two installations would compete for the same files and locks.
+ * The commit tier. Its seeds are fixed, so that a commit does not fail on an old bug that a new seed finds.
+ * All checks that install toolchains share a lane, because two installations would compete for the same files and locks.
  */
 const COMMIT_JOB: Job = {
   name: "commit",
@@ -132,8 +137,8 @@ const NIGHTLY_IN_ANY_LANE = [
   model("corruption", 6, "--part 1/1"),
   model("crash", 5, `--part ${partOfTheNight(13)} --states 2000 --seed $SEED --jobs 1`),
   model("fuzz", 3, "--frames 200000 --seed $SEED"),
-  simulation("load", 3, "--max-seconds 10 --jobs 1"),
-  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 2, "--max-seconds 90 --jobs 1")),
+  simulation("load", 3, `${newSeedsFor(10)} --jobs 1`),
+  ...QUICK_WORKLOADS.map((workload) => simulation(workload, 2, `${newSeedsFor(90)} --jobs 1`)),
   ...PROFILES.map((profile) => lab(profile, 2, "--jobs 1")),
   suite("kit", 1, { name: "lab-command", files: [LAB_COMMAND] }),
   model("raft", 1, `--seeds ${seeds(100)}`),
@@ -203,7 +208,7 @@ const EXPLORED_BUGS = [
 const WEEKLY_JOBS: readonly Job[] = [
   job(
     "simulator",
-    ...[...QUICK_WORKLOADS, "load"].map((each) => simulation(each, 11, "--max-seconds 600")),
+    ...[...QUICK_WORKLOADS, "load"].map((each) => simulation(each, 11, newSeedsFor(600))),
     ...PROFILES.map((profile) => lab(profile, 15, "--seeds 20")),
   ),
   pool("planted", CORES, [
@@ -318,6 +323,11 @@ function seeds(count: number): string {
   return `$SEED-$((SEED + ${count - 1}))`;
 }
 
+/** Returns the simulator's options to start seeds, from this run's first seed on, until the time is over. */
+function newSeedsFor(seconds: number): string {
+  return `--seeds ${seeds(10_000)} --max-seconds ${seconds}`;
+}
+
 /** Returns the check of `npm test` and the slow unit tests. */
 function npmTest(minutes: number, prefix: string): Check {
   const tests = { projects: ["unit", "isolated", "golden", "smoke", "slow"], files: [] };
@@ -350,7 +360,7 @@ function pitfalls(minutes: number, volume: string): Check {
 }
 
 function simulation(workload: string, minutes: number, options: string): Check {
-  const command = `npm run --silent sim -- --workload ${workload} --seeds ${seeds(10_000)} ${options}`;
+  const command = `npm run --silent sim -- --workload ${workload} ${options}`;
   return program(`sim-${workload}`, minutes, command);
 }
 

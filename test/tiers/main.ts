@@ -52,7 +52,10 @@ async function run(): Promise<void> {
   const commit =
     git("describe", "--always", "--dirty", "--abbrev=8", "--exclude=*") ?? "an unknown commit";
   console.log(`Running the ${tier} tier at ${commit}, which takes about ${durationOf(jobs)}.`);
-  console.log(`The first seed is ${options.seed}. Set HOLDFAST_SEED=${options.seed} to repeat it.`);
+  const seedVariable = `HOLDFAST_SEED=${options.seed}`;
+  if (tier !== "commit") {
+    console.log(`The first seed is ${options.seed}. Set ${seedVariable} to repeat it.`);
+  }
   // Only the checks that ask for the seed get it. The others keep their fixed seeds.
   delete process.env["HOLDFAST_SEED"];
   build();
@@ -72,10 +75,8 @@ async function run(): Promise<void> {
   const failed = results.filter(({ failures }) => failures.length > 0);
   if (failed.length > 0) {
     const names = failed.map(({ title }) => basename(title)).join(" ");
-    const start = tier === "commit" ? ".ci/run" : `npm run test:${tier} --`;
-    console.log(
-      `To run what has not passed at ${commit}: HOLDFAST_SEED=${options.seed} ${start} ${names}`,
-    );
+    const start = tier === "commit" ? ".ci/run" : `${seedVariable} npm run test:${tier} --`;
+    console.log(`To run what has not passed at ${commit}: ${start} ${names}`);
     process.exitCode = 1;
   }
   console.log(summaryOf(results, process.uptime()).join("\n"));
@@ -111,7 +112,7 @@ function rejectUnknown(names: readonly string[], valid: readonly string[], kind:
   command.error(`Unknown ${kind} "${unknown}". Valid names: ${valid.join(", ")}`, { exitCode: 2 });
 }
 
-/** Derives the seed from the commit's content, and outside the commit tier also from the date. */
+/** Derives the seed from the commit's content and the date. No check of the commit tier uses it. */
 function firstSeed(): number {
   const given = process.env["HOLDFAST_SEED"];
   if (given !== undefined) {
@@ -119,7 +120,7 @@ function firstSeed(): number {
     command.error(`Invalid HOLDFAST_SEED "${given}": expected a number`, { exitCode: 2 });
   }
   const tree = Number.parseInt(git("rev-parse", "HEAD^{tree}")?.slice(0, 6) ?? "0", 16);
-  const night = tier === "commit" ? 0 : Math.floor(Date.now() / DAY_MS);
+  const night = Math.floor(Date.now() / DAY_MS);
   return 1 + ((tree + night * SEEDS_PER_NIGHT) % SEED_RANGE);
 }
 

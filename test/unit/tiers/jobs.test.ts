@@ -112,12 +112,25 @@ test("the expected time of a job is that of its longest lane, which shares its c
   expect(minutesOf([{ name: "lanes", lanes }, job("next", short!)])).toBe(6);
 });
 
+describe("the commit tier", () => {
+  test("has the same seeds for every commit, and on a machine of any speed", () => {
+    const varying = commandsOf(commit).filter((each) => /SEED|--max-seconds/.test(each));
+    expect(varying).toEqual([]);
+  });
+
+  test("runs every workload of the simulator except `load`", () => {
+    const run = matchesOf(commandsOf(commit).join("\n"), /--workload (\S+) --seeds \d+-\d+/g);
+    expect(new Set([...run, "load"])).toEqual(new Set(Object.keys(WORKLOADS)));
+  });
+});
+
 describe.for(["nightly", "weekly"] as const)("the %s tier", (tier) => {
   const setOf = (pattern: RegExp) =>
     new Set(matchesOf(commandsOf(TIERS[tier]).join("\n"), pattern));
 
-  test("runs every workload of the simulator", () => {
-    const missing = Object.keys(WORKLOADS).filter((name) => !setOf(/--workload (\S+)/g).has(name));
+  test("runs every workload of the simulator with new seeds", () => {
+    const run = setOf(/--workload (\S+) --seeds \$SEED-/g);
+    const missing = Object.keys(WORKLOADS).filter((name) => !run.has(name));
     expect(missing).toEqual([]);
   });
 
