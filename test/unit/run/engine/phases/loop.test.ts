@@ -1,149 +1,270 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import { LikelyFindings } from "../../../../../src/harness/checks/likely-findings.ts";
+import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
-import {
-  FaultPhase,
-  type FaultPhaseDependencies,
-} from "../../../../../src/run/engine/phases/faults.ts";
+import { FaultPhase } from "../../../../../src/run/engine/phases/faults.ts";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/run/engine/strategies/fixed-plan.ts";
-import { scenariosOf } from "../../../../../src/run/engine/strategies/rounds.ts";
-import { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import { type RunChanges, ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
 import { FakeTarget } from "../../../harness/faults/fake-target.ts";
 import { ScriptedState } from "./support.ts";
 
 const OPTIONS = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };
-const PLAN = [...Array<string>(20).fill("lost-ack"), "invalid-input"];
+const LONG_PLAN = [...Array<string>(20).fill("lost-ack"), "invalid-input"];
+const RECOVERY_TIMEOUT_MS = 90_000;
 
-/** Plays the plan against a pipeline. Each step delays one input by `delayMs`, and the first `stallCount` stall it. */
+/** How the application responds to the steps. By default, they do it no harm. */
+interface Behavior {
+  /** How long each `lost-ack` step delays one input. Infinity loses the input. */
+  readonly retryDelayMs?: number;
+  /** The number of steps, from the first, at which the application stalls. */
+  readonly stallingStepCount?: number;
+  readonly staysStalledAfterRestart?: boolean;
+}
+
+/** A service that gets an input each second and at each step, and writes it to its sink. */
+class ScriptedApplication {
+  stepCount = 0;
+  readonly #run: ScriptedRun;
+  readonly #behavior: Behavior;
+  /** The time of the retry of each delayed input, by its number. */
+  readonly #retryTimesMs = new Map<number, number>();
+  #isStalled = false;
+
+  constructor(run: ScriptedRun, behavior: Behavior) {
+    this.#run = run;
+    this.#behavior = behavior;
+  }
+
+  onSecond(nowMs: number): void {
+    this.#run.nowMs = nowMs;
+    this.#run.accept(0);
+    this.#run.deliver(
+      (_partition, input) => !this.#isStalled && nowMs >= (this.#retryTimesMs.get(input) ?? 0),
+    );
+  }
+
+  onStep(names: readonly string[]): void {
+    const { retryDelayMs = 0, stallingStepCount = 0 } = this.#behavior;
+    this.stepCount += 1;
+    this.#isStalled = this.stepCount <= stallingStepCount;
+    const nextInput = this.#run.liveness.deliveries.ids.length;
+    if (names.includes("lost-ack"))
+      this.#retryTimesMs.set(nextInput, this.#run.nowMs + retryDelayMs);
+    this.#run.accept(0);
+  }
+
+  restart(): Promise<void> {
+    this.#isStalled = this.#behavior.staysStalledAfterRestart === true;
+    return Promise.resolve();
+  }
+}
+
+/** A scripted run that also predicts its findings, which `bail` acts on. */
+class PredictingRun extends ScriptedRun {
+  readonly #likely = new LikelyFindings(this.views, {}, ignore);
+
+  constructor(changes: RunChanges) {
+    super(changes);
+    for (const event of this.events) this.#likely.read(event);
+  }
+
+  get likely(): LikelyFindings {
+    return this.#likely;
+  }
+
+  override append(fact: RunFact): void {
+    super.append(fact);
+    // The base class appends the first events before this class has its fields.
+    if (#likely in this) this.#likely.read(this.events.at(-1)!);
+  }
+}
+
+/** A live state whose facts become the events of a scripted run. */
+class RecordedState extends ScriptedState {
+  readonly #run: ScriptedRun;
+
+  constructor(run: ScriptedRun, application: ScriptedApplication) {
+    super();
+    this.#run = run;
+    this.onTick = () => application.onSecond(this.nowMs);
+  }
+
+  override append(fact: RunFact): void {
+    this.#run.append(fact);
+  }
+}
+
+interface PlayOptions extends Behavior {
+  /** The scenario of each step. Default: `LONG_PLAN`. */
+  readonly plan?: readonly string[];
+  readonly bail?: boolean;
+  /** Whether the option `check` passes. Default: true. */
+  readonly checkPasses?: boolean;
+  /** The principle of the run's `known` entry. The default matches neither a loss nor a stall. */
+  readonly knownPrinciple?: string;
+}
+
+/** Plays a plan against a scripted application, then waits for the end of the run. */
 async function play({
-  plan = PLAN,
-  delayMs = 0,
-  stallCount = 0,
-  restartHelps = true,
-  checkPasses = true,
+  plan = LONG_PLAN,
   bail = false,
-  principle = "idempotent-output",
-}) {
-  const known = [{ principle, after: ["kafka"], reason: "known" }];
-  const state = new ScriptedState();
-  const run = new ScriptedRun({ known });
-  const { liveness, nowMs: startMs } = run;
-  const { signal } = new AbortController();
-  const likely = new LikelyFindings(run.views, {}, ignore);
-  const dueMs = new Map<number, number>();
-  let stepCount = 0;
-  let isStalled = false;
-  const append = run.append.bind(run);
-  state.append = run.append = (fact) => {
-    append(fact);
-    likely.read(run.events.at(-1)!);
-  };
-  state.onTick = () => {
-    run.nowMs = state.nowMs;
-    run.accept(0);
-    run.deliver((_, input) => !isStalled && run.nowMs >= (dueMs.get(input) ?? 0));
-  };
-  state.tick();
-  const recovery = new Recovery(state, liveness, {
-    restart: () => Promise.resolve(void (isStalled = !restartHelps)),
+  checkPasses = true,
+  knownPrinciple = "idempotent-output",
+  ...behavior
+}: PlayOptions) {
+  const run = new PredictingRun({
+    known: [{ principle: knownPrinciple, after: ["kafka"], reason: "known" }],
+  });
+  const application = new ScriptedApplication(run, behavior);
+  const state = new RecordedState(run, application);
+  const recovery = new Recovery(state, run.liveness, {
+    restart: () => application.restart(),
     skip: () => Promise.resolve(false),
     clusterProblems: () => Promise.resolve([]),
   });
-  const dependencies = {
-    state,
-    timeline: state,
-    recovery,
-    likely,
-    application: null,
-    onResult: ignore,
-    strategy: new FixedPlan(
-      plan.map((scenario) => ({ scenario, pauseMs: 0 })),
-      1_000,
-    ),
-    target: new FakeTarget([]),
-    waitForCheck: () => Promise.resolve(checkPasses),
-    onNext([name]: string[]) {
-      isStalled = ++stepCount <= stallCount;
-      if (name === "lost-ack") dueMs.set(liveness.deliveries.ids.length, run.nowMs + delayMs);
-      run.accept(0);
+  const steps = plan.map((scenario) => ({ scenario, pauseMs: 0 }));
+  const phase = new FaultPhase(
+    {
+      state,
+      timeline: state,
+      recovery,
+      likely: run.likely,
+      strategy: new FixedPlan(steps, 1_000),
+      target: new FakeTarget([]),
+      application: null,
+      waitForCheck: () => Promise.resolve(checkPasses),
+      onNext: (names) => application.onStep(names),
+      onResult: ignore,
     },
-  } as unknown as FaultPhaseDependencies;
-  await new FaultPhase(dependencies, {
-    ...configOf({ ...OPTIONS, bail }),
-    durationMs: 0,
-  }).play(signal);
+    { ...configOf({ ...OPTIONS, bail }), durationMs: 0 },
+  );
+  const startMs = state.nowMs;
+  const { signal } = new AbortController();
+  state.tick();
+  await phase.play(signal);
   await recovery.waitFor("end", signal);
-  const catchUps = run.events.filter((each) => "goal" in each && each.goal === "catch-up");
-  return { stepCount, catchUps, seconds: (state.nowMs - startMs) / 1_000, ...run.finish() };
+  return {
+    ...run.finish(),
+    stepCount: application.stepCount,
+    elapsedMs: state.nowMs - startMs,
+    /** The number of waits for all input so far, including the one that follows every plan. */
+    catchUpCount: run.events.filter((event) => "goal" in event && event.goal === "catch-up").length,
+  };
 }
 
-test.for([false, true])(
-  "harm-stays: with bail=%s, each step waits for the retry that the previous one has caused",
-  async (bail) => {
-    const result = await play({ plan: PLAN.slice(0, 3), delayMs: 60_000, bail });
-    expect(result).toMatchObject({ stepCount: 3, stalls: [], doubts: [] });
-    expect(Math.floor(result.seconds / 60)).toBe(3);
-  },
-);
+describe("harm-stays: a delayed input", () => {
+  test.for([false, true])("arrives before the next step begins, with bail=%s", async (bail) => {
+    const plan = ["lost-ack", "lost-ack", "lost-ack"];
+    const retryDelayMs = 60_000;
+    const { stepCount, stalls, doubts, elapsedMs } = await play({ plan, retryDelayMs, bail });
+    expect(stepCount).toBe(3);
+    expect(stalls).toEqual([]);
+    expect(doubts).toEqual([]);
+    expect(elapsedMs).toBeGreaterThanOrEqual(3 * retryDelayMs);
+    expect(elapsedMs).toBeLessThan(4 * retryDelayMs);
+  });
+});
 
-test.for([
-  ["no input is left behind", {}, 0],
-  ["an input is lost", { delayMs: Infinity }, 1],
-  ["its loss may be known", { delayMs: Infinity, principle: "acks-all" }, 1],
-] as const)("one-wait: later steps do not wait if %s", async ([, options, count]) => {
+describe("one-wait: later steps", () => {
   const plan = ["lost-ack", "leader-move", "leader-move", "leader-move"];
-  const { stepCount, catchUps } = await play({ plan, ...options });
-  // The final catch-up follows every plan.
-  expect([stepCount, catchUps.length]).toEqual([plan.length, count + 1]);
+
+  test("do not wait if no input is left behind", async () => {
+    const { stepCount, catchUpCount } = await play({ plan });
+    expect(stepCount).toBe(4);
+    expect(catchUpCount).toBe(1);
+  });
+
+  test("wait only once for a lost input", async () => {
+    const { stepCount, catchUpCount } = await play({ plan, retryDelayMs: Infinity });
+    expect(stepCount).toBe(4);
+    expect(catchUpCount).toBe(2);
+  });
+
+  test("wait only once for a lost input that a known entry may match", async () => {
+    const { stepCount, catchUpCount } = await play({
+      plan,
+      retryDelayMs: Infinity,
+      knownPrinciple: "acks-all",
+    });
+    expect(stepCount).toBe(4);
+    expect(catchUpCount).toBe(2);
+  });
 });
 
-test.for([false, true])(
-  "one-wait: lost input costs one timeout, and bail=%s decides whether steps follow",
-  async (bail) => {
-    const { stepCount, seconds, hasRecoveryEnded } = await play({ delayMs: Infinity, bail });
-    expect([stepCount < PLAN.length, Math.floor(seconds / 90), hasRecoveryEnded]).toEqual([
-      bail,
-      1,
-      true,
-    ]);
-  },
-);
+describe("one-wait: lost input costs one timeout", () => {
+  test("although every step is played", async () => {
+    const { stepCount, elapsedMs, hasRecoveryEnded } = await play({ retryDelayMs: Infinity });
+    expect(stepCount).toBe(LONG_PLAN.length);
+    expect(elapsedMs).toBeGreaterThanOrEqual(RECOVERY_TIMEOUT_MS);
+    expect(elapsedMs).toBeLessThan(2 * RECOVERY_TIMEOUT_MS);
+    expect(hasRecoveryEnded).toBe(true);
+  });
 
-test.for([
-  ["the steps go on after a restart", { stallCount: 1 }, PLAN.length, 1],
-  ["they end if the restart does not help", { stallCount: 1, restartHelps: false }, 1, 1],
-  ["they end at the second stall, which gets no timeout", { stallCount: Infinity }, 2, 1],
-  [
-    "they go on if stalls may be known",
-    { stallCount: 4, principle: "keep-working", bail: true },
-    PLAN.length,
-    4,
-  ],
-  ["with bail, they end at the first", { stallCount: 1, bail: true }, 1, 1],
-] as const)("harm-stays: a stall is reported, and %s", async ([, options, steps, count]) => {
-  const { stepCount, stalls, doubts } = await play(options);
-  expect([stepCount, stalls.length, doubts]).toEqual([steps, count, []]);
+  test("and ends the steps with bail", async () => {
+    const { stepCount, elapsedMs, hasRecoveryEnded } = await play({
+      retryDelayMs: Infinity,
+      bail: true,
+    });
+    expect(stepCount).toBeLessThan(LONG_PLAN.length);
+    expect(elapsedMs).toBeGreaterThanOrEqual(RECOVERY_TIMEOUT_MS);
+    expect(elapsedMs).toBeLessThan(2 * RECOVERY_TIMEOUT_MS);
+    expect(hasRecoveryEnded).toBe(true);
+  });
 });
 
-test.for(["invalid-input", "application-restart", "write-rejection"])(
-  "%s follows only a check that passes",
-  async (name) => {
-    const plan = ["lost-ack", "lost-ack", name];
-    expect((await play({ plan, checkPasses: false })).stepCount).toBe(2);
-  },
-);
+describe("harm-stays: a stall is reported, and the steps", () => {
+  test("continue after a restart", async () => {
+    const { stepCount, stalls, doubts } = await play({ stallingStepCount: 1 });
+    expect(stepCount).toBe(LONG_PLAN.length);
+    expect(stalls).toHaveLength(1);
+    expect(doubts).toEqual([]);
+  });
 
-test("a set has its restarts and rebalances first", () => {
-  const names = scenariosOf(["default"], configOf(OPTIONS)).map(({ name }) => name);
-  const order = [
-    "application-crash",
-    "revocation",
-    "aborted-transaction",
-    "backlog",
-    "lost-ack",
-    "invalid-input",
-  ];
-  expect(names.filter((name) => order.includes(name))).toEqual(order);
+  test("end if the restart does not help", async () => {
+    const { stepCount, stalls, doubts } = await play({
+      stallingStepCount: 1,
+      staysStalledAfterRestart: true,
+    });
+    expect(stepCount).toBe(1);
+    expect(stalls).toHaveLength(1);
+    expect(doubts).toEqual([]);
+  });
+
+  test("end at the second stall, which gets no timeout", async () => {
+    const { stepCount, stalls, doubts } = await play({ stallingStepCount: Infinity });
+    expect(stepCount).toBe(2);
+    expect(stalls).toHaveLength(1);
+    expect(doubts).toEqual([]);
+  });
+
+  test("end at the first stall with bail", async () => {
+    const { stepCount, stalls, doubts } = await play({ stallingStepCount: 1, bail: true });
+    expect(stepCount).toBe(1);
+    expect(stalls).toHaveLength(1);
+    expect(doubts).toEqual([]);
+  });
+
+  test("continue despite bail if a known entry may match the stalls", async () => {
+    const { stepCount, stalls, doubts } = await play({
+      stallingStepCount: 4,
+      bail: true,
+      knownPrinciple: "keep-working",
+    });
+    expect(stepCount).toBe(LONG_PLAN.length);
+    expect(stalls).toHaveLength(4);
+    expect(doubts).toEqual([]);
+  });
+});
+
+describe("a failing check", () => {
+  test.for(["invalid-input", "application-restart", "write-rejection"])(
+    "ends the steps before %s",
+    async (scenario) => {
+      const plan = ["lost-ack", "lost-ack", scenario];
+      const { stepCount } = await play({ plan, checkPasses: false });
+      expect(stepCount).toBe(2);
+    },
+  );
 });

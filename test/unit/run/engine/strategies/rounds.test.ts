@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { Traffic } from "../../../../../src/harness/checks/traffic.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options.ts";
-import { Rounds } from "../../../../../src/run/engine/strategies/rounds.ts";
+import { Rounds, scenariosOf } from "../../../../../src/run/engine/strategies/rounds.ts";
 import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../../src/harness/faults/scenarios/built-in.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
@@ -566,4 +566,18 @@ test("a later round ends with the duration", async () => {
   expect(next()).toHaveLength(1);
   send("Produce", { count: 2 });
   expect([next(), await endRound()]).toEqual([[], false]);
+});
+
+test("a set has its restarts and rebalances first", () => {
+  const config = configOf({ command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] });
+  const names = scenariosOf(["default"], config).map(({ name }) => name);
+  const order = [
+    "application-crash",
+    "revocation",
+    "aborted-transaction",
+    "backlog",
+    "lost-ack",
+    "invalid-input",
+  ];
+  expect(names.filter((name) => order.includes(name))).toEqual(order);
 });
