@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import { type Disk, DiskError, type DiskFile } from "../../base/disk.ts";
 import type { Uuid } from "../../base/ids.ts";
@@ -76,6 +77,11 @@ export class JournalFile {
     return this.#failure !== null;
   }
 
+  /** Whether a client is still waiting for the commit of an entry. */
+  get hasPendingEntries(): boolean {
+    return this.#commits.length > 0;
+  }
+
   /** Whether there are entries for a segment of the partition that starts below `endOffset`. */
   hasEntries(partitionDirectory: string, endOffset: number): boolean {
     return (this.#firstBaseOffsets.get(partitionDirectory) ?? Infinity) < endOffset;
@@ -101,6 +107,12 @@ export class JournalFile {
 
   #register(segment: Segment, topicId: Uuid | null): Buffer {
     const { directory, baseOffset, firstBatchCrc } = segment;
+    // `hasEntries` looks only at the first segment, and the replay takes a path for one segment.
+    assert(
+      baseOffset > (this.#firstBaseOffsets.get(directory) ?? -1),
+      "a partition's later segments in a journal file must start above its first one",
+      () => ({ directory, baseOffset }),
+    );
     const path = segment.path(".log").slice(this.#dependencies.directory.path.length + 1);
     const label = encodeLabel({ path, topicId, firstBatchCrc });
     this.#segments.set(segment, label);

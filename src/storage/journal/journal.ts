@@ -1,3 +1,4 @@
+import { assert } from "../../base/assert.ts";
 import { DiskError } from "../../base/disk.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { Mailbox } from "../../base/mailbox.ts";
@@ -45,6 +46,8 @@ export interface JournalDependencies extends JournalFileDependencies {
  *
  * Entries cannot be revoked, so the journal must never hold bytes that no longer belong in their
  * file. Call `evict` before a segment is truncated or replaced, or its name becomes free for reuse.
+ * The code that truncates or replaces the segment, or reuses the name, calls `assertEvicted`.
+ * Retention needs neither: the replay skips a deleted segment, and only a truncation reuses its name.
  */
 export class Journal {
   readonly #dependencies: JournalDependencies;
@@ -91,6 +94,27 @@ export class Journal {
     await this.#checkpointThrough(
       this.#files.findLast((file) => file.hasEntries(partitionDirectory, endOffset)),
     );
+  }
+
+  /**
+   * Asserts that no replay can write to the partition's segments that start below `endOffset`. Call
+   * it where their files change, not next to `evict`, so that it also detects an entry that was
+   * appended in between.
+   */
+  assertEvicted(partitionDirectory: string, endOffset = Infinity): void {
+    assert(
+      !this.#files.some((file) => file.hasEntries(partitionDirectory, endOffset)),
+      "a segment must be evicted from the journal before its file is changed or its name reused",
+      () => ({ partitionDirectory }),
+    );
+  }
+
+  /**
+   * Asserts that no journal file is left. After a clean shutdown, the next startup would delete it
+   * without a replay.
+   */
+  assertEmpty(): void {
+    assert(this.#files.length === 0, "the journal must be empty at a clean shutdown");
   }
 
   /**
@@ -153,6 +177,8 @@ export class Journal {
       await this.#reportingFailure(segment.syncForCheckpoint());
     });
     this.#ensureOnline();
+    assert(file === this.#files[0], "journal files must be deleted oldest first");
+    assert(!file.hasPendingEntries, "a journal file must take no entries during its checkpoint");
     await removeFile(disk, file.path);
     await directory.sync.sync();
     this.#files.shift();

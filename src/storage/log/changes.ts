@@ -294,6 +294,7 @@ export class LogChanges {
     await this.#dependencies.journal?.evict(last.directory, last.baseOffset + 1);
     for (const segment of old) await segment.freeze();
     try {
+      this.#dependencies.journal?.assertEvicted(last.directory, last.baseOffset + 1);
       const deletedPaths = await replacement.swapFiles();
       const fresh = Segment.inactive(this.#dependencies, {
         directory: this.#log.options.directory,
@@ -419,6 +420,7 @@ export class LogChanges {
       state.writer.stop();
       try {
         await state.writer.waitUntilIdle();
+        this.#dependencies.journal?.assertEvicted(directory);
         await this.#reopen(state, await truncateFiles());
         // After a failure in the meantime, the log's listener is waiting for `recover`.
         if (state.failure !== null) this.#log.state().writer.fail(state.failure);
@@ -452,6 +454,8 @@ export class LogChanges {
       cleanedOffset: Math.min(this.#log.options.cleanedOffset ?? 0, endOffset),
       logStartOffset,
     };
+    // Recovery may truncate a segment.
+    this.#dependencies.journal?.assertEvicted(options.directory);
     // The report is for the recovery at startup.
     const recovered = await recoverLog({ ...this.#dependencies, report: undefined }, options);
     const { isDirectoryDurable } = old;

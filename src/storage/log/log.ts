@@ -102,6 +102,8 @@ export class Log {
       dependencies.parentSync ??
       new DirectorySync(dependencies.disk, parentDirectory(options.directory));
     this.#options = options;
+    // This log reuses the segment names of any earlier log in the directory.
+    dependencies.journal?.assertEvicted(options.directory);
     this.directory = options.directory;
     this.#config = options.config;
     const tailCache = dependencies.tailCache ?? new TailCache({ capacityBytes: 0 });

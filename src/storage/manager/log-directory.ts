@@ -357,6 +357,7 @@ export class LogDirectory {
 
   /** Durably writes the clean shutdown marker. The journal must be empty. Throws DiskError. */
   async markClean(brokerEpoch: number | null): Promise<void> {
+    this.journal.assertEmpty();
     // Without an epoch, the broker registers as unclean, and no log is elected unchecked.
     const marker = { brokerEpoch: this.checkpoints.hasUnrecordedLoss ? null : brokerEpoch };
     await putCleanShutdown(this.#dependencies.disk, this.path, marker);

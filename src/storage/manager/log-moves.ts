@@ -286,6 +286,7 @@ export class LogMove {
     const { key, id } = this.#route;
     await this.#copy.finish(this.log);
     await this.to.checkpoints.setOffsets(id, this.#checkpoints(highWatermark));
+    this.to.journal.assertEvicted(`${this.to.path}/${key}`);
     await this.#dependencies.disk.rename(this.#futurePath, `${this.to.path}/${key}`);
     this.#isRenamed = true;
     await this.to.sync.sync();

@@ -139,7 +139,20 @@ export function rewrittenCopy(
       rewrite(readFileSync(original, "utf8"), own),
     );
   }
+  disableJournalAssertions(path);
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) };
+}
+
+/**
+ * The journal's assertions would end a workload at a skipped eviction or checkpoint, before any
+ * crash state could show that the call is needed.
+ */
+function disableJournalAssertions(root: string): void {
+  for (const name of ["journal.ts", "journal-file.ts"]) {
+    const path = join(root, "src/storage/journal", name);
+    const text = readFileSync(path, "utf8");
+    writeFileSync(path, text.replace(/^import \{ assert \} .*$/m, "const assert = () => {};"));
+  }
 }
 
 function rewrite(text: string, sites: readonly PlacedSite[]): string {

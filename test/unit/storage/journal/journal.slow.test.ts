@@ -1,11 +1,13 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { must } from "../../../../src/base/assert.ts";
+import { DiskError } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { encodePartitionMetadata } from "../../../../src/storage/format/partition-metadata.ts";
 import { isJournalFileName } from "../../../../src/storage/journal/format.ts";
 import {
   BYTES_PER_FSYNC,
+  Journal,
   MAX_FILE_BYTES,
   MIN_CHECKPOINT_BYTES,
 } from "../../../../src/storage/journal/journal.ts";
@@ -194,6 +196,56 @@ describe("a checkpoint", () => {
     await Promise.all(logs.map((log) => log.truncateTo(2)));
     expect(disk.count("remove", ".journal")).toBe(1);
     expect(new Set(safeEndsOf((await open(disk.clone(), 10)).logs))).toEqual(new Set([2]));
+  });
+});
+
+describe("an assertion fails", () => {
+  const NOT_EVICTED = "a segment must be evicted from the journal";
+  const ID = { topic: "topic", partitionIndex: 0, topicId: TOPIC_ID };
+
+  /** Opens logs with entries in the journal, and turns the given method of Journal into a no-op. */
+  async function startedWithout(method: "evict" | "checkpoint") {
+    const world = await started();
+    await appendToEach(world.logs);
+    const skipped = vi.spyOn(Journal.prototype, method).mockResolvedValue();
+    onTestFinished(() => skipped.mockRestore());
+    return world;
+  }
+
+  test("before a segment is truncated without an eviction", async () => {
+    const { disk, first } = await startedWithout("evict");
+    const before = disk.content(SEGMENT);
+    await expect(first.truncateTo(2)).rejects.toThrow(NOT_EVICTED);
+    expect(disk.content(SEGMENT)).toEqual(before);
+  });
+
+  test("before a segment is replaced without an eviction", async () => {
+    const { first } = await startedWithout("evict");
+    const old = first.segments.active;
+    first.rollSegment();
+    await first.flush();
+    await settle();
+    const swapFiles = vi.fn<() => Promise<string[]>>();
+    const replacement = { nextOffset: first.logEndOffset, corruptRanges: [], swapFiles };
+    await expect(first.rewriter.replaceSegments([old], replacement)).rejects.toThrow(NOT_EVICTED);
+    expect(swapFiles).not.toHaveBeenCalled();
+  });
+
+  test("before a log recovers from a full disk without an eviction", async () => {
+    const { first } = await startedWithout("evict");
+    first.fail(new DiskError("ENOSPC", SEGMENT, "write"));
+    await expect(first.recover()).rejects.toThrow(NOT_EVICTED);
+  });
+
+  test("before the name of a deleted log is reused without an eviction", async () => {
+    const { manager } = await startedWithout("evict");
+    await manager.deleteLog(ID.topic, ID.partitionIndex);
+    await expect(manager.openLog(ID, CONFIG)).rejects.toThrow(NOT_EVICTED);
+  });
+
+  test("before a shutdown is marked as clean without a checkpoint", async () => {
+    const { manager } = await startedWithout("checkpoint");
+    await expect(manager.close(null)).rejects.toThrow("the journal must be empty");
   });
 });
 
