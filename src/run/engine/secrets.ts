@@ -17,10 +17,14 @@ const SECRET_FLAG = String.raw`--?(?:[\w.-]{0,40}(?:${SECRET_WORD})|pass)`;
 /** A quoted value in JSON that is itself in a JSON string, so that each of its quotes and backslashes is escaped once more. */
 const QUOTED_IN_STRING = String.raw`\\"(?:[^\\\n]|\\[^"\\]|\\\\(?:\\.|[^\\]))*\\"`;
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"|'[^']*'|${QUOTED_IN_STRING}`;
+/** A value whose closing quote is missing or escaped, so that it may reach to the end of the line. */
+const UNCLOSED = String.raw`\\*["'].+`;
 /** The text between a name and its value: the name's closing quotes or brackets, then an operator or the gap between two columns. */
 const SEPARATOR = String.raw`[\\"'\]]*(?:[ \t]*(?:=>|:=| ->|[=:])|\t| [ \t])[ \t]*`;
-/** A value in JSON or a similar notation whose end is certain, because a comma or a closing bracket follows it. */
-const DELIMITED = String.raw`(?:${QUOTED}|\[ *(?:(?:${QUOTED})[, ]*)*\]|null|true|false|\[hidden\])(?= *[,})\]])`;
+/** A comma and the name of the next field. After a comma alone, the same field may have a second value. */
+const NEXT_FIELD = String.raw`, *(?:(?:${QUOTED}) *(?::|=>)|\w+: |:\w+ *=>)`;
+/** A value in JSON or a similar notation whose end is certain, because the next field or a closing bracket follows it. */
+const DELIMITED = String.raw`(?:${QUOTED}|\[ *(?:(?:${QUOTED})[, ]*)*\]|null|true|false|\[hidden\])(?= *(?:${NEXT_FIELD}|[})\]]))`;
 /** The rest of a header that is in quotes as a whole, as in `curl -H "Name: value"`. */
 const REST_OF_QUOTED_HEADER = String.raw`(?:(?<="\w+:[ \t]*)(?:\\.|[^"\n])+|(?<='\w+:[ \t]*)[^'\n]+)(?:["'][\w$].*)?`;
 /** Matches a value of which only quotes and closing brackets are left to hide. */
@@ -43,7 +47,6 @@ const PASSWORD_POSITIONS = [
 ];
 const SECRET_POSITIONS = [
   // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
-  // It comes first, because after "token:" the name of the header would pass for the secret.
   new RegExp(
     String.raw`(authorization(?:${SEPARATOR}|\\*["'],[ \t]*))(${REST_OF_QUOTED_HEADER}|${DELIMITED}|.+)`,
     "gi",
@@ -101,9 +104,9 @@ export class Redactor {
   #hideGiven(text: string): string {
     const { paths, values } = this.#secrets;
     const rest = text.replace(paths, `/${HIDDEN}`).replace(values, HIDDEN);
-    return replaceAt(SECRET_POSITIONS, rest, (secret) =>
-      ALREADY_HIDDEN.test(secret) ? secret : HIDDEN,
-    );
+    const hide: Redact = (secret) => (ALREADY_HIDDEN.test(secret) ? secret : HIDDEN);
+    // A quote or a space in one secret may have ended another one around it. The second pass hides the rest of that one.
+    return replaceAt(SECRET_POSITIONS, replaceAt(SECRET_POSITIONS, rest, hide), hide);
   }
 }
 
@@ -255,10 +258,41 @@ const asTemplate = (value: string) => fixedPartsOf(value).map(asLiteral).join("\
 const fixedPartsOf = (value: string) => value.split(/\{[\w.-]+\}/).filter((part) => part !== "");
 
 function after(announcement: string, unquoted: RegExp, flags = "gi"): RegExp {
-  return new RegExp(`(${announcement})(${QUOTED}|${unquoted.source})`, flags);
+  return new RegExp(`(${announcement})(${QUOTED}|${UNCLOSED}|${unquoted.source})`, flags);
 }
 
+/** Applies `hide` to each stretch of the text that one or more of the patterns capture as a secret. */
 function replaceAt(positions: readonly RegExp[], text: string, hide: Redact): string {
-  const replace = (_all: string, before: string, secret: string): string => before + hide(secret);
-  return positions.reduce((rest, position) => rest.replace(position, replace), text);
+  const merged: Span[] = [];
+  const spans = positions.flatMap((position) => secretSpansOf(position, text));
+  for (const span of spans.sort((a, b) => a.start - b.start)) {
+    const last = merged.at(-1);
+    if (last === undefined || last.end < span.start) merged.push(span);
+    else last.end = Math.max(last.end, span.end);
+  }
+  const parts = merged.map(
+    ({ start, end }, index) =>
+      text.slice(merged[index - 1]?.end ?? 0, start) + hide(text.slice(start, end)),
+  );
+  return parts.join("") + text.slice(merged.at(-1)?.end ?? 0);
+}
+
+/** A range of a text, without the character at `end`. */
+interface Span {
+  readonly start: number;
+  end: number;
+}
+
+/**
+ * Returns the secrets of all matches, including those that overlap. A match may take the next name for its secret, as in
+ * `token: password: abc`, and that must not keep the name from announcing its own.
+ */
+function secretSpansOf(position: RegExp, text: string): Span[] {
+  const spans: Span[] = [];
+  for (let match = position.exec(text); match !== null; match = position.exec(text)) {
+    const [all, announcement = ""] = match;
+    spans.push({ start: match.index + announcement.length, end: match.index + all.length });
+    position.lastIndex = match.index + 1;
+  }
+  return spans;
 }
