@@ -8,6 +8,7 @@ import type {
   OffsetFetchEvent,
   TransactionalProducer,
 } from "../../timeline/events.ts";
+import type { OffsetRange } from "../types.ts";
 import type { Clients } from "./clients.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
@@ -32,14 +33,16 @@ export interface Reader {
   readonly clientId: string;
   /** The offsets of the records that were delivered to the client, except those in `vanished`. It has no transaction markers. */
   readonly fetched: OffsetSet;
+  /** The lowest delivered offset of a record or a transaction marker that has not vanished, or Infinity. */
+  firstOffset: number;
   /** How many offsets were added to `fetched`, counting each delivery. */
   fetchedCount: number;
   /** The offsets at which a response ended in a partial batch that has not been delivered whole since. */
   readonly partialBatchOffsets: Set<number>;
   /** The delivered records that the final log lacks, by leader epoch and by whether they were transactional. */
   readonly vanished: Map<string, VanishedDeliveries>;
-  /** The offsets of the delivered transaction markers that the final log lacks. */
-  readonly vanishedMarkers: OffsetSet;
+  /** The delivered transaction markers that the final log lacks, with keys as in `vanished`. */
+  readonly vanishedMarkers: Map<string, VanishedDeliveries>;
   /** The aborted records that were delivered under read_uncommitted. */
   aborted: Deliveries | null;
   /** For each offset that ListOffsets(latest) has returned to this client, when it first did. */
@@ -232,7 +235,7 @@ export class Consumers {
    */
   firstOffsetOf(log: LogIndex): number {
     const readers = [...(this.#readers.get(log)?.values() ?? [])];
-    const firsts = readers.flatMap(({ fetched }) => fetched.ranges()[0]?.first ?? []);
+    const firsts = readers.map(({ firstOffset }) => firstOffset).filter(Number.isFinite);
     const lookups = readers.flatMap(({ latestLookups }) => [...latestLookups.keys()]);
     return (firsts.length > 0 ? firsts : lookups).sort((a, b) => a - b)[0] ?? 0;
   }
@@ -328,10 +331,13 @@ export class Consumers {
     group.lastDeliveredOffset = Math.max(group.lastDeliveredOffset, lastOffset);
   }
 
-  #readMarker({ clientId }: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
+  #readMarker(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
     const log = this.#logs.of(fetched);
-    if (log !== undefined && hasVanished(log, batch))
-      this.#reader(log, clientId).vanishedMarkers.add(batch.baseOffset, batch.lastOffset);
+    if (log === undefined) return;
+    const reader = this.#reader(log, event.clientId);
+    if (hasVanished(log, batch))
+      noteVanished(reader.vanishedMarkers, event, batch, batch.baseOffset);
+    else reader.firstOffset = Math.min(reader.firstOffset, batch.baseOffset);
   }
 
   #readBatch(event: FetchEvent, fetched: FetchedPartition, batch: DeliveredBatch): void {
@@ -345,7 +351,7 @@ export class Consumers {
     if (log === undefined) return;
     const reader = this.#reader(log, event.clientId);
     if (hasVanished(log, batch)) {
-      noteVanished(reader, event, batch, first);
+      noteVanished(reader.vanished, event, batch, first);
       return;
     }
     noteFetched(reader, first, last);
@@ -365,10 +371,11 @@ export class Consumers {
     return getOrCreate(readers, clientId, () => ({
       clientId,
       fetched: new OffsetSet(),
+      firstOffset: Infinity,
       fetchedCount: 0,
       partialBatchOffsets: new Set(),
       vanished: new Map(),
-      vanishedMarkers: new OffsetSet(),
+      vanishedMarkers: new Map(),
       aborted: null,
       latestLookups: new Map(),
     }));
@@ -393,7 +400,7 @@ export function commitPast({ commits }: GroupProgress, offset: number): Commit |
 
 /** Returns the offset at which a group started to read a partition. */
 export function firstPositionOf(progress: GroupProgress): number {
-  const { commits, readers, fetched, joinedMs, hasSharedReaders } = progress;
+  const { commits, readers, joinedMs, hasSharedReaders } = progress;
   const lowestCommit = commits[0]?.lowestOffsetSince ?? 0;
   // With a shared client id, the fetches and lookups may be another group's, so only the commits are reliable.
   if (hasSharedReaders) return lowestCommit;
@@ -402,8 +409,18 @@ export function firstPositionOf(progress: GroupProgress): number {
     .filter(([, timeMs]) => timeMs > joinedMs)
     .reduce(
       (lowest, [offset]) => Math.min(lowest, offset),
-      Math.min(lowestCommit, fetched.ranges()[0]?.first ?? Infinity),
+      Math.min(lowestCommit, ...readers.map(({ firstOffset }) => firstOffset)),
     );
+}
+
+/** Returns deliveries of records or transaction markers that the final log lacks, if any had an offset in `ranges`. */
+export function vanishedWithin(
+  readers: readonly Reader[],
+  ranges: readonly OffsetRange[],
+): VanishedDeliveries | undefined {
+  return readers
+    .flatMap(({ vanished, vanishedMarkers }) => [...vanished.values(), ...vanishedMarkers.values()])
+    .find(({ offsets }) => ranges.some((range) => offsets.within(range).length > 0));
 }
 
 /** Returns the median time from one commit of a group to its next. */
@@ -433,16 +450,17 @@ function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch)
 
 function noteFetched(reader: Reader, first: number, last: number): void {
   reader.fetched.add(first, last);
+  reader.firstOffset = Math.min(reader.firstOffset, first);
   reader.fetchedCount += last - first + 1;
 }
 
 function noteVanished(
-  reader: Reader,
+  vanished: Map<string, VanishedDeliveries>,
   { nodeId, timeMs }: FetchEvent,
   { leaderEpoch, isTransactional, lastOffset }: DeliveredBatch,
   first: number,
 ): void {
-  const deliveries = getOrCreate(reader.vanished, `${leaderEpoch}/${isTransactional}`, () => ({
+  const deliveries = getOrCreate(vanished, `${leaderEpoch}/${isTransactional}`, () => ({
     offsets: new OffsetSet(),
     startMs: timeMs,
     endMs: timeMs,

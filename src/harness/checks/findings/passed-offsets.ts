@@ -1,4 +1,4 @@
-import type { Commit, GroupProgress } from "../evidence/consumers.ts";
+import { type Commit, type GroupProgress, vanishedWithin } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { OffsetSet } from "../evidence/offset-set.ts";
 
@@ -47,11 +47,7 @@ function isAboutFinalLog(
   const epochStartMs = evidence.epochStartMs(log, previous.first);
   if (timeMs < epochStartMs) return false;
   // After a truncation, a consumer goes on committing the old records that it has buffered.
-  const hasReadOldTail = readers.some(
-    ({ vanished, vanishedMarkers }) =>
-      vanishedMarkers.within(previous).length > 0 ||
-      [...vanished.values()].some(({ offsets }) => offsets.within(previous).length > 0),
-  );
+  const hasReadOldTail = vanishedWithin(readers, [previous]) !== undefined;
   // A consumer's position also moves past transaction markers, which `fetched` lacks, so look at the record before them.
   let lastRecord = offset - 1;
   while (log.slotAt(lastRecord) === "marker") lastRecord -= 1;

@@ -4,6 +4,7 @@ import {
   commitPast,
   firstPositionOf,
   type GroupProgress,
+  vanishedWithin,
 } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
@@ -104,9 +105,7 @@ function explain(
   commit: Commit,
 ): Explanation {
   const { log, readers, commits } = progress;
-  const replaced = readers
-    .flatMap(({ vanished }) => [...vanished.values()])
-    .find(({ offsets }) => skipped.some((range) => offsets.within(range).length > 0));
+  const replaced = vanishedWithin(readers, skipped);
   if (replaced !== undefined) {
     const { nodeId, endMs } = replaced;
     const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });

@@ -145,6 +145,36 @@ describe("skipped", () => {
     expect(await script.findings()).toContain("error skipped orders-0 7 at 3-9");
   });
 
+  test("reports a skip as an error although the group has fetched only a marker before it", async () => {
+    const script = new Script();
+    script.sendUnique(2, { isTransactional: true });
+    script.endTransaction("committed");
+    script.deleteRecords(2);
+    script.trim(2);
+    script.join();
+    script.sendUnique(6);
+    script.fetch(2, 2);
+    script.fetch(7, 8);
+    script.commit(9);
+    expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
+  });
+
+  test("blames a truncation if a skipped record has taken the offset of a truncated marker", async () => {
+    const script = new Script({ isUncleanElectionEnabled: true });
+    script.join();
+    script.sendUnique(10, { isTransactional: true });
+    script.endTransaction("committed");
+    script.fetch(0, 10);
+    script.elect(2, { keep: 10, isUnclean: true });
+    script.sendUnique(3);
+    script.fetch(11, 12);
+    script.commit(13);
+    const { findings } = await script.audit();
+    expect(findings.filter(({ kind }) => kind === "skipped")).toMatchObject([
+      { offsets: [{ first: 10, last: 10 }], causeCode: "offsets-reused" },
+    ]);
+  });
+
   test("ignores a commit that follows a truncated marker", async () => {
     const script = withTenRecords({ isUncleanElectionEnabled: true });
     script.sendUnique(2, { isTransactional: true });
