@@ -6,6 +6,11 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 
+// A signal's default action would skip the "exit" handler, and leave the bundle behind.
+let child = null;
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
+  process.on(signal, () => (child === null ? process.exit(1) : child.kill(signal)));
+
 // Inside the project, so that the bundle finds the packages in node_modules.
 mkdirSync("dist", { recursive: true });
 const folder = mkdtempSync("dist/simulator-");
@@ -27,8 +32,7 @@ await build({
 // Most of the simulator's objects are short-lived, so a larger young generation saves collections.
 const flags = ["--max-semi-space-size=64", "--enable-source-maps"];
 const args = [...flags, join(folder, "main.js"), ...process.argv.slice(2)];
-const child = spawn(process.execPath, args, { stdio: "inherit" });
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => child.kill(signal));
+child = spawn(process.execPath, args, { stdio: "inherit" });
 child.on("exit", (code) => {
   process.exitCode = code ?? 1;
 });
