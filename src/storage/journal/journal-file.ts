@@ -107,7 +107,7 @@ export class JournalFile {
 
   #register(segment: Segment, topicId: Uuid | null): Buffer {
     const { directory, baseOffset, firstBatchCrc } = segment;
-    // `hasEntries` looks only at the first segment, and the replay takes a path for one segment.
+    // `hasEntries` looks only at the first segment, and the replay assumes that each path names one segment.
     assert(
       baseOffset > (this.#firstBaseOffsets.get(directory) ?? -1),
       "a partition's later segments in a journal file must start above its first one",

@@ -39,8 +39,9 @@ default options. The verdict is compared with what really arrived, according to 
   own re-enactment of a publicly reported bug, in about 40 to 110 lines of Python with confluent-kafka, and its fixed twin.
   \`test/field/blind\` describes how the reports were drawn, and \`test/field/results/first.json\` keeps the first results.
 - **Some faulty variants ran with \`--bail\`**, so only the cause of their first failure is graded. A whole run could do better or worse.
-- **The variants without a result are not there for the score:** they are correct twins, or serve the tests of advice and of \`explore\`,
-  the saved timelines and the other studies, apart from \`bulk/partial\`, which shows a mistake that no fault provokes.`;
+- **The variants without a result are not scored.** Some are the correct twins of faulty variants. Others are used to test that a fix
+  which a report recommends works, to test \`explore\`, to record the saved timelines, or in the other studies. \`bulk/partial\` shows a
+  mistake that no fault provokes.`;
 
 export function readScores(): Scores {
   return { latest: readJson(LATEST_FILE) ?? {}, first: readJson(FIRST_FILE) ?? {} } as Scores;
