@@ -5,7 +5,7 @@ import { codecFor } from "../../protocol/codec/codec.ts";
 import { FrameDecoder } from "../../protocol/frame.ts";
 import { decodeResponseHeader, encodeRequestFrame } from "../../protocol/header.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
-import type { SimNet } from "../runtime/net.ts";
+import { InterruptedWriteError, type SimNet } from "../runtime/net.ts";
 
 const MAX_FRAME_BYTES = 64 * 1024 * 1024;
 
@@ -29,6 +29,7 @@ export class SimClient {
   #waiting: PendingRequest[] = [];
   #nextCorrelationId = 0;
   #isOpen = true;
+  #hasLostResponse = false;
   #versions = new Map<number, { readonly min: number; readonly max: number }>();
 
   private constructor(connection: Connection, clientId: string, whenClosed: () => void) {
@@ -39,7 +40,10 @@ export class SimClient {
       onData: (chunk) => this.#onData(chunk),
       onDrain: () => undefined,
       onEnd: () => this.#connection.end(),
-      onClose: () => this.#onClose(),
+      onClose: (error) => {
+        this.#hasLostResponse = error instanceof InterruptedWriteError;
+        this.#onClose();
+      },
     });
   }
 
@@ -69,6 +73,11 @@ export class SimClient {
 
   get isOpen(): boolean {
     return this.#isOpen;
+  }
+
+  /** Whether the broker died while a response was on its way. Only the simulator can know this. */
+  get hasLostResponse(): boolean {
+    return this.#hasLostResponse;
   }
 
   /** Returns the API version closest to `wanted` that both sides support. */

@@ -28,6 +28,13 @@ export class NetError extends Error {
   }
 }
 
+/** The reset of a connection whose peer died before all bytes that it had written were delivered. */
+export class InterruptedWriteError extends NetError {
+  constructor() {
+    super("ECONNRESET");
+  }
+}
+
 /**
  * The simulated network between clients and brokers. A connection delivers bytes in order, with
  * random latency and in random chunks. `host` creates the Net of a process; clients use `connect`.
@@ -270,8 +277,9 @@ class Endpoint implements Connection {
     if (this.#state === "closed" || this.#state === "dead") return;
     this.#state = "dead";
     this.#sentCallbacks = [];
+    const wasWriting = this.#unsentBytes > 0;
     this.#dropSomeUnsent();
-    this.#far.#reset();
+    this.#far.#reset(wasWriting ? new InterruptedWriteError() : undefined);
   }
 
   get #far(): Endpoint {
@@ -296,12 +304,12 @@ class Endpoint implements Connection {
   }
 
   /** Closes this end with ECONNRESET after a delay, because the peer went away without a FIN. */
-  #reset(): void {
+  #reset(error = new NetError("ECONNRESET")): void {
     // Bytes that the peer sent earlier may arrive before the reset.
     this.#far.#deliver();
     this.#clock.schedule("io", LATENCY_MS + 4 * latencyMs(this.#random), () => {
       if (this.#state === "dead") return;
-      this.#close(new NetError("ECONNRESET"));
+      this.#close(error);
     });
   }
 

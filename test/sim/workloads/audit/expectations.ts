@@ -55,7 +55,12 @@ export function expectationsOf(truth: Truth): Expectation[] {
     return [
       ...truth.producers.flatMap(({ name, batches }) => {
         const sent = { log, copies, name, batches: batches.filter(isOwn) };
-        return [...missingRecords(sent), ...duplicates(sent), ...overtakenRecords(sent)];
+        return [
+          ...missingRecords(sent),
+          ...resentRecords(sent),
+          ...duplicates(sent),
+          ...overtakenRecords(sent),
+        ];
       }),
       ...transactionalRecords(truth, log, copies),
       ...openRecords(truth, log),
@@ -101,6 +106,27 @@ function* missingRecords({ log, copies, name, batches }: Sent): Generator<Expect
     const kinds = outcome === "given-up" ? givenUp : (["lost"] as const);
     for (const key of keys.filter((each) => each !== HEARTBEAT && !copies.has(each)))
       yield { kinds, record: recordName(log.partition.key, name, key), isRequired };
+  }
+}
+
+/**
+ * The records that were sent again because their broker died while it responded. The ledger has that acknowledgement. If its
+ * copy is lost, the retry looks like the work of a restarted application, which must not hide the loss.
+ */
+function* resentRecords({ log, name, batches }: Sent): Generator<Expectation> {
+  for (const { keys, attempts } of batches) {
+    if (
+      !attempts
+        .slice(0, -1)
+        .some(({ error, connection }) => error === null && connection.hasLostResponse)
+    )
+      continue;
+    for (const key of keys)
+      yield {
+        kinds: ["lost"],
+        record: recordName(log.partition.key, name, key),
+        isRequired: false,
+      };
   }
 }
 

@@ -3,7 +3,7 @@ import { eventLoopTick } from "../../../../src/base/clock.ts";
 import type { Connection } from "../../../../src/base/net.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { SimClock } from "../../../../src/sim/runtime/clock.ts";
-import { SimNet } from "../../../../src/sim/runtime/net.ts";
+import { InterruptedWriteError, SimNet } from "../../../../src/sim/runtime/net.ts";
 
 function world(seed: number) {
   const clock = new SimClock();
@@ -19,12 +19,15 @@ function world(seed: number) {
 
 /** Listens on a connection and records its data and events. */
 function watch(connection: Connection) {
-  const seen = { chunks: [] as Buffer[], events: [] as string[] };
+  const seen = { chunks: [] as Buffer[], events: [] as string[], error: null as Error | null };
   connection.listen({
     onData: (chunk) => seen.chunks.push(Buffer.from(chunk)),
     onDrain: () => seen.events.push("drain"),
     onEnd: () => seen.events.push("end"),
-    onClose: (error) => seen.events.push(error === null ? "close" : error.message),
+    onClose: (error) => {
+      seen.error = error;
+      seen.events.push(error === null ? "close" : error.message);
+    },
   });
   return { seen, connection, text: () => Buffer.concat(seen.chunks).toString("latin1") };
 }
@@ -117,6 +120,19 @@ describe("SimNet", () => {
       await refused;
     }
     expect(texts.size).toBeGreaterThan(3);
+  });
+
+  test.each([
+    ["reports an interrupted write if a process dies before its bytes are delivered", false],
+    ["reports a plain reset if a process dies after its bytes were delivered", true],
+  ])("%s", async (_, isDelivered) => {
+    const { client, server, settle, host } = await connected(1);
+    server.connection.write([Buffer.from("abcdef")]);
+    if (isDelivered) await settle();
+    host.kill();
+    await settle();
+    expect(client.seen.events).toEqual(["ECONNRESET"]);
+    expect(client.seen.error instanceof InterruptedWriteError).toBe(!isDelivered);
   });
 
   test("reports a reset to a listener that is attached after the peer died", async () => {
