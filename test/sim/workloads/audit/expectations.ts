@@ -12,7 +12,12 @@ import type { StoredLog } from "./stored-log.ts";
 /** The applications' own records of a run, and the final contents of the cluster. */
 export interface Truth {
   readonly logs: readonly StoredLog[];
-  readonly producers: readonly { readonly name: string; readonly batches: readonly SentBatch[] }[];
+  readonly producers: readonly {
+    readonly name: string;
+    readonly batches: readonly SentBatch[];
+    /** Whether its acks or the cluster's configuration allow the loss of an acknowledged batch. */
+    readonly mayLoseAcknowledged: boolean;
+  }[];
   readonly transactions: readonly ClientTransaction[];
   readonly groups: readonly GroupTruth[];
   /** From when on no fault can have undone an offset commit or truncated a log. */
@@ -53,11 +58,11 @@ export function expectationsOf(truth: Truth): Expectation[] {
       partition.key === log.partition.key;
     const copies = committedCopiesIn(log);
     return [
-      ...truth.producers.flatMap(({ name, batches }) => {
+      ...truth.producers.flatMap(({ name, batches, mayLoseAcknowledged }) => {
         const sent = { log, copies, name, batches: batches.filter(isOwn) };
         return [
           ...missingRecords(sent),
-          ...resentRecords(sent),
+          ...(mayLoseAcknowledged ? resentRecords(sent) : []),
           ...duplicates(sent),
           ...overtakenRecords(sent),
         ];
@@ -110,8 +115,9 @@ function* missingRecords({ log, copies, name, batches }: Sent): Generator<Expect
 }
 
 /**
- * The records that were sent again because their broker died while it responded. The ledger has that acknowledgement. If its
- * copy is lost, the retry looks like the work of a restarted application, which must not hide the loss.
+ * The records that were sent again because their broker died while it responded on their connection. The ledger may
+ * have their acknowledgement. If that copy is lost, the retry looks like the work of a restarted application, which must
+ * not hide the loss.
  */
 function* resentRecords({ log, name, batches }: Sent): Generator<Expectation> {
   for (const { keys, attempts } of batches) {

@@ -219,7 +219,11 @@ class AuditScenario {
     this.truth = {
       logs,
       groups,
-      producers: this.#producers.map(({ options, batches }) => ({ name: options.name, batches })),
+      producers: this.#producers.map(({ options, batches }) => ({
+        name: options.name,
+        batches,
+        mayLoseAcknowledged: this.#plan.mayLose || options.acks !== -1,
+      })),
       transactions: this.#transactions.transactions,
       stableSinceMs: this.#plan.mayLose ? healedMs : 0,
       areOpenTransactionsOverdue: hasWaited,
