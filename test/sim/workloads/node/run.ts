@@ -63,8 +63,12 @@ const EXPECTED_ERRORS: ClientConfig["expectedErrors"] = {
   [APIS.fetch.name]: [...NOT_LEADING, "FENCED_LEADER_EPOCH", "OFFSET_OUT_OF_RANGE"],
   [APIS.initProducerId.name]: COORDINATOR_ERRORS,
   [APIS.findCoordinator.name]: COORDINATOR_ERRORS,
-  // The response to an earlier attempt may have been lost.
-  [APIS.createTopics.name]: ["TOPIC_ALREADY_EXISTS"],
+  [APIS.createTopics.name]: [
+    // The response to an earlier attempt may have been lost.
+    "TOPIC_ALREADY_EXISTS",
+    // As in Kafka, no replica can be placed while the only broker is shutting down. The client tries again.
+    "INVALID_REPLICATION_FACTOR",
+  ],
 };
 
 type Crash = "kill -9" | "power loss" | "clean restart";
