@@ -32,6 +32,8 @@ METHODS = sorted(
     {name for name in vars(Cluster) if not name.startswith("_")}
     - {"call", "assert_no_data_loss", "schema_registry_url"}
 )
+# The input `failedWrites` is a count or an upper bound. Each has a parameter, and a call takes one.
+UPPER_BOUND = "max_failed_writes"
 
 
 @pytest.fixture(scope="module")
@@ -117,13 +119,16 @@ def check_method(document: Schema, name: str) -> None:
     exercise(method)
 
     sent, request, response = calls[0]
-    for parameter in inspect.signature(method).parameters.values():
+    for parameter in parameters_of(method):
         first, *rest = parameter.name.split("_")
         key = first + "".join(word.title() for word in rest)
         require(key in sent, f"{name} does not send {key}")
         schema = {"anyOf": properties_of(request)[key]}
         if parameter.kind is parameter.VAR_POSITIONAL:
             schema = {"anyOf": [each["items"] for each in variants_of(schema)]}
+        if key == "failedWrites":
+            schema, bound = variants_of(schema)
+            check_type(hints[UPPER_BOUND], bound["properties"]["atMost"], "atMost", is_input=True)
         check_type(hints[parameter.name], schema, key, is_input=True)
     if get_origin(result) is list:
         # The API wraps a list in an object with one property.
@@ -132,9 +137,14 @@ def check_method(document: Schema, name: str) -> None:
         check_type(result, response, name)
 
 
+def parameters_of(method: Callable[..., object]) -> list[inspect.Parameter]:
+    """Returns the parameters that one call can combine."""
+    return [p for p in inspect.signature(method).parameters.values() if p.name != UPPER_BOUND]
+
+
 def exercise(method: Callable[..., object]) -> None:
     """Calls a method. The block of a context manager ends once normally, and once by raising."""
-    parameters = inspect.signature(method).parameters.values()
+    parameters = parameters_of(method)
     arguments: dict[str, Any] = {p.name: {} for p in parameters if p.kind is not p.VAR_POSITIONAL}
     if isinstance(method(**arguments), AbstractContextManager):
         manager: Any = method
