@@ -29,8 +29,9 @@ export interface PeerLinkOptions {
   /** Returns this node's handshake. Called for each new stream. */
   readonly hello: () => Hello;
   /**
-   * Whether streams get the large HTTP/2 window. A slow link loses such a stream, so the stream that directly
-   * replaces a lost one gets the small window. A peer that was killed makes that attempt fail, and the next is large again.
+   * Whether streams get the large HTTP/2 window. On a slow link such a stream ends as `lost` (see `RpcEnd`), so
+   * the stream that directly replaces a lost one gets the small window. A peer that was killed makes that attempt
+   * fail, and the next is large again.
    */
   readonly prefersLargeWindow?: boolean;
 }
@@ -116,6 +117,7 @@ export class PeerLink {
   /** Whether the open stream has had the small window for long enough. `reconnect` then opens one with the large window. */
   get isLargeWindowDue(): boolean {
     return (
+      this.#options.prefersLargeWindow === true &&
       this.#peer !== null &&
       this.#wasLastStreamLost &&
       this.#dependencies.clock.nowMs() - this.#openedAtMs >= SMALL_WINDOW_MS
@@ -192,8 +194,9 @@ export class PeerLink {
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
     if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
-    this.#wasLastStreamLost = this.#peer !== null && end.kind === "lost";
-    this.#maybeLogLoss(end);
+    const lostPeer = end.kind === "lost" ? this.#peer : null;
+    this.#wasLastStreamLost = lostPeer !== null;
+    if (lostPeer !== null) this.#logLoss(lostPeer, end);
     this.#stream = null;
     this.#peer = null;
     const hasReachedItself = end.kind === "rejected" && end.message === REACHED_ITSELF;
@@ -228,9 +231,7 @@ export class PeerLink {
   }
 
   /** grpc-js reports a ping timeout like any other broken connection, so the line names both causes. */
-  #maybeLogLoss({ kind, message }: RpcEnd): void {
-    if (this.#peer === null || kind !== "lost") return;
-    const { nodeId } = this.#peer;
+  #logLoss({ nodeId }: Hello, { message }: RpcEnd): void {
     const { address, service } = this.#options;
     this.#dependencies.logger.info(
       { peerId: nodeId, address, service, cause: message },
