@@ -40,7 +40,7 @@ export const KNOWN: readonly KnownDifference[] = [
     holdfast: /INVALID_RECORD.*appended:0/,
   },
   {
-    row: "A batch cannot be decompressed",
+    row: "A batch's compressed data is corrupt",
     cases: /^batch \w+ (attribute bit [012]|codec id \d)$/,
     holdfast: /INVALID_RECORD/,
     part: /UNKNOWN_SERVER_ERROR|INVALID_RECORD/,
