@@ -194,9 +194,7 @@ export class PeerLink {
     const wasStable = this.#peer !== null && clock.nowMs() - this.#openedAtMs >= MAX_BACKOFF_MS;
     if (wasStable) this.#backoffMs = 0;
     if (this.#peer !== null) this.#reportDownAfter(REOPEN_TIMEOUT_MS);
-    const lostPeer = end.kind === "lost" ? this.#peer : null;
-    this.#wasLastStreamLost = lostPeer !== null;
-    if (lostPeer !== null) this.#logLoss(lostPeer, end);
+    this.#recordWhetherLost(end);
     this.#stream = null;
     this.#peer = null;
     const hasReachedItself = end.kind === "rejected" && end.message === REACHED_ITSELF;
@@ -230,9 +228,13 @@ export class PeerLink {
     this.#retry = clock.after(delayMs * jitter, () => this.start());
   }
 
-  /** grpc-js reports a ping timeout like any other broken connection, so the line names both causes. */
-  #logLoss({ nodeId }: Hello, { message }: RpcEnd): void {
+  #recordWhetherLost({ kind, message }: RpcEnd): void {
+    const lostPeer = kind === "lost" ? this.#peer : null;
+    this.#wasLastStreamLost = lostPeer !== null;
+    if (lostPeer === null) return;
+    const { nodeId } = lostPeer;
     const { address, service } = this.#options;
+    // grpc-js reports a ping timeout like any other broken connection, so the line names both causes.
     this.#dependencies.logger.info(
       { peerId: nodeId, address, service, cause: message },
       `Lost the connection to node ${nodeId}: it was closed, or a ping got no response within ${PING_MS} ms. ` +
