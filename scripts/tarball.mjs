@@ -1,13 +1,17 @@
 // npm run tarball [-- DIR]: packs an existing dist as the npm package, and prints the tarball's path. Unlike
 // `npm run artifacts -- npm`, it needs no Node 24.
-import { existsSync, mkdirSync } from "node:fs";
+import { mkdirSync } from "node:fs";
 import { resolve } from "node:path";
+import { BuildError } from "./artifacts/build-error.mjs";
 import { buildNpmPackage } from "./artifacts/npm.mjs";
-import { BUNDLED_PACKAGES_FILE } from "./third-party-notices.mjs";
-
-if (!existsSync(BUNDLED_PACKAGES_FILE)) throw new Error("dist is missing. Run: npm run build");
 
 const outputDirectory = resolve(process.argv[2] ?? "artifacts");
 mkdirSync(outputDirectory, { recursive: true });
-const [tarball] = await buildNpmPackage({ outputDirectory });
-console.log(tarball);
+try {
+  const [tarball] = await buildNpmPackage({ outputDirectory });
+  console.log(tarball);
+} catch (error) {
+  if (!(error instanceof BuildError)) throw error;
+  console.error(error.message);
+  process.exitCode = 1;
+}

@@ -1,11 +1,13 @@
 // The npm package (decision 0021). `files` in package.json selects its contents. It is packed from a temporary copy of
 // them, because its manifest differs from the repository's.
 import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
 import { cp, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { EXTERNAL_PACKAGES } from "../external-packages.mjs";
+import { BuildError } from "./build-error.mjs";
 
 /** The properties of package.json that apply only to the repository. `private` keeps npm from publishing that file. */
 const REPOSITORY_PROPERTIES = ["private", "scripts", "devDependencies", "overrides"];
@@ -22,8 +24,12 @@ export async function buildNpmPackage({ outputDirectory }) {
   }
 }
 
-/** Returns the paths of the package's files. */
+/** Returns the paths of the package's files. Throws a `BuildError` if dist is not a whole build. */
 export async function packageFiles() {
+  // `npm run bundle` deletes the declarations, and npm would pack what is left.
+  if (!existsSync("dist/lib/index.d.cts")) {
+    throw new BuildError("dist is missing or has no type declarations; run `npm run build` first.");
+  }
   const { files } = await pack("--dry-run");
   return files.map(({ path }) => path);
 }

@@ -57,6 +57,15 @@ describe("the tarball", () => {
     await outputOf("npx", ["attw", project.tarball]);
   });
 
+  test("is not built from bundles without their types", async () => {
+    const checkout = await mkdtemp(join(project.directory, "only-bundled-"));
+    await cp("dist/lib/index.cjs", join(checkout, "dist/lib/index.cjs"));
+    const script = 'cd "$0" && node "$1"';
+    await expect(
+      outputOf("sh", ["-c", script, checkout, resolve("scripts/tarball.mjs")]),
+    ).rejects.toThrow("dist is missing or has no type declarations; run `npm run build` first.");
+  });
+
   test("is also built by npm 12, which skips the install scripts of dependencies", async () => {
     const folder = await mkdtemp(join(project.directory, "npm-12-"));
     const withNpm12 = ["scripts/with-node.sh", "26", "npx", "--yes", "--package=npm@12.2.3", "--"];
