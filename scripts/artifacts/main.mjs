@@ -1,10 +1,8 @@
 // npm run artifacts [-- NAME... --out DIR]: builds the downloads for this platform from an existing dist.
-import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { BUNDLED_PACKAGES_FILE } from "../third-party-notices.mjs";
 import { buildArchive, buildSourceMaps } from "./archive.mjs";
 import { BuildError } from "./build-error.mjs";
 import { writeChecksums } from "./checksums.mjs";
@@ -54,9 +52,6 @@ function parseCommandLine() {
 
 async function buildArtifacts({ names, outputDirectory }) {
   const runtime = findRuntime();
-  if (!existsSync(BUNDLED_PACKAGES_FILE)) {
-    throw new BuildError("dist is missing or incomplete; run `npm run build` first.");
-  }
   const { version } = JSON.parse(await readFile("package.json", "utf8"));
   const { platform } = runtime;
   const staging = await mkdtemp(join(tmpdir(), "holdfast-engine-"));

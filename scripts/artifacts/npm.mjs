@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { EXTERNAL_PACKAGES } from "../external-packages.mjs";
+import { BUNDLED_PACKAGES_FILE } from "../third-party-notices.mjs";
 import { BuildError } from "./build-error.mjs";
 
 /** The properties of package.json that apply only to the repository. `private` keeps npm from publishing that file. */
@@ -27,7 +28,7 @@ export async function buildNpmPackage({ outputDirectory }) {
 /** Returns the paths of the package's files. Throws a `BuildError` if dist is not a whole build. */
 export async function packageFiles() {
   // `npm run bundle` deletes the declarations, and npm would pack what is left.
-  if (!existsSync("dist/lib/index.d.cts")) {
+  if (!existsSync(BUNDLED_PACKAGES_FILE) || !existsSync("dist/lib/index.d.cts")) {
     throw new BuildError("dist is missing or has no type declarations; run `npm run build` first.");
   }
   const { files } = await pack("--dry-run");

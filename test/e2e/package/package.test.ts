@@ -59,7 +59,7 @@ describe("the tarball", () => {
 
   test("is not built from bundles without their types", async () => {
     const checkout = await mkdtemp(join(project.directory, "only-bundled-"));
-    await cp("dist/lib/index.cjs", join(checkout, "dist/lib/index.cjs"));
+    await cp("dist/bundled-packages.json", join(checkout, "dist/bundled-packages.json"));
     const script = 'cd "$0" && node "$1"';
     await expect(
       outputOf("sh", ["-c", script, checkout, resolve("scripts/tarball.mjs")]),
