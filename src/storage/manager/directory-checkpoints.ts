@@ -300,7 +300,12 @@ export class DirectoryCheckpoints {
    * transactions below its high watermark.
    */
   async writeEndOffsets(highWatermarkOf: HighWatermarkOf): Promise<void> {
-    await this.write("replication-offset-checkpoint", (log, { topic, partitionIndex }) => {
+    const name = "replication-offset-checkpoint";
+    await this.write(name, (log, partition) => {
+      // Keep the checkpointed value until the controller knows of the loss. If the broker stops first,
+      // the next startup reports a log that ends below it (rule `local-loss-stays-local`).
+      if (log.hasUnreportedLoss) return this.offsetOf(name, partition) ?? null;
+      const { topic, partitionIndex } = partition;
       const highWatermark = highWatermarkOf(topic, partitionIndex) ?? log.safeEndOffset;
       log.pruneCompletedTransactions(highWatermark);
       // A follower's high watermark can cover batches that it has not stored yet. After a crash, that

@@ -100,6 +100,20 @@ export class DirectoryHealth {
     await Promise.all(this.#probes);
   }
 
+  /**
+   * Releases reserved space for the directory's last checkpoint if its disk is full, and recovers the
+   * partitions' logs, because a checkpoint skips those that have failed. Call it after `close`.
+   *
+   * If all replicas restart on full disks, no follower rejoins the ISR. Below min ISR, the high watermark
+   * stays at the leader's checkpoint, and only the records below it can be deleted (decision 0032).
+   */
+  async prepareForShutdown(directory: LogDirectory): Promise<void> {
+    await this.guard(directory, async () => {
+      await directory.reserve.maybeRelease();
+      for (const log of directory.logs.values()) await recoverFromShortage(log);
+    });
+  }
+
   #becomeOffline(directory: LogDirectory, error: DiskError): void {
     directory.failure = error;
     this.#timers.get(directory)?.cancel();
@@ -168,11 +182,16 @@ export class DirectoryHealth {
     const { logsOf, rewrite } = this.#dependencies;
     for (const log of logsOf(directory)) {
       if (this.#isClosed) return false;
-      if (log.failure !== null && isResourceExhausted(log.failure)) await log.recover();
+      await recoverFromShortage(log);
     }
     await rewrite(directory);
     return true;
   }
+}
+
+/** Recovers the log if it has failed for lack of space or file descriptors. Throws DiskError. */
+async function recoverFromShortage(log: DirectoryLog): Promise<void> {
+  if (log.failure !== null && isResourceExhausted(log.failure)) await log.recover();
 }
 
 /** Builds the KAFKA_STORAGE_ERROR that clients receive for a full or offline log directory. */

@@ -461,6 +461,7 @@ export class LogManager {
   async #close(brokerEpoch: number | null): Promise<void> {
     await this.#partitionLocks.settled();
     await Promise.all([this.#health.close(), this.#background.close(), this.#cleaner?.close()]);
+    for (const directory of this.#directories) await this.#health.prepareForShutdown(directory);
     const logs = this.#directories.flatMap((directory) => [...directory.logs.values()]);
     await Promise.all(logs.map((log) => this.#limiter.run(() => log.close())));
     for (const directory of this.#directories) {

@@ -1,3 +1,4 @@
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import kafkajs, { type Admin } from "kafkajs";
 import { beforeEach, expect, test } from "vitest";
@@ -122,8 +123,11 @@ async function deleteCommittedRecords(cluster: Cluster): Promise<void> {
   }
 }
 
-function setConfig(name: string, value: number) {
-  const configEntries = [{ name, value: String(value) }];
+function setConfig(config: Record<string, number>) {
+  const configEntries = Object.entries(config).map(([name, value]) => ({
+    name,
+    value: `${value}`,
+  }));
   const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: TOPIC, configEntries }];
   return (admin: Admin) => admin.alterConfigs({ validateOnly: false, resources });
 }
@@ -132,7 +136,7 @@ test("a lower retention.bytes frees a follower's disk", () =>
   expectFreed([false, false, true], async ({ cluster, request }) => {
     await cluster.moveLeader(TOPIC, 0, { to: 1 });
     await produceUntilFull(cluster, [3]);
-    await request(setConfig("retention.bytes", 2 * MIB));
+    await request(setConfig({ "retention.bytes": 2 * MIB }));
   }));
 
 test("DeleteRecords frees the disks of all nodes", () =>
@@ -146,7 +150,18 @@ test("all nodes restart on full disks, which a lower retention.ms then frees", (
     await produceUntilFull(cluster, [1, 2, 3]);
     await Promise.all(cluster.nodes.map((node) => node.stop()));
     await startNodes(cluster.nodes);
-    await request(setConfig("retention.ms", 1));
+    await request(setConfig({ "retention.ms": 1 }));
+  }));
+
+test("min.insync.replicas=1 lets retention free disks that filled up since the last checkpoint", () =>
+  expectFreed([true, true, true], async ({ cluster, disks, request }) => {
+    const paths = disks.map(({ path }) => join(path, "replication-offset-checkpoint"));
+    const oldCheckpoints = paths.map((path) => ({ path, content: readFileSync(path) }));
+    await produceUntilFull(cluster, [1, 2, 3]);
+    await cluster.kill();
+    for (const { path, content } of oldCheckpoints) writeFileSync(path, content);
+    await startNodes(cluster.nodes);
+    await request(setConfig({ "retention.ms": 1, "min.insync.replicas": 1 }));
   }));
 
 test("a crashed node starts with no byte free, and deleting a topic frees its disk", () =>

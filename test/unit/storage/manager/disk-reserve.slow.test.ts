@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { DiskError, type DiskFile, type OpenOptions } from "../../../../src/base/disk.ts";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
@@ -54,13 +54,19 @@ class SmallDisk extends MemoryDisk {
 }
 
 /** Starts a log manager with one log. Its regular retention check never runs in these tests. */
-async function start(small = new SmallDisk(), reserveBytes = RESERVE_BYTES) {
+async function start(
+  small = new SmallDisk(),
+  reserveBytes = RESERVE_BYTES,
+  onLoss = () => Promise.resolve(),
+) {
   const { clock, dependencies } = logWorld();
   const disk = new FaultyDisk({ disk: small, clock });
   const manager = await LogManager.open(
     { ...dependencies, disk, random: new SeededRandom(7) },
     { logDirs: ["/a"], nodeId: 1, clusterId: null, reserveBytes, initialTaskDelayMs: 0 },
   );
+  // A shortfall cannot be reported, as in a broker that is shutting down.
+  manager.setLossListener(onLoss, () => Promise.resolve(false));
   await clock.advance(0);
   const log = await manager.openLog(ID, FLUSHED);
   return {
@@ -144,6 +150,35 @@ describe("a log directory whose disk is full", () => {
     expect(reservedBytes()).toBe(RESERVE_BYTES / 4);
     await log.advanceLogStartOffset(1);
     await manager.checkpointLogStart(log);
+  });
+
+  test.each<[string, (world: Awaited<ReturnType<typeof start>>) => Promise<void> | void]>([
+    ["its own records", ({ log }) => expect(write(log, Infinity)).rejects.toThrow("ENOSPC")],
+    ["another process", ({ small }) => small.fillUp()],
+  ])("checkpoints its high watermark if it stops right after %s filled it", async (_name, fill) => {
+    const before = await start();
+    await write(before.log, 3);
+    before.manager.setHighWatermarkSource(() => 2);
+    await fill(before);
+    await before.manager.close(null);
+    const { manager } = await start(before.small);
+    expect(manager.checkpointedHighWatermark(ID.topic, 0)).toBe(2);
+  });
+
+  test("leaves a loss that it cannot report while stopping for the next startup to find", async () => {
+    const { clock, log, manager, small } = await start();
+    manager.setHighWatermarkSource(() => 1);
+    log.updateConfig(CONFIG);
+    log.append(batchOf(1), CLIENT);
+    await clock.advance(5_000);
+    await small.remove(`/a/topic-0/${"0".repeat(20)}.log`);
+    small.fillUp();
+    await expect(write(log, 1)).rejects.toThrow("ENOSPC");
+    await manager.close(null);
+    expect(log.hasUnreportedLoss).toBe(true);
+    const onLoss = vi.fn(() => Promise.resolve());
+    await start(small, RESERVE_BYTES, onLoss);
+    expect(onLoss).toHaveBeenCalledOnce();
   });
 
   test("starts with no byte free after a crash, and is freed by deleting the log", async () => {
