@@ -12,11 +12,14 @@ const TOPIC = "orders";
 const DISK_FULL = { kind: "error", code: "ENOSPC" } as const;
 
 /** Starts a broker with the log directories "a" and "b", each of which gets one partition. */
-function startWithTwoDirectories(): Promise<Cluster> {
-  return startBroker(
+async function startWithTwoDirectories(): Promise<Cluster> {
+  const cluster = await startBroker(
     { "log.flush.interval.messages": 1 },
-    { nodes: [{ config: { "log.dirs": "a,b" } }], topics: { [TOPIC]: { partitions: 2 } } },
+    { nodes: [{ config: { "log.dirs": "a,b" } }] },
   );
+  // The directories take turns. During the start, a partition of an internal topic could come in between.
+  await cluster.createTopic(TOPIC, { partitions: 2 });
+  return cluster;
 }
 
 /** Returns a sender that does not retry, and that records the acknowledged values in `acked`. */
