@@ -17,7 +17,8 @@ async function startWithTwoDirectories(): Promise<Cluster> {
     { "log.flush.interval.messages": 1 },
     { nodes: [{ config: { "log.dirs": "a,b" } }] },
   );
-  // The directories take turns. During the start, a partition of an internal topic could come in between.
+  // A new partition goes to the directory with the fewest. Create the topic after startup: if a partition
+  // of an internal topic were placed between these two, both could end up in one directory.
   await cluster.createTopic(TOPIC, { partitions: 2 });
   return cluster;
 }
