@@ -235,6 +235,11 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
       "Fails at times: the test begins to create a topic, and then expects the brokers not to have it.",
     tests: ["ProducerFailureHandlingTest#testCannotSendToInternalTopic"],
   },
+  emptyAssignment: {
+    reason:
+      "Fails at times: the consumer can join before its topic is auto-created, and then has no partition to revoke. Kafka marks it as flaky.",
+    tests: ["PlaintextConsumerTest#testAsyncConsumerCloseLeavesGroupOnInterrupt"],
+  },
   foreignAddress: {
     reason: "The test connects to an address outside the machine, and fails if anything responds.",
     tests: ["PlaintextAdminIntegrationTest#testAdminClientHandlingBadIPWithoutTimeout"],
