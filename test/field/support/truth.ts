@@ -143,9 +143,13 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const hasArrival = ({ partition, id }: StoredId, side: "before" | "after"): boolean =>
     byPartition.get(partition)?.some((each) => each.id < id === (side === "before")) === true;
   const blocks = blocksOf(inputs, arrived);
-  const isBlockedAtEnd = blocks.some(
-    (each) =>
-      each.endMs === null && endMs - each.startMs >= STALL_MS && isUnread(each.record, observed),
+  const longBlocks = blocks.filter((each) => (each.endMs ?? endMs) - each.startMs >= STALL_MS);
+  const isBlockedAtEnd = longBlocks.some(
+    (each) => each.endMs === null && isUnread(each.record, observed),
+  );
+  // A run can end a second after it has moved the group past the record, and before the next sample of a store.
+  const wasJustBlocked = longBlocks.some(
+    (each) => each.endMs !== null && endMs - each.endMs < STALL_MS,
   );
   const absenceOf = (input: StoredId): Absence => {
     const isLate = input.timeMs >= lastWaitMs;
@@ -177,7 +181,7 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
     reordered: sinks.reduce((sum, sink) => sum + countReordered(sink, accepted), 0),
     idleMs,
     isStalled:
-      (idleMs >= STALL_MS && !isBlockedAtEnd) ||
+      (idleMs >= STALL_MS && !isBlockedAtEnd && !wasJustBlocked) ||
       pausesOf(accepted, arrived).some((each) => isStall(each, obstacles)),
   };
 }

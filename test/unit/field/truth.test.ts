@@ -219,6 +219,26 @@ describe("a pause that has ended", () => {
     expect(isStalled(at(0, null, FIRST, SECOND), output)).toBe(true);
   });
 
+  test.for([
+    ["after the end", 102_000],
+    ["shortly before the end", 99_000],
+  ] as const)("was no stall at an invalid record whose successor is seen %s", ([, seenMs]) => {
+    const other = { key: null, value: SECOND, timeMs: 0, partition: 1 };
+    const output = [...at(seenMs, FIRST), ...at(102_000, SECOND)];
+    expect(isStalled([...at(0, null, FIRST), other], output)).toBe(false);
+  });
+
+  test.for([
+    ["briefly", 95_000, 99_000],
+    ["long before the end", 0, 70_000],
+  ] as const)(
+    "is no excuse for another partition if an invalid record blocked %s",
+    ([, fromMs, toMs]) => {
+      const other = { key: null, value: SECOND, timeMs: 0, partition: 1 };
+      expect(isStalled([...at(fromMs, null, FIRST), other], at(toMs, FIRST))).toBe(true);
+    },
+  );
+
   test("was a stall of a producer that has accepted nothing", () => {
     const records = [...at(0, "a-1"), ...at(90_000, "b-1")];
     expect(isStalled(records, records, { source: "stdout:(.+)" })).toBe(true);
