@@ -147,10 +147,6 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const isBlockedAtEnd = longBlocks.some(
     (each) => each.endMs === null && isUnread(each.record, observed),
   );
-  // A run can end a second after it has moved the group past the record, and before the next sample of a store.
-  const wasJustBlocked = longBlocks.some(
-    (each) => each.endMs !== null && endMs - each.endMs < STALL_MS,
-  );
   const absenceOf = (input: StoredId): Absence => {
     const isLate = input.timeMs >= lastWaitMs;
     if (mayStartAtEnd && input.timeMs < firstStepMs && !hasArrival(input, "before"))
@@ -166,6 +162,13 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const awaited = firstOfEach(due);
   for (const { id } of absences.get("beforeStart") ?? []) awaited.delete(id);
   const idleMs = partitionIdleMsOf(awaited, arrived, endMs);
+  // A block that has ended explains the idle time, unless the part before it or the part after it is a stall by itself.
+  const wasJustBlocked = longBlocks.some(
+    (each) =>
+      each.endMs !== null &&
+      each.startMs - (endMs - idleMs) < STALL_MS &&
+      endMs - each.endMs < STALL_MS,
+  );
   const obstacles = [...faults, ...blocks, ...startsOf(observed)].toSorted(
     (a, b) => a.startMs - b.startMs,
   );

@@ -231,6 +231,7 @@ describe("a pause that has ended", () => {
   test.for([
     ["briefly", 95_000, 99_000],
     ["long before the end", 0, 70_000],
+    ["long after it had stalled", 40_000, 99_000],
   ] as const)(
     "is no excuse for another partition if an invalid record blocked %s",
     ([, fromMs, toMs]) => {
