@@ -237,7 +237,7 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
   },
   emptyAssignment: {
     reason:
-      "Fails at times: the consumer can join before its topic is auto-created, and then has no partition to revoke. Kafka delays the join, because it fails the first FindCoordinator request.",
+      "Fails at times: the consumer can join before its topic is auto-created, and then has no partition to revoke. That may be likelier on Holdfast: Kafka fails the first FindCoordinator request, which delays the join, and Holdfast does not.",
     tests: ["PlaintextConsumerTest#testAsyncConsumerCloseLeavesGroupOnInterrupt"],
   },
   foreignAddress: {
