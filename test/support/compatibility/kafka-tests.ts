@@ -28,7 +28,7 @@ export function kafkaTestsSection(): string {
 In the repository, \`test/kafka/expected.ts\` names each failure, and \`test/kafka/README.md\` says which classes are left out.
 
 A class that is run again replaces its counts, so the figure can merge runs. In the whole run for version 0.1.0, 1,216 of 1,293 tests passed.
-One failure was not in that list. Its test is now skipped, because it races with the auto-creation of its topic, and its class was run again.
+One failure was not yet in \`test/kafka/expected.ts\`. Its test is now skipped, because it races with the auto-creation of its topic, and its class was run again.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.
 
