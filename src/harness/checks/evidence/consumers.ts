@@ -393,6 +393,11 @@ export class Consumers {
   }
 }
 
+/** Whether a client has received a record or a transaction marker, even one that the final log lacks. */
+export function hasFetched({ firstOffset, vanished, vanishedMarkers }: Reader): boolean {
+  return firstOffset < Infinity || vanished.size > 0 || vanishedMarkers.size > 0;
+}
+
 /** Returns the commit with which a group moved past `offset`. */
 export function commitPast({ commits }: GroupProgress, offset: number): Commit | undefined {
   return commits[partitionPoint(commits, ({ lowestOffsetSince }) => lowestOffsetSince <= offset)];

@@ -1,4 +1,9 @@
-import { type Commit, type GroupProgress, vanishedWithin } from "../evidence/consumers.ts";
+import {
+  type Commit,
+  type GroupProgress,
+  hasFetched,
+  vanishedWithin,
+} from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { OffsetSet } from "../evidence/offset-set.ts";
 
@@ -26,10 +31,7 @@ function isOffsetReset({ readers, isMembershipKnown }: GroupProgress, commit: Co
   if (commit.isByMember || commit.transaction !== null) return false;
   // The group has members, and this commit is from a non-member, so it is an admin's even if the client id is the same.
   if (isMembershipKnown) return true;
-  const isConsumer = readers.some(
-    ({ clientId, fetchedCount }) => clientId === commit.clientId && fetchedCount > 0,
-  );
-  return !isConsumer;
+  return !readers.some((reader) => reader.clientId === commit.clientId && hasFetched(reader));
 }
 
 /**

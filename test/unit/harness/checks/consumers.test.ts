@@ -159,6 +159,30 @@ describe("skipped", () => {
     expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
   });
 
+  test("does not take a consumer without membership for an admin if it has fetched only a marker", async () => {
+    const script = new Script();
+    script.sendUnique(2, { isTransactional: true });
+    script.endTransaction("aborted");
+    script.sendUnique(4);
+    script.fetch(2, 2);
+    script.commit(7, { memberId: "" });
+    expect(await script.findings()).toEqual(["error skipped orders-0 4 at 3-6"]);
+  });
+
+  test.each([
+    ["record", 0],
+    ["marker", 1],
+  ])("nor if it has fetched only a %s that was then truncated", async (_name, offset) => {
+    const script = new Script({ isUncleanElectionEnabled: true });
+    script.sendUnique(1, { isTransactional: true });
+    script.endTransaction("aborted");
+    script.fetch(offset, offset);
+    script.elect(2, { keep: 0, isUnclean: true });
+    script.sendUnique(4);
+    script.commit(4, { memberId: "" });
+    expect(await script.findings()).toEqual(["warning skipped orders-0 4 at 0-3"]);
+  });
+
   test("blames a truncation if a skipped record has taken the offset of a truncated marker", async () => {
     const script = new Script({ isUncleanElectionEnabled: true });
     script.join();
