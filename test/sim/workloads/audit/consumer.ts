@@ -52,6 +52,8 @@ export interface ConsumerOptions {
 export interface Consumption {
   readonly partition: TopicPartition;
   readonly received: { readonly offset: number; readonly key: string }[];
+  /** Whether a Fetch response had a batch, even one that the application does not see. */
+  hasFetchedBatch: boolean;
   /** The fetch offsets of the Fetch requests that got no response. */
   readonly unansweredFetches: number[];
   /** The last offset commit that was acknowledged. */
@@ -111,7 +113,7 @@ export class ConsumingApplication {
       },
     );
     this.consumptions = partitionsOf([options.topic]).map((partition) => {
-      const empty = { received: [], unansweredFetches: [] };
+      const empty = { received: [], hasFetchedBatch: false, unansweredFetches: [] };
       return { partition, lastCommit: null, ...empty };
     });
   }
@@ -278,6 +280,7 @@ export class ConsumingApplication {
     const aborted = new AbortedFilter(found.abortedTransactions ?? []);
     const { records, nextOffset } = visibleRecordsOf(found.records, aborted, fetchOffset);
     received.push(...records);
+    consumption.hasFetchedBatch ||= nextOffset > fetchOffset;
     return { records, nextOffset, highWatermark: found.highWatermark };
   }
 

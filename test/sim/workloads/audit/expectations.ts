@@ -165,12 +165,11 @@ function* overtakenRecords({ log, copies, name, batches }: Sent): Generator<Expe
 
 /**
  * Whether a broker may have first seen the `earlier` batch behind a failed attempt of the `later` one,
- * on the same connection, because the attempts before that never arrived.
+ * on the same connection, because the attempts before that never arrived, or failed before they were written.
  */
 function seemsSentLater(earlier: readonly Attempt[], later: readonly Attempt[]): boolean {
   return earlier.some(
     ({ connection, order }, at) =>
-      at > 0 &&
       earlier.slice(0, at).every(({ isReceived }) => !isReceived) &&
       later.slice(0, -1).some((failed) => failed.connection === connection && failed.order < order),
   );
@@ -242,10 +241,12 @@ function* passedRecords(truth: Truth, log: StoredLog, group: GroupTruth): Genera
   const received = receivedFrom(log, group);
   const possible = possiblyDelivered(group);
   const isStable = lastCommit !== null && lastCommit.sentMs >= truth.stableSinceMs;
+  const looksLikeAdmin =
+    !options.isMember && !options.commitsInTransaction && !group.hasFetchedBatch;
   for (const { offset, state } of log.records.values()) {
     if (state !== "committed" || offset >= committedOffset) continue;
     const record = recordName(log.partition.key, options.name, offset);
-    const isRequired = isStable && offset < lastCommit.offset;
+    const isRequired = isStable && !looksLikeAdmin && offset < lastCommit.offset;
     if (received.has(offset)) continue;
     yield { kinds: ["skipped"], record, isRequired: isRequired && !possible.has(offset) };
   }
