@@ -162,7 +162,7 @@ function truthOfFeed(observed: Observed, mayStartAtEnd: boolean): Truth {
   const awaited = firstOfEach(due);
   for (const { id } of absences.get("beforeStart") ?? []) awaited.delete(id);
   const idleMs = partitionIdleMsOf(awaited, arrived, endMs);
-  // A block that has ended explains the idle time, unless the part before it or the part after it is a stall by itself.
+  // A finished wait at an invalid record is no stall, unless the application was also idle for STALL_MS before or after it.
   const wasJustBlocked = longBlocks.some(
     (each) =>
       each.endMs !== null &&

@@ -172,16 +172,19 @@ describe("skipped", () => {
   test.each([
     ["record", 0],
     ["marker", 1],
-  ])("nor if it has fetched only a %s that was then truncated", async (_name, offset) => {
-    const script = new Script({ isUncleanElectionEnabled: true });
-    script.sendUnique(1, { isTransactional: true });
-    script.endTransaction("aborted");
-    script.fetch(offset, offset);
-    script.elect(2, { keep: 0, isUnclean: true });
-    script.sendUnique(4);
-    script.commit(4, { memberId: "" });
-    expect(await script.findings()).toEqual(["warning skipped orders-0 4 at 0-3"]);
-  });
+  ])(
+    "reports a skip by a non-member that has fetched only a truncated %s",
+    async (_name, offset) => {
+      const script = new Script({ isUncleanElectionEnabled: true });
+      script.sendUnique(1, { isTransactional: true });
+      script.endTransaction("aborted");
+      script.fetch(offset, offset);
+      script.elect(2, { keep: 0, isUnclean: true });
+      script.sendUnique(4);
+      script.commit(4, { memberId: "" });
+      expect(await script.findings()).toEqual(["warning skipped orders-0 4 at 0-3"]);
+    },
+  );
 
   test("blames a truncation if a skipped record has taken the offset of a truncated marker", async () => {
     const script = new Script({ isUncleanElectionEnabled: true });
