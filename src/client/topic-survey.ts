@@ -90,8 +90,8 @@ export class TopicSurvey {
       return new Pending(
         `${name} has the leader node ${leader}, which does not respond, or does not know that it leads.`,
       );
-    // A clean election chooses a member of the ISR. No majority of the brokers rules one out, because the controllers
-    // may be other nodes. A member that is merely down leaves the ISR when the active controller fences it.
+    // A silent member of the ISR may have been elected. Even a majority of the brokers can miss that, because the
+    // controllers may be other nodes. A member that is merely down leaves the ISR when the active controller fences it.
     const silent = own.partition.isr.filter((id) =>
       this.#views.every(({ nodeId }) => nodeId !== id),
     );
