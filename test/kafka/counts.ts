@@ -1,27 +1,36 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { outcomeOf, type TestResult } from "./results.ts";
+import { isUnexpectedFailure, outcomeOf, type TestResult } from "./results.ts";
 
 const COUNTS_FILE = join(import.meta.dirname, "counts.json");
 
-/** The last recorded run of a class. */
+/** The results of one class. */
 export interface ClassCounts {
   readonly seconds: number;
   /** The number of tests for each key of PASSES, FAILURES, UNRELIABLE and SKIPS that occurred. */
   readonly outcomes: Readonly<Record<string, number>>;
+  /** The other tests, which have failed although expected.ts does not list that. */
+  readonly unexpected?: readonly string[];
 }
 
-/** Returns the recorded counts, by the simple name of the class. */
+/** Returns the counts of the recorded run, by the simple name of the class. */
 export function readCounts(): Record<string, ClassCounts> {
   return JSON.parse(readFileSync(COUNTS_FILE, "utf8")) as Record<string, ClassCounts>;
 }
 
-/** Replaces the counts of a class with those of a run in which all its tests ended as expected. */
-export function recordCounts(name: string, seconds: number, results: readonly TestResult[]): void {
+/** Counts the results of one class. */
+export function countsOf(seconds: number, results: readonly TestResult[]): ClassCounts {
+  const unexpected = results.filter(isUnexpectedFailure).map(({ test }) => test);
+  const keys = results.filter((result) => !isUnexpectedFailure(result)).map(outcomeOf);
   const outcomes: Record<string, number> = {};
-  for (const key of results.map(outcomeOf).sort()) outcomes[key] = (outcomes[key] ?? 0) + 1;
-  const lines = Object.entries({ ...readCounts(), [name]: { seconds, outcomes } })
-    .map(([key, counts]) => `  "${key}": ${JSON.stringify(counts)}`)
+  for (const key of keys.sort()) outcomes[key] = (outcomes[key] ?? 0) + 1;
+  return { seconds, outcomes, ...(unexpected.length > 0 && { unexpected }) };
+}
+
+/** Replaces all recorded counts, so that the published figure is always that of one run. */
+export function recordCounts(counts: Readonly<Record<string, ClassCounts>>): void {
+  const lines = Object.entries(counts)
+    .map(([name, each]) => `  "${name}": ${JSON.stringify(each)}`)
     .sort();
   writeFileSync(COUNTS_FILE, `{\n${lines.join(",\n")}\n}\n`);
 }

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { z } from "zod";
 import { select, type Selection, simpleNameOf } from "./classes.ts";
-import { readCounts, recordCounts } from "./counts.ts";
+import { type ClassCounts, countsOf, readCounts, recordCounts } from "./counts.ts";
 import { install } from "./install.ts";
 import { confineToLoopback } from "./loopback.ts";
 import { figureOf, missingTests, problemOf, type TestResult } from "./results.ts";
@@ -30,6 +30,8 @@ const { values: options, positionals } = parseArgs({
     record: { type: "boolean", default: false },
   },
 });
+if (options.record && (options.control || positionals.length > 0))
+  throw new Error("--record saves only a whole run on Holdfast. Remove --control and any names.");
 const positiveInteger = z.coerce.number().int().positive();
 const jobCount = positiveInteger.parse(options.jobs);
 const limitMs = 1000 * positiveInteger.parse(options["max-seconds"]);
@@ -46,7 +48,9 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 
 const allResults: TestResult[] = [];
 const allProblems: string[] = [];
+const allCounts: Record<string, ClassCounts> = {};
 await Promise.all(Array.from({ length: jobCount }, runJob));
+if (options.record) recordCounts(allCounts);
 
 console.log(`\n${summaryOf(allResults)} in ${(process.uptime() / 60).toFixed(1)} minutes`);
 if (!options.control) console.log(figureOf(allResults));
@@ -84,8 +88,7 @@ async function runClass(worker: Worker, selection: Selection): Promise<void> {
   printProblems(problems);
   allResults.push(...results);
   allProblems.push(...problems);
-  const isRecordable = !options.control && selection.methods.length === 0 && problems.length === 0;
-  if (options.record && isRecordable) recordCounts(name, seconds, results);
+  allCounts[name] = countsOf(seconds, results);
 }
 
 function problemOnKafka(result: TestResult): string | null {

@@ -46,7 +46,12 @@ export function missingTests(selection: Selection, results: readonly TestResult[
   return wanted.filter((entry) => !ran.some(({ test }) => covers(entry, test)));
 }
 
-/** Returns the key in PASSES, FAILURES, UNRELIABLE or SKIPS under which an expected result is counted. */
+/** Returns whether a test has neither passed, nor failed or been skipped as expected.ts lists it. */
+export function isUnexpectedFailure(result: TestResult): boolean {
+  return result.kind !== "passed" && problemOf(result) !== null;
+}
+
+/** Returns the key in PASSES, FAILURES, UNRELIABLE or SKIPS under which a result is counted, unless it is an unexpected failure. */
 export function outcomeOf(result: TestResult): string {
   switch (result.kind) {
     case "failed":
@@ -59,12 +64,14 @@ export function outcomeOf(result: TestResult): string {
   }
 }
 
-/** Returns the figure that the compatibility page publishes, which leaves out a pass without a node. */
+/** Returns the figure that the compatibility page publishes. A test that is skipped as unreliable counts as not passed. */
 export function figureOf(results: readonly TestResult[]): string {
-  const passed = results.filter((result) => result.kind === "passed" && result.hasCluster).length;
-  const counted = passed + results.filter(({ kind }) => kind === "failed").length;
+  const counted = results.filter(
+    (result) => isUnexpectedFailure(result) || !(outcomeOf(result) in SKIPS),
+  );
+  const passed = counted.filter(({ kind }) => kind === "passed");
   const text = (count: number) => count.toLocaleString("en-US");
-  return `${text(passed)} of ${text(counted)} tests pass, and another ${text(results.length - counted)} are skipped or start no node.`;
+  return `${text(passed.length)} of ${text(counted.length)} tests pass, and another ${text(results.length - counted.length)} are skipped or start no node.`;
 }
 
 function listedFailureOf(test: string) {

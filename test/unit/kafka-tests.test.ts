@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { AREAS, CLASSES, select, simpleNameOf } from "../kafka/classes.ts";
-import { readCounts } from "../kafka/counts.ts";
+import { countsOf, readCounts } from "../kafka/counts.ts";
 import { FAILURES, PASSES, SKIPS, UNRELIABLE, WORDING_TESTS } from "../kafka/expected.ts";
 import { figureOf, missingTests, problemOf, type TestResult } from "../kafka/results.ts";
 
@@ -76,6 +76,16 @@ describe("a run of Kafka's tests", () => {
     expect(figureOf([...counted, withoutNode, skipped("combined")])).toBe(
       "2 of 3 tests pass, and another 2 are skipped or start no node.",
     );
+  });
+
+  test("counts an unreliable test and an unexpected failure as not passed", () => {
+    const results = [passed(UNLISTED), skipped("emptyAssignment"), failed(UNLISTED)];
+    expect(figureOf(results)).toMatch(/^1 of 3 tests pass, and another 0 /);
+    expect(countsOf(7, results)).toEqual({
+      seconds: 7,
+      outcomes: { emptyAssignment: 1, passed: 1 },
+      unexpected: [UNLISTED],
+    });
   });
 
   test("has the same counts in the README as on the compatibility page", () => {

@@ -15,20 +15,21 @@ export function kafkaTestsSection(): string {
     count: classes.reduce((sum, { outcomes }) => sum + (outcomes[key] ?? 0), 0),
   });
   const passed = Object.entries(PASSES).map(rowOf);
-  const failed = Object.entries(FAILURES).map(([key, { reason }]) => rowOf([key, reason]));
-  const skipped = [
-    ...Object.entries(UNRELIABLE).map(([key, { reason }]) => rowOf([key, reason])),
-    ...Object.entries(SKIPS).map(rowOf),
+  const failed = [
+    ...Object.entries(FAILURES).map(([key, { reason }]) => rowOf([key, reason])),
+    ...classes
+      .flatMap(({ unexpected = [] }) => unexpected)
+      .map((test) => ({ count: 1, text: `Unexpected in this run: \`${test}\`` })),
   ];
+  const unreliable = Object.entries(UNRELIABLE).map(([key, { reason }]) => rowOf([key, reason]));
+  const skipped = Object.entries(SKIPS).map(rowOf);
 
   return `## Apache Kafka's own tests
 
 \`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka ${KAFKA_VERSION}'s integration tests, unchanged, on Holdfast with the \`kafka\` profile.
-**${totalOf(passed)} of ${totalOf([...passed, ...failed])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
+**${totalOf(passed)} of ${totalOf([...passed, ...failed, ...unreliable])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
+The ${totalOf(unreliable)} tests that pass only at times are not run, and count as not passed.
 In the repository, \`test/kafka/expected.ts\` names each failure, and \`test/kafka/README.md\` says which classes are left out.
-
-A class that is run again replaces its counts, so the figure can merge runs. In the whole run for version 0.1.0, 1,216 of 1,293 tests passed.
-One failure was not yet in \`test/kafka/expected.ts\`. Its test is now skipped, because it races with the auto-creation of its topic, and its class was run again.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.
 
@@ -36,6 +37,7 @@ One failure was not yet in \`test/kafka/expected.ts\`. Its test is now skipped, 
 | --- | ---: | --- |
 ${linesOf("Passed", passed)}
 ${linesOf("Failed", failed)}
+${linesOf("Unreliable", unreliable)}
 ${linesOf("Not counted", skipped)}
 
 An adapter puts Holdfast's nodes in the place of Kafka's. It bends the tests in these ways:
