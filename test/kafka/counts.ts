@@ -9,7 +9,7 @@ export interface ClassCounts {
   readonly seconds: number;
   /** The number of tests for each key of PASSES, FAILURES, UNRELIABLE and SKIPS that occurred. */
   readonly outcomes: Readonly<Record<string, number>>;
-  /** The other tests, which have failed although expected.ts does not list that. */
+  /** The tests with a failure or a skip that expected.ts does not list. */
   readonly unexpected?: readonly string[];
 }
 

@@ -263,7 +263,7 @@ export const PASSES = {
   wording: "Only with the wording of error messages ignored.",
 };
 
-/** The other reasons for which a test is not counted. Selection.java skips most of them. */
+/** The reasons for which a test is not counted. Selection.java skips most of them. */
 export const SKIPS = {
   unsupported: "The test's name or variant has share groups, streams groups or delegation tokens.",
   combined:

@@ -12,7 +12,7 @@ import { select, type Selection, simpleNameOf } from "./classes.ts";
 import { type ClassCounts, countsOf, readCounts, recordCounts } from "./counts.ts";
 import { install } from "./install.ts";
 import { confineToLoopback } from "./loopback.ts";
-import { figureOf, missingTests, problemOf, type TestResult } from "./results.ts";
+import { figureOf, isComplete, missingTests, problemOf, type TestResult } from "./results.ts";
 import { Worker } from "./worker.ts";
 
 /** The tests mostly wait, so a core serves two jobs. Each job gets 2 GiB of memory. */
@@ -49,8 +49,12 @@ for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exi
 const allResults: TestResult[] = [];
 const allProblems: string[] = [];
 const allCounts: Record<string, ClassCounts> = {};
+const incompleteClasses: string[] = [];
 await Promise.all(Array.from({ length: jobCount }, runJob));
-if (options.record) recordCounts(allCounts);
+// The tests that did not run would be missing from the total.
+if (options.record && incompleteClasses.length === 0) recordCounts(allCounts);
+else if (options.record)
+  console.log(`Not recorded, because tests of ${incompleteClasses.join(", ")} did not run.`);
 
 console.log(`\n${summaryOf(allResults)} in ${(process.uptime() / 60).toFixed(1)} minutes`);
 if (!options.control) console.log(figureOf(allResults));
@@ -89,6 +93,7 @@ async function runClass(worker: Worker, selection: Selection): Promise<void> {
   allResults.push(...results);
   allProblems.push(...problems);
   allCounts[name] = countsOf(seconds, results);
+  if (!isComplete(selection, results)) incompleteClasses.push(name);
 }
 
 function problemOnKafka(result: TestResult): string | null {

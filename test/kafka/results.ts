@@ -46,7 +46,15 @@ export function missingTests(selection: Selection, results: readonly TestResult[
   return wanted.filter((entry) => !ran.some(({ test }) => covers(entry, test)));
 }
 
-/** Returns whether a test has neither passed, nor failed or been skipped as expected.ts lists it. */
+/** Returns whether all tests of a class have a result. A crash, a hang or a failed set-up is reported under the class's name. */
+export function isComplete(selection: Selection, results: readonly TestResult[]): boolean {
+  const name = simpleNameOf(selection.className);
+  return (
+    missingTests(selection, results).length === 0 && results.every(({ test }) => test !== name)
+  );
+}
+
+/** Returns whether a result is a failure or a skip that expected.ts does not list. */
 export function isUnexpectedFailure(result: TestResult): boolean {
   return result.kind !== "passed" && problemOf(result) !== null;
 }

@@ -3,7 +3,13 @@ import { describe, expect, test } from "vitest";
 import { AREAS, CLASSES, select, simpleNameOf } from "../kafka/classes.ts";
 import { countsOf, readCounts } from "../kafka/counts.ts";
 import { FAILURES, PASSES, SKIPS, UNRELIABLE, WORDING_TESTS } from "../kafka/expected.ts";
-import { figureOf, missingTests, problemOf, type TestResult } from "../kafka/results.ts";
+import {
+  figureOf,
+  isComplete,
+  missingTests,
+  problemOf,
+  type TestResult,
+} from "../kafka/results.ts";
 
 const LISTED = "ProduceRequestTest#testCorruptLz4ProduceRequest";
 const REWORDED = "ProduceRequestTest#testProduceWithInvalidTimestamp";
@@ -70,7 +76,7 @@ describe("a run of Kafka's tests", () => {
     expect(keys.filter((key) => !(key in explained))).toEqual([]);
   });
 
-  test("counts neither a skipped test nor a pass without a node in its figure", () => {
+  test("counts neither a test in SKIPS nor a pass without a node in its figure", () => {
     const withoutNode = { ...passed(UNLISTED), hasCluster: false };
     const counted = [passed(UNLISTED), passed(REWORDED, true), failed(LISTED)];
     expect(figureOf([...counted, withoutNode, skipped("combined")])).toBe(
@@ -86,6 +92,14 @@ describe("a run of Kafka's tests", () => {
       outcomes: { emptyAssignment: 1, passed: 1 },
       unexpected: [UNLISTED],
     });
+  });
+
+  test("takes a class for incomplete if it has crashed after some of its tests", () => {
+    const [selection] = select([UNLISTED]);
+    const crash = failed(simpleNameOf(selection!.className));
+    expect(isComplete(selection!, [failed(UNLISTED)])).toBe(true);
+    expect(isComplete(selection!, [passed(UNLISTED), crash])).toBe(false);
+    expect(isComplete(selection!, [])).toBe(false);
   });
 
   test("has the same counts in the README as on the compatibility page", () => {

@@ -28,8 +28,8 @@ export function kafkaTestsSection(): string {
 
 \`npm run test:kafka\` runs ${classes.length} chosen classes of Kafka ${KAFKA_VERSION}'s integration tests, unchanged, on Holdfast with the \`kafka\` profile.
 **${totalOf(passed)} of ${totalOf([...passed, ...failed, ...unreliable])} tests pass**, and another ${totalOf(skipped)} are skipped or start no node. Each variant of a test counts as one.
-The ${totalOf(unreliable)} tests that pass only at times are not run, and count as not passed.
-In the repository, \`test/kafka/expected.ts\` names each failure, and \`test/kafka/README.md\` says which classes are left out.
+These counts are from one whole run. The total includes ${totalOf(unreliable)} unreliable tests, which were skipped and count as not passed.
+In the repository, \`test/kafka/expected.ts\` names each expected failure, and \`test/kafka/README.md\` says which classes are left out.
 
 **These tests show nothing about crashes.** All nodes share one process, and always stop cleanly.
 
