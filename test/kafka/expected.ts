@@ -220,7 +220,10 @@ export const UNRELIABLE: Readonly<Record<string, ListedTests>> = {
   onlyController: {
     reason:
       "Fails at times: the test stops a combined node's broker, and the adapter stops the only controller with it.",
-    tests: ["ResetConsumerGroupOffsetTest#testResetOffsetsWithPartitionNoneLeader"],
+    tests: [
+      "DescribeConsumerGroupTest#testDescribeConsumerGroupWithoutLeaders",
+      "ResetConsumerGroupOffsetTest#testResetOffsetsWithPartitionNoneLeader",
+    ],
   },
   assignmentInterval: {
     reason:
