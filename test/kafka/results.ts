@@ -46,7 +46,7 @@ export function missingTests(selection: Selection, results: readonly TestResult[
   return wanted.filter((entry) => !ran.some(({ test }) => covers(entry, test)));
 }
 
-/** Returns whether all tests of a class have a result. A crash, a hang or a failed set-up is reported under the class's name. */
+/** Returns whether a class has run to its end, with all its listed tests. A crash, a hang or a failed set-up is reported under the class's name. */
 export function isComplete(selection: Selection, results: readonly TestResult[]): boolean {
   const name = simpleNameOf(selection.className);
   return (

@@ -201,7 +201,7 @@ export function formatStepTotals(
   verdict: Verdict,
   plannedCount = steps.length,
 ): string {
-  // A run passes only if it has played every step that still applied to the application.
+  // A passed run has not ended early: any planned step that it left out no longer applied to the application.
   const unplayedCount = verdict === "passed" ? 0 : plannedCount - steps.length;
   const totals = Object.entries(RESULT_WORDS)
     .flatMap(([result, { word }]) => {

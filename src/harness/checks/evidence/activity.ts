@@ -40,7 +40,7 @@ export class Activity {
   readonly #calls = new Map<number, Call[]>();
   /** By API, client id and partition, the processes that have sent such requests one after the other. */
   readonly #users = new Map<string, { readonly timeMs: number; readonly process: string }[]>();
-  /** The steps that let input pile up. Each ends with its faults. */
+  /** When each step that lets input pile up began and ended. */
   readonly #backlogSteps: { readonly startMs: number; readonly endMs: number }[] = [];
   #stepBeginMs: number | undefined;
 

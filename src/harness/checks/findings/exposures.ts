@@ -18,7 +18,7 @@ export interface Usage extends ProducerActivity {
 const RULES = {
   "acks-below-all": ({ acks, clientId }, evidence) =>
     (acks.has(0) || acks.has(1)) && clientFix(evidence, clientId, ["acks-all"]),
-  // Only a retry needs idempotence, and the console makes none.
+  // Idempotence matters only to a producer that retries, and the web console's producer never does.
   "no-idempotence": ({ lacksIdempotence, clientId }, evidence) =>
     lacksIdempotence &&
     clientId !== CONSOLE_CLIENT_ID &&
