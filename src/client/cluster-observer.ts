@@ -146,10 +146,11 @@ export class ClusterObserver {
     const offsets = await Promise.all(
       senders.map((send) => readReplicaOffsets(send, partitions).catch(() => [])),
     );
-    return partitions.map(({ leader }, index) => ({
-      leader,
-      logEndOffset: Math.max(0, ...offsets.map((each) => each[index]?.logEndOffset ?? 0)),
-    }));
+    return partitions.map(({ leader }, index) => {
+      const found = survey.findLeader(index);
+      const ofLeader = found instanceof Pending ? [] : offsets[senders.indexOf(found.send)];
+      return { leader, logEndOffset: ofLeader?.[index]?.logEndOffset ?? null };
+    });
   }
 
   /** Describes the writes to a topic, whose partitions were in the state `start` before the first write. */

@@ -19,8 +19,8 @@ export interface PartitionMetadata extends PartitionId {
 
 /** The leader and the log end of a partition at one moment. */
 export interface PartitionState extends Pick<PartitionMetadata, "leader"> {
-  /** The max log end offset of the replicas that have responded, or 0. */
-  readonly logEndOffset: number;
+  /** The leader's log end offset, or null if no leader has responded. */
+  readonly logEndOffset: number | null;
 }
 
 /** The possible reasons why writes to a topic have stalled. */

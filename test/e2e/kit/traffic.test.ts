@@ -81,6 +81,22 @@ describe.for([
     await cluster.node(1).start();
     expect((await traffic.stop()).lost).toEqual(acknowledged);
   });
+
+  test("that begins in an outage does not take an older record for its own", async () => {
+    const warn = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    onTestFinished(() => warn.mockRestore());
+    const nodes = [{}, { roles: ["broker" as const] }];
+    const { cluster, write } = await start({ nodes, topics: { orders: { replicas: [2] } } });
+    const subject = await open(cluster);
+    await write("an older record");
+    await cluster.node(2).stop();
+
+    const dropping = subject.keepSending("orders", async () => {});
+    await dropping.waitForAcks(5);
+    await cluster.node(2).start();
+    const { acknowledged, lost } = await dropping.stop();
+    expect(lost).toEqual(acknowledged);
+  });
 });
 
 test("a wait's error says that the client is stuck on a paused leader that has been replaced", async () => {

@@ -542,7 +542,7 @@ export class Cluster {
       .filter((partition) => partition.topic === topic)
       .map(({ leader, logs }) => ({
         leader,
-        logEndOffset: Math.max(0, ...logs.map(({ logEndOffset }) => logEndOffset ?? 0)),
+        logEndOffset: logs.find(({ node }) => node === leader)?.logEndOffset ?? null,
       }));
   }
 

@@ -52,6 +52,8 @@ export interface TrafficCluster {
 
 /** Ends a chain of causes that has a cycle. */
 const MAX_CAUSE_DEPTH = 5;
+/** The pause between look-ups of the topic, while the end offset of one of its partitions is unknown. */
+const LOOK_UP_INTERVAL_MS = 50;
 
 const clock = new SystemClock();
 
@@ -70,7 +72,7 @@ export class Traffic {
   readonly #inFlight = new Set<string>();
   readonly #acknowledged: string[] = [];
   readonly #failed: TrafficResult["failed"][number][] = [];
-  /** The topic's partitions before the first send, or as soon after it as a broker responded. */
+  /** The topic's partitions before the first send. A value that was unknown then is the first that has been read since. */
   #start: readonly PartitionState[] | null = null;
   #lastAckMs = -Infinity;
   /** Whether the topic has been seen. If it is unknown later, it has been lost, and its name is not misspelled. */
@@ -141,23 +143,41 @@ export class Traffic {
 
   /** Begins the sends. It never rejects. */
   async #run(concurrency: number, intervalMs: number): Promise<void> {
+    await this.#readStart();
     let nextSendMs = 0;
     for (let number = 1; ; number += 1) {
-      this.#start ??= await this.#lookUpTopic();
       const waitMs = Math.max(0, nextSendMs - clock.nowMs());
       nextSendMs = clock.nowMs() + waitMs + intervalMs;
       // Always yield to the event loop, or a send that fails at once would starve it. A timer takes at least 1 ms.
       await (waitMs < 1 ? nextPoll(clock) : delay(clock, waitMs));
-      if (this.#isStopped || this.#misuse !== null || this.#cluster.closed.aborted) return;
+      if (this.#hasEnded()) return;
       void this.#send(idOf(this.#prefix, number));
       if (this.#inFlight.size === concurrency)
         await new Promise<void>((resolve) => (this.#onSettled = resolve));
     }
   }
 
+  #hasEnded(): boolean {
+    return this.#isStopped || this.#misuse !== null || this.#cluster.closed.aborted;
+  }
+
+  /** Reads `#start`. While an end offset is unknown, it tries again in the background, so that the sends need not wait. */
+  async #readStart(): Promise<void> {
+    const partitions = await this.#lookUpTopic();
+    this.#start =
+      partitions?.map(({ leader, logEndOffset }, index) => ({
+        leader: this.#start?.[index]?.leader ?? leader,
+        logEndOffset: this.#start?.[index]?.logEndOffset ?? logEndOffset,
+      })) ?? this.#start;
+    if (this.#start?.every(({ logEndOffset }) => logEndOffset !== null) === true) return;
+    clock.after(LOOK_UP_INTERVAL_MS, () => {
+      if (!this.#hasEnded()) void this.#readStart();
+    });
+  }
+
   /** Like `partitionsOf`, but never rejects: the waits report the errors. */
   async #lookUpTopic(): Promise<readonly PartitionState[] | null> {
-    const partitions = await this.#cluster.partitionsOf(this.#topic).catch(() => []);
+    const partitions = await this.#cluster.partitionsOf(this.#topic).catch(() => null);
     this.#hasSeenTopic ||= partitions !== null && partitions.length > 0;
     return partitions;
   }
@@ -266,9 +286,7 @@ export class Traffic {
 
   /** Throws if records that have none of this traffic's ids may hold them in a form that cannot be seen. */
   #checkIdsAreVisible(records: readonly TopicRecord[]): void {
-    const isNew = ({ partition, offset }: TopicRecord): boolean =>
-      offset >= (this.#start?.[partition]?.logEndOffset ?? 0);
-    const example = records.find((record) => isNew(record) && idsIn(record).size === 0);
+    const example = records.find((record) => this.#isNew(record) && idsIn(record).size === 0);
     if (example === undefined) return;
     throw new ClusterError(
       "INVALID_ARGUMENT",
@@ -277,6 +295,14 @@ export class Traffic {
         `Put the id's text, as in "${this.#acknowledged[0]}", in the record's key, its value or a header. ` +
         "It must not be hashed or encoded.",
     );
+  }
+
+  /** Returns whether a record is known to have been written after the traffic began. */
+  #isNew({ partition, offset }: TopicRecord): boolean {
+    if (this.#start === null) return false;
+    // A partition that did not exist at the start has only new records.
+    const { logEndOffset } = this.#start[partition] ?? { logEndOffset: 0 };
+    return logEndOffset !== null && offset >= logEndOffset;
   }
 
   /** Returns the state of the sends, for the error of a wait. */

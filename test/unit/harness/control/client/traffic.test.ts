@@ -192,14 +192,28 @@ describe("an id", () => {
   });
 });
 
-test("a loss of everything is a result even if no broker responded before the first send", async () => {
-  silenceWarnings();
-  const lookups = [null, [{ leader: 1, logEndOffset: 1 }]];
-  const partitionsOf = () => Promise.resolve(lookups.shift() ?? null);
-  const { traffic } = start(async () => {}, ["older"], {}, { partitionsOf });
-  await traffic.waitForAcks(3);
-  const { acknowledged, lost } = await traffic.stop();
-  expect(lost).toEqual(acknowledged);
+describe.for<[string, TrafficCluster["partitionsOf"]]>([
+  ["no broker responds", () => Promise.resolve(null)],
+  ["the look-up fails", () => Promise.reject(new Error("timed out"))],
+  ["the partition has no leader", () => Promise.resolve([{ leader: null, logEndOffset: null }])],
+])("if %s at the start", ([, inOutage]) => {
+  test("an older record does not turn the loss of everything into an error", async () => {
+    silenceWarnings();
+    const { traffic } = start(async () => {}, ["older"], {}, { partitionsOf: inOutage });
+    await traffic.waitForAcks(3);
+    const { acknowledged, lost } = await traffic.stop();
+    expect(lost).toEqual(acknowledged);
+  });
+
+  test("the end offset is read later, so that encoded ids are still an error", async () => {
+    const partitionsOf = vi
+      .fn<TrafficCluster["partitionsOf"]>(() => Promise.resolve([{ leader: 1, logEndOffset: 1 }]))
+      .mockImplementationOnce(inOutage);
+    const { traffic } = start(async () => {}, ["older", "encoded"], {}, { partitionsOf });
+    await expect.poll(() => partitionsOf.mock.calls.length).toBe(2);
+    await traffic.waitForAcks(3);
+    await expect(traffic.stop()).rejects.toMatchObject(failure("INVALID_ARGUMENT", "offset 1 of"));
+  });
 });
 
 describe("an unknown topic", () => {
