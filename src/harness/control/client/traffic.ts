@@ -50,6 +50,8 @@ export interface TrafficCluster {
   ) => Promise<WriteDiagnosis>;
 }
 
+type Outcome = "in flight" | "acknowledged" | "failed";
+
 /** Ends a chain of causes that has a cycle. */
 const MAX_CAUSE_DEPTH = 5;
 /** The pause between look-ups of the topic, while the end offset of one of its partitions is unknown. */
@@ -69,7 +71,8 @@ export class Traffic {
   readonly #sendFunction: SendFunction;
   /** Keeps the ids apart from those of any other traffic on the topic. */
   readonly #prefix = newIdPrefix();
-  readonly #inFlight = new Set<string>();
+  /** The outcome of each send, in the order in which they began. */
+  readonly #outcomes: Outcome[] = [];
   readonly #acknowledged: string[] = [];
   readonly #failed: TrafficResult["failed"][number][] = [];
   /** The topic's partitions before the first send. A value that was unknown then is the first that has been read since. */
@@ -102,19 +105,23 @@ export class Traffic {
   }
 
   /**
-   * Resolves when `count` more sends are acknowledged. Only sends that begin after this call count, so after a fault
-   * it shows that writes work again. Rejects with `TIMEOUT`, the last send error, and what the cluster knows about the topic.
+   * Resolves when `count` sends in a row are acknowledged. Only sends that begin after this call count, and one that fails
+   * or hangs restarts the count. So after a fault, it shows that writes work again.
+   *
+   * With several partitions, wait for 50 or more, or the sends may all miss a partition that is still down. Remove a fault
+   * that fails sends at random before you wait.
+   *
+   * Rejects with `TIMEOUT`, the last send error, and what the cluster knows about the topic.
    */
   async waitForAcks(count: number, options: WaitOptions = {}): Promise<void> {
-    await this.#waitFor("waitForAcks", count, options, () => this.#acknowledged);
+    await this.#waitFor("waitForAcks", count, options);
     // The first send may have created the topic.
     if (!this.#hasSeenTopic) await this.#lookUpTopic();
   }
 
   /** Resolves when `count` sends that begin after this call have failed. Rejects with `TIMEOUT`. */
   waitForFailures(count: number, options: WaitOptions = {}): Promise<void> {
-    const ids = () => this.#failed.map(({ id }) => id);
-    return this.#waitFor("waitForFailures", count, options, ids);
+    return this.#waitFor("waitForFailures", count, options);
   }
 
   /**
@@ -131,7 +138,7 @@ export class Traffic {
     const topic = this.#topic;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
       if (this.#misuse !== null) throw this.#misuse;
-      return this.#inFlight.size === 0 ? null : new Pending(this.#describe());
+      return this.#countInFlight() === 0 ? null : new Pending(this.#describe());
     });
     if (this.#acknowledged.length === 0) {
       const problem = `No send to topic ${topic} was acknowledged, so there is nothing to compare.`;
@@ -145,14 +152,14 @@ export class Traffic {
   async #run(concurrency: number, intervalMs: number): Promise<void> {
     await this.#readStart();
     let nextSendMs = 0;
-    for (let number = 1; ; number += 1) {
+    for (;;) {
       const waitMs = Math.max(0, nextSendMs - clock.nowMs());
       nextSendMs = clock.nowMs() + waitMs + intervalMs;
       // Always yield to the event loop, or a send that fails at once would starve it. A timer takes at least 1 ms.
       await (waitMs < 1 ? nextPoll(clock) : delay(clock, waitMs));
       if (this.#hasEnded()) return;
-      void this.#send(idOf(this.#prefix, number));
-      if (this.#inFlight.size === concurrency)
+      void this.#send();
+      if (this.#countInFlight() === concurrency)
         await new Promise<void>((resolve) => (this.#onSettled = resolve));
     }
   }
@@ -182,12 +189,14 @@ export class Traffic {
     return partitions;
   }
 
-  async #send(id: string): Promise<void> {
-    this.#inFlight.add(id);
+  async #send(): Promise<void> {
+    const number = this.#outcomes.push("in flight");
+    const id = idOf(this.#prefix, number);
     try {
       const result = this.#sendFunction(id) as Partial<PromiseLike<unknown>> | undefined;
       if (typeof result?.then === "function") {
         await (result as PromiseLike<unknown>);
+        this.#outcomes[number - 1] = "acknowledged";
         this.#acknowledged.push(id);
         this.#lastAckMs = clock.nowMs();
       } else {
@@ -198,31 +207,36 @@ export class Traffic {
         );
       }
     } catch (error) {
+      this.#outcomes[number - 1] = "failed";
       this.#failed.push({ id, error });
     }
-    this.#inFlight.delete(id);
     this.#onSettled?.();
+  }
+
+  #countInFlight(): number {
+    return this.#outcomes.length - this.#acknowledged.length - this.#failed.length;
   }
 
   async #waitFor(
     method: "waitForAcks" | "waitForFailures",
     count: number,
     options: WaitOptions,
-    settledIds: () => readonly string[],
   ): Promise<void> {
     checkCount(`${method}: count`, count, 1);
-    const earlierCount = settledIds().length;
-    const begunEarlier = new Set(this.#inFlight);
+    const earlierCount = this.#outcomes.length;
     const outcome = method === "waitForAcks" ? "acknowledged" : "failed";
     const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic}`;
     await this.#deadlineOf(method, options).until(goal, () => {
       if (this.#misuse !== null) throw this.#misuse;
-      const later = settledIds().slice(earlierCount);
-      const seen = later.filter((id) => !begunEarlier.has(id)).length;
-      if (seen >= count) return null;
-      if (!this.#isStopped)
-        return new Pending(`There were ${seen} during the wait. ${this.#describe()}`);
-      throw new ClusterError("INVALID_STATE", `${method}: the traffic has been stopped`);
+      const later = this.#outcomes.slice(earlierCount);
+      const total = later.filter((each) => each === outcome).length;
+      const counted = outcome === "acknowledged" ? maxAcksInARow(later) : total;
+      if (counted >= count) return null;
+      if (this.#isStopped)
+        throw new ClusterError("INVALID_STATE", `${method}: the traffic has been stopped`);
+      const restarts = `, but at most ${counted} in a row: each send that fails or hangs restarts the count`;
+      const progress = `There were ${total} during the wait${counted < total ? restarts : ""}.`;
+      return new Pending(`${progress} ${this.#describe()}`);
     });
   }
 
@@ -307,12 +321,22 @@ export class Traffic {
 
   /** Returns the state of the sends, for the error of a wait. */
   #describe(): string {
-    const counts = `${this.#acknowledged.length} acknowledged, ${this.#failed.length} failed, ${this.#inFlight.size} in flight`;
+    const counts = `${this.#acknowledged.length} acknowledged, ${this.#failed.length} failed, ${this.#countInFlight()} in flight`;
     const last = this.#failed.at(-1);
     if (last === undefined) return `Sends so far: ${counts}.`;
     const error = describeError(last.error).replace(/\.$/, "");
     return `Sends so far: ${counts}. The last failed send had the id "${last.id}", and the error: ${error}.`;
   }
+}
+
+function maxAcksInARow(outcomes: readonly Outcome[]): number {
+  let max = 0;
+  let current = 0;
+  for (const outcome of outcomes) {
+    current = outcome === "acknowledged" ? current + 1 : 0;
+    max = Math.max(max, current);
+  }
+  return max;
 }
 
 /** Returns an error's message and those of its causes. Some clients wrap the broker's error in a general one. */

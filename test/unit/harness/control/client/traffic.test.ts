@@ -251,6 +251,33 @@ describe("a wait", () => {
     await expect(wait).rejects.toMatchObject(failure("TIMEOUT", "There were 0 during the wait."));
   });
 
+  test.for<[string, () => Promise<void>]>([
+    ["fails", () => Promise.reject(new Error("down"))],
+    ["hangs", () => new Promise(() => {})],
+  ])("for acks does not resolve while every third send %s", async ([, toOfflinePartition]) => {
+    vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    let sends = 0;
+    let isOffline = true;
+    const send = () => (++sends % 3 === 0 && isOffline ? toOfflinePartition() : Promise.resolve());
+    const { traffic } = start(send, [], { concurrency: 1000, ratePerSecond: 100 });
+    const message = traffic.waitForAcks(3, { timeoutMs: 1000 }).catch(String);
+    await vi.advanceTimersByTimeAsync(1100);
+    expect(await message).toMatch(/There were 6\d during the wait, but at most 2 in a row: each/);
+
+    const wait = traffic.waitForAcks(3, { timeoutMs: 1000 });
+    await vi.advanceTimersByTimeAsync(500);
+    isOffline = false;
+    await vi.advanceTimersByTimeAsync(500);
+    await wait;
+  });
+
+  test("for failures does not need them in a row", async () => {
+    let sends = 0;
+    const send = () => (++sends % 2 === 0 ? Promise.reject(new Error("down")) : Promise.resolve());
+    await expect(start(send).traffic.waitForFailures(3)).resolves.toBeUndefined();
+  });
+
   test("times out with the last send error, also if the function throws at once", async () => {
     const { traffic } = start(() => {
       throw new AggregateError([new Error("Rejected.", { cause: "queue full" })], "Failed.");
