@@ -10,10 +10,17 @@ import {
 import { FAST_FAILOVER } from "./kafkajs.ts";
 
 /** Starts a cluster with the topic `orders`, and returns a function that writes a value there. */
-async function start(options: ClusterOptions, client: Partial<KafkaConfig> = {}) {
+async function start(
+  options: ClusterOptions,
+  client: Partial<KafkaConfig> = {},
+  { idempotent = false } = {},
+) {
   const cluster = await startCluster({ topics: { orders: {} }, ...options });
   const config = { brokers: cluster.brokers, logLevel: kafkajs.logLevel.NOTHING, ...client };
-  const producer = new kafkajs.Kafka(config).producer({ allowAutoTopicCreation: false });
+  const producer = new kafkajs.Kafka(config).producer({
+    allowAutoTopicCreation: false,
+    idempotent,
+  });
   // A disconnect waits for the requests in flight, which end with the cluster.
   onTestFinished(() => cluster.close().then(() => producer.disconnect()));
   await producer.connect();
@@ -97,6 +104,23 @@ describe.for([
     const { acknowledged, lost } = await dropping.stop();
     expect(lost).toEqual(acknowledged);
   });
+});
+
+test("finds the record that kafkajs drops after it has stored another of the send twice", async () => {
+  const { cluster, write } = await start(
+    { nodes: 1, topics: { orders: { partitions: 2 } } },
+    {},
+    { idempotent: true },
+  );
+  const sent: string[] = [];
+  async function writeLines(id: string) {
+    if (sent.push(id) === 2)
+      await cluster.injectRequestFault({ api: "Produce", action: "drop-response", times: 1 });
+    for (const line of [1, 2, 3]) await write(`line ${line} of ${id}`);
+  }
+  const traffic = cluster.keepSending("orders", writeLines, { recordsPerSend: 3 });
+  await traffic.waitForAcks(5);
+  expect(await traffic.stop()).toMatchObject({ lost: [sent[1]], duplicated: [sent[1]] });
 });
 
 test("a wait's error says that the client is stuck on a paused leader that has been replaced", async () => {

@@ -26,6 +26,12 @@ export function idsIn(record: TopicRecord): Set<string> {
   return new Set([key, value, ...headers.flat()].flatMap((text) => text?.match(ID) ?? []));
 }
 
+/** Returns one of each set of equal records. Partitions may differ, because a client can retry a record on another. */
+export function distinctRecords(records: readonly TopicRecord[]): TopicRecord[] {
+  const contentOf = ({ key, value, headers }: TopicRecord) => JSON.stringify([key, value, headers]);
+  return [...new Map(records.map((record) => [contentOf(record), record])).values()];
+}
+
 /** Returns the start of each field of a record that was read as base64, on one line. */
 export function describeRecord(record: TopicRecord): string {
   const limits = { maxStringLength: 200, maxArrayLength: 5 };

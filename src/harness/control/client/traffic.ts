@@ -1,10 +1,11 @@
 import { delay, nextPoll, SystemClock } from "../../../base/clock.ts";
+import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import { Deadline, Pending } from "../../../client/wait.ts";
 import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
-import { describeRecord, idOf, idsIn, newIdPrefix } from "./record-ids.ts";
+import { describeRecord, distinctRecords, idOf, idsIn, newIdPrefix } from "./record-ids.ts";
 
 /**
  * Writes a record that contains `id`, the 36 characters of a UUID. That text may be anywhere in the key, the value or a
@@ -19,6 +20,12 @@ export interface TrafficOptions {
   readonly concurrency?: number | undefined;
   /** The max number of sends that begin in a second. Default: 200. */
   readonly ratePerSecond?: number | undefined;
+  /**
+   * The number of records in which a send puts its id, or a function that returns that number for an id. These records must
+   * differ in their key, value or headers, because equal ones count as copies of one record. Without this option, a send
+   * writes one record, and {@link Traffic.stop} rejects if an id is in records that differ.
+   */
+  readonly recordsPerSend?: number | ((id: string) => number) | undefined;
 }
 
 /** The results of the client's sends, compared with the topic's records. The lists hold the sends' ids. */
@@ -27,9 +34,9 @@ export interface TrafficResult {
   readonly acknowledged: readonly string[];
   /** The ids whose send rejected. The topic may have them all the same. */
   readonly failed: readonly { readonly id: string; readonly error: unknown }[];
-  /** The acknowledged ids that no record of the topic has. */
+  /** The acknowledged ids that no record of the topic has, or fewer different records than `recordsPerSend`. */
   readonly lost: readonly string[];
-  /** The ids, acknowledged or failed, that more than one record has. */
+  /** The ids, acknowledged or failed, that two equal records have, or more records than `recordsPerSend`. */
   readonly duplicated: readonly string[];
 }
 
@@ -69,6 +76,7 @@ export class Traffic {
   readonly #cluster: TrafficCluster;
   readonly #topic: string;
   readonly #sendFunction: SendFunction;
+  readonly #recordsPerSend: TrafficOptions["recordsPerSend"];
   /** Keeps the ids apart from those of any other traffic on the topic. */
   readonly #prefix = newIdPrefix();
   /** The outcome of each send, in the order in which they began. */
@@ -83,6 +91,7 @@ export class Traffic {
   /** Resumes `#run` while it is at the max concurrency. */
   #onSettled: (() => void) | null = null;
   #isStopped = false;
+  #hasWarned = false;
   /** Set if the send function cannot tell success from failure, so that no result would mean anything. */
   #misuse: ClusterError | null = null;
 
@@ -94,13 +103,16 @@ export class Traffic {
         "keepSending: expected a function that sends one record, after the topic's name";
       throw new ClusterError("INVALID_ARGUMENT", message);
     }
-    checkOptionNames("keepSending", options, ["concurrency", "ratePerSecond"]);
-    const { concurrency = 1, ratePerSecond = 200 } = options;
+    checkOptionNames("keepSending", options, ["concurrency", "ratePerSecond", "recordsPerSend"]);
+    const { concurrency = 1, ratePerSecond = 200, recordsPerSend } = options;
     checkCount("keepSending: concurrency", concurrency, 1);
     checkCount("keepSending: ratePerSecond", ratePerSecond, 1);
+    if (recordsPerSend !== undefined && typeof recordsPerSend !== "function")
+      checkCount("keepSending: recordsPerSend", recordsPerSend, 1);
     this.#cluster = cluster;
     this.#topic = topic;
     this.#sendFunction = send;
+    this.#recordsPerSend = recordsPerSend;
     void this.#run(concurrency, 1000 / ratePerSecond);
   }
 
@@ -132,6 +144,7 @@ export class Traffic {
    *
    * Rejects with `TIMEOUT` if a send does not settle, with `INVALID_STATE` if none was acknowledged, and as `readTopic` does.
    * Rejects with `INVALID_ARGUMENT` if the ids cannot be seen: the topic has none of them, but has new records without any id.
+   * It also does so if an id is in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
   async stop(options: WaitOptions = {}): Promise<TrafficResult> {
     this.#isStopped = true;
@@ -280,22 +293,50 @@ export class Traffic {
   }
 
   #compare(records: readonly TopicRecord[]): TrafficResult {
-    const stored = new Set<string>();
-    const duplicated = new Set<string>();
-    for (const id of records.flatMap((record) => [...idsIn(record)]))
-      if (id.startsWith(this.#prefix)) (stored.has(id) ? duplicated : stored).add(id);
-    if (stored.size === 0) this.#checkIdsAreVisible(records);
+    const occurrences = records
+      .flatMap((record) => Array.from(idsIn(record), (id) => ({ id, record })))
+      .filter(({ id }) => id.startsWith(this.#prefix));
+    if (occurrences.length === 0) this.#checkIdsAreVisible(records);
+    const complete = new Set<string>();
+    const duplicated: string[] = [];
+    for (const [id, ofId] of groupBy(occurrences, (each) => each.id)) {
+      // Equal copies count once, so that a duplicate of one record cannot cancel the loss of another.
+      const distinct = distinctRecords(ofId.map(({ record }) => record));
+      const expectedCount = this.#expectedCountOf(id, distinct);
+      if (distinct.length >= expectedCount) complete.add(id);
+      if (ofId.length > Math.min(distinct.length, expectedCount)) duplicated.push(id);
+    }
     const acknowledged = [...this.#acknowledged];
-    const lost = acknowledged.filter((id) => !stored.has(id));
+    const lost = acknowledged.filter((id) => !complete.has(id));
     // This is no error, because a power loss can really take the end of a log, or all of it.
-    if (lost.at(-1) === acknowledged.at(-1)) {
+    if (lost.at(-1) === acknowledged.at(-1) && !this.#hasWarned) {
+      this.#hasWarned = true;
       process.stderr.write(
         `holdfast: Topic ${this.#topic} lacks ${lost.length} of ${acknowledged.length} acknowledged ids, including the last. ` +
           "Unless a fault has destroyed them, check that they go to this topic. If a service writes them later, wait " +
           'for it and call stop() again: see "Send through your own service" in docs/testing/clusters.md.\n',
       );
     }
-    return { acknowledged, failed: [...this.#failed], lost, duplicated: [...duplicated] };
+    return { acknowledged, failed: [...this.#failed], lost, duplicated };
+  }
+
+  /** Returns how many records the send of `id` has written. Throws if the topic has several, and the user has given no number. */
+  #expectedCountOf(id: string, [first, second]: readonly TopicRecord[]): number {
+    const option = this.#recordsPerSend;
+    if (option === undefined && first !== undefined && second !== undefined) {
+      throw new ClusterError(
+        "INVALID_ARGUMENT",
+        `Topic ${this.#topic} has the id "${id}" in records that differ, so the loss of one of them would go unnoticed. ` +
+          `Two of them are ${describeRecord(first)} and ${describeRecord(second)}. ` +
+          "Pass recordsPerSend to keepSending(): the number of records in which a send puts its id, or a function of the id. " +
+          "Pass 1 only if they are attempts to write the same record. If another send's record, such as a tombstone, " +
+          "refers to this one, use a key of your own for that, and not the id.",
+      );
+    }
+    if (typeof option !== "function") return option ?? 1;
+    const count = option(id);
+    checkCount(`keepSending: the result of recordsPerSend("${id}")`, count, 1);
+    return count;
   }
 
   /** Throws if records that have none of this traffic's ids may hold them in a form that cannot be seen. */

@@ -115,19 +115,20 @@ describe("the comparison", () => {
     expect(write).toHaveBeenCalledWith(expect.stringContaining("check that they go to this topic"));
   });
 
-  test("warns that the last ids may only be late, but not of a gap", async () => {
+  test("warns once that the last ids may only be late, but not of a gap", async () => {
     const write = silenceWarnings();
     const sent: string[] = [];
     const stored: string[] = [];
     const { traffic } = start((id) => Promise.resolve(sent.push(id)), stored);
     await traffic.waitForAcks(3);
-    stored.push(sent[0]!);
+    stored.push(sent[0]!, ...sent.slice(2));
+    expect((await traffic.stop()).lost).toEqual([sent[1]]);
+    expect(write).not.toHaveBeenCalled();
+
+    stored.pop();
+    await traffic.stop();
     await traffic.stop();
     expect(write).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("call stop() again"));
-
-    stored.push(...sent.slice(2));
-    expect((await traffic.stop()).lost).toEqual([sent[1]]);
-    expect(write).toHaveBeenCalledOnce();
   });
 
   test("includes the send that was in flight at stop(), and can be repeated", async () => {
@@ -142,6 +143,64 @@ describe("the comparison", () => {
     stored.push(stored[0]!);
     expect((await traffic.stop()).duplicated).toEqual([stored[0]]);
     expect(calls).toHaveLength(1);
+  });
+});
+
+describe("a send of several records", () => {
+  /** Stores the order lines `lines[n]` for send number n, and one line for each further send. */
+  async function compareLines(lines: readonly string[], options: TrafficOptions, sent: string[]) {
+    const stored: string[] = [];
+    const write = (id: string) =>
+      Array.from(lines[sent.push(id) - 1] ?? "a", (line) => `${id} ${line}`);
+    const { traffic } = start((id) => Promise.resolve(stored.push(...write(id))), stored, options);
+    await traffic.waitForAcks(lines.length + 1);
+    return traffic.stop();
+  }
+
+  test("is an error that shows two of them, even if most sends write one", async () => {
+    await expect(compareLines(["a", "a", "aab"], {}, [])).rejects.toMatchObject({
+      code: "INVALID_ARGUMENT",
+      message: expect.stringMatching(
+        /0003" in records that differ.*3 a'.*3 b'.*recordsPerSend/,
+      ) as string,
+    });
+  });
+
+  test.for<[string, (id: string) => Stored]>([
+    ["a tombstone", (id) => ({ key: id })],
+    ["another key", (id) => ({ key: "another", value: id })],
+    ["another header", (id) => ({ value: id, header: ["attempt", "2"] })],
+  ])("is an error if the second is %s", async ([, second]) => {
+    await expect(compare((id) => [id, second(id)])).rejects.toThrow("in records that differ");
+  });
+
+  test.for([
+    { lines: "abc", isLost: false, isDuplicated: false },
+    { lines: "ab", isLost: true, isDuplicated: false },
+    { lines: "", isLost: true, isDuplicated: false },
+    { lines: "aab", isLost: true, isDuplicated: true },
+    { lines: "aabc", isLost: false, isDuplicated: true },
+    { lines: "abcd", isLost: false, isDuplicated: true },
+  ])("with $lines of 3: lost $isLost, duplicated $isDuplicated", async (row) => {
+    const sent: string[] = [];
+    const recordsPerSend = (id: string) => (id === sent[0] ? 3 : 1);
+    expect(await compareLines([row.lines], { recordsPerSend }, sent)).toMatchObject({
+      lost: row.isLost ? [sent[0]] : [],
+      duplicated: row.isDuplicated ? [sent[0]] : [],
+    });
+  });
+
+  test("are duplicates with recordsPerSend: 1, as for retries that carry their time", async () => {
+    const sent: string[] = [];
+    const result = await compareLines(["ab"], { recordsPerSend: 1 }, sent);
+    expect(result).toMatchObject({ lost: [], duplicated: [sent[0]] });
+  });
+
+  test("rejects a function that does not know an id", async () => {
+    const recordsPerSend = () => undefined as unknown as number;
+    await expect(compareLines([], { recordsPerSend }, [])).rejects.toThrow(
+      /the result of recordsPerSend\(".*0001"\) must be an integer of at least 1, but is undefined/,
+    );
   });
 });
 
@@ -348,7 +407,11 @@ test("keeps to the rate", async () => {
 });
 
 test.for([
-  [{ rate: 5 }, 'unknown option "rate"; the options are concurrency, ratePerSecond'],
+  [
+    { rate: 5 },
+    'unknown option "rate"; the options are concurrency, ratePerSecond, recordsPerSend',
+  ],
+  [{ recordsPerSend: 0 }, "recordsPerSend must be an integer of at least 1, but is 0"],
   [{ concurrency: 0 }, "concurrency must be an integer of at least 1, but is 0"],
   [{ ratePerSecond: "5" }, "ratePerSecond must be an integer of at least 1, but is '5'"],
 ] as const)("rejects the options %j", ([options, message]) => {
