@@ -29,6 +29,11 @@ export const KAFKA_SWITCHES = {
     off: "Metadata responses list it for 5 more seconds",
     on: "Metadata responses leave it out",
   },
+  namesRandomController: {
+    situation: "A Metadata or DescribeCluster response names the controller",
+    off: "The broker names itself, unless it is fenced",
+    on: "It names a random unfenced broker, which may have just crashed",
+  },
   ignoresReachability: {
     situation: "A broker sends heartbeats, but other nodes cannot connect to it",
     off: "It is fenced",

@@ -58,20 +58,30 @@ export function isReachableBy(broker: BrokerImage, listenerName: string): boolea
   return !broker.isFenced && endPointOf(broker, listenerName) !== null;
 }
 
+/** How a broker chooses the controller that it reports to clients. */
+export interface ControllerChoice {
+  readonly nodeId: number;
+  readonly random: Random;
+  readonly namesRandomController: boolean;
+}
+
 /**
- * Picks the broker id to report to clients as the controller: as in Kafka, a random broker that they
- * can reach, or -1 if there is none. Any broker can forward admin requests to the active controller
- * (KIP-590), but the choice still matters. kafkajs sends InitProducerId to this broker, and that second
- * connection may be its only way to learn that an isolated leader has been replaced.
+ * Picks the broker id to report to clients as the controller, or -1 if they can reach none. Any broker can
+ * forward admin requests to the active controller (KIP-590). By default a broker names itself, because
+ * another one may have crashed and not be fenced yet. Kafka names a random one. kafkajs sends InitProducerId
+ * there, and that second connection may be its only way to learn that an isolated leader has been replaced.
  */
 export function controllerForClients(
   image: MetadataImage,
   listenerName: string,
-  random: Random,
+  { nodeId, random, namesRandomController }: ControllerChoice,
 ): number {
   const reachable = [...image.brokers.values()].filter((each) => isReachableBy(each, listenerName));
   if (reachable.length === 0) return -1;
-  return must(reachable[randomBelow(random, reachable.length)], "the index is in range").brokerId;
+  const chosen = namesRandomController
+    ? reachable[randomBelow(random, reachable.length)]
+    : (reachable.find(({ brokerId }) => brokerId === nodeId) ?? reachable[0]);
+  return must(chosen, "the index is in range").brokerId;
 }
 
 /**

@@ -2,7 +2,7 @@ import kafkajs from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { parseAddress } from "../../../src/base/address.ts";
 import { Connection } from "../../../src/client/connection.ts";
-import { startCluster } from "../../../src/index.ts";
+import { type ClusterNode, startCluster } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { startNodes } from "../../support/clusters.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
@@ -88,3 +88,28 @@ test.for([
     expect(await cluster.audit()).toMatchObject({ ok: true, totals: { stored: 3, delivered: 2 } });
   },
 );
+
+test("by default each broker names itself as the controller, so that kafkajs avoids a killed one", async () => {
+  await using cluster = await startCluster();
+  for (const node of cluster.nodes) expect(await controllersAt(node)).toEqual(new Set([node.id]));
+});
+
+test("with the kafka profile, a broker also names the others as the controller", async () => {
+  await using cluster = await startCluster({ profile: "kafka" });
+  await until(async () => (await controllersAt(cluster.node(1))).size === 3, "all three are named");
+});
+
+/** Returns the controller ids in 20 Metadata and 20 DescribeCluster responses of a node. */
+async function controllersAt(node: ClusterNode): Promise<Set<number>> {
+  const options = { clientId: "admin", timeoutMs: 60_000 };
+  const connection = await Connection.open(parseAddress(node.address)!, options);
+  onTestFinished(() => connection.close());
+  const requests = Array.from({ length: 20 }, () => [
+    connection.send(APIS.metadata, 12, { topics: [], includeTopicAuthorizedOperations: false }),
+    connection.send(APIS.describeCluster, 0, {
+      includeClusterAuthorizedOperations: false,
+      includeFencedBrokers: false,
+    }),
+  ]);
+  return new Set((await Promise.all(requests.flat())).map(({ controllerId }) => controllerId));
+}

@@ -1,5 +1,4 @@
 import { type Uuid, ZERO_UUID } from "../../../base/ids.ts";
-import type { Random } from "../../../base/random.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName } from "../../../protocol/errors/kafka-error.ts";
 import type { MetadataRequest, MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
@@ -11,6 +10,7 @@ import {
   type TopicImage,
 } from "../../metadata/image.ts";
 import {
+  type ControllerChoice,
   controllerForClients,
   endPointOf,
   isReachableBy,
@@ -52,7 +52,7 @@ export interface MetadataHandlerDependencies {
   /** Creates missing topics on request. Null if `auto.create.topics.enable` is false. */
   readonly autoCreation: Pick<AutoTopicCreation, "create"> | null;
   readonly clusterId: string;
-  readonly random: Random;
+  readonly controllerChoice: ControllerChoice;
 }
 
 /** The result of looking up one requested topic. */
@@ -102,7 +102,7 @@ export function metadataHandler(
       return {
         brokers: reachableBrokers(view, dependencies.latelyFenced),
         clusterId: dependencies.clusterId,
-        controllerId: controllerForClients(image, listenerName, dependencies.random),
+        controllerId: controllerForClients(image, listenerName, dependencies.controllerChoice),
         topics: wanted.map((entry) => topicResponse(view, entry)),
         clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
           ? access.authorizedOperations("Cluster")

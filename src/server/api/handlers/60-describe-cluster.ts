@@ -1,4 +1,3 @@
-import type { Random } from "../../../base/random.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode } from "../../../protocol/errors/kafka-error.ts";
 import type {
@@ -8,7 +7,12 @@ import type {
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { type ApiError, apiError } from "../../controller/controller.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
-import { controllerForClients, endPointOf, isReachableBy } from "../../metadata/image-queries.ts";
+import {
+  type ControllerChoice,
+  controllerForClients,
+  endPointOf,
+  isReachableBy,
+} from "../../metadata/image-queries.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import { AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 
@@ -21,7 +25,7 @@ import { AUTHORIZED_OPERATIONS_OMITTED } from "../../security/acl/access.ts";
 export interface DescribeClusterDependencies {
   readonly metadata: Pick<MetadataManager, "image">;
   readonly clusterId: string;
-  readonly random: Random;
+  readonly controllerChoice: ControllerChoice;
 }
 
 const BROKER_ENDPOINT = 1;
@@ -52,7 +56,7 @@ export function describeClusterHandler(
         errorMessage: null,
         endpointType: BROKER_ENDPOINT,
         clusterId: dependencies.clusterId,
-        controllerId: controllerForClients(image, listenerName, dependencies.random),
+        controllerId: controllerForClients(image, listenerName, dependencies.controllerChoice),
         brokers: brokersOf(image, listenerName, request.includeFencedBrokers),
         clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
           ? access.authorizedOperations("Cluster")

@@ -74,7 +74,12 @@ import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
 import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
-import { currentLeader, leaderEndPoint, topicLookup } from "../../metadata/image-queries.ts";
+import {
+  type ControllerChoice,
+  currentLeader,
+  leaderEndPoint,
+  topicLookup,
+} from "../../metadata/image-queries.ts";
 import { RecentlyFencedBrokers } from "../../lifecycle/recently-fenced-brokers.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import type { ProducerIdManager } from "../../lifecycle/producer-id-manager.ts";
@@ -127,7 +132,7 @@ export function createHandlers(
     ...transactionHandlers(dependencies),
     ...metadataHandlers(dependencies, config),
     ...aclHandlers(dependencies, config),
-    ...adminHandlers(dependencies),
+    ...adminHandlers(dependencies, config),
     ...configHandlers(dependencies),
   ];
   const { metadata, clusterId } = dependencies;
@@ -286,7 +291,7 @@ function metadataHandlers(
           })
         : null,
       clusterId,
-      random,
+      controllerChoice: controllerChoiceOf(config, random),
     }),
     createTopicsHandler({ metadata }),
     deleteTopicsHandler({ metadata }),
@@ -297,15 +302,11 @@ function metadataHandlers(
  * Creates the handlers for cluster administration: partitions, log directories, features and the
  * quorum.
  */
-function adminHandlers({
-  replicas,
-  moves,
-  metadata,
-  logs,
-  disk,
-  random,
-  clusterId,
-}: HandlerDependencies): readonly ApiHandler[] {
+function adminHandlers(
+  { replicas, moves, metadata, logs, disk, random, clusterId }: HandlerDependencies,
+  config: BrokerConfig,
+): readonly ApiHandler[] {
+  const controllerChoice = controllerChoiceOf(config, random);
   return [
     offsetForLeaderEpochHandler({ replicas }),
     alterReplicaLogDirsHandler({ moves, logs }),
@@ -316,11 +317,16 @@ function adminHandlers({
     listPartitionReassignmentsHandler({ metadata }),
     describeQuorumHandler({ metadata }),
     updateFeaturesHandler({ metadata }),
-    describeClusterHandler({ metadata, clusterId, random }),
+    describeClusterHandler({ metadata, clusterId, controllerChoice }),
     describeProducersHandler({ replicas }),
     unregisterBrokerHandler({ metadata }),
     addRaftVoterHandler({ metadata, clusterId }),
     removeRaftVoterHandler({ metadata, clusterId }),
     describeTopicPartitionsHandler({ metadata, maxPartitions: MAX_PARTITIONS_PER_RESPONSE }),
   ];
+}
+
+function controllerChoiceOf(config: BrokerConfig, random: Random): ControllerChoice {
+  const { namesRandomController } = switchesOf(config);
+  return { nodeId: config["node.id"], random, namesRandomController };
 }

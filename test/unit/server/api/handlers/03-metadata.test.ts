@@ -42,6 +42,7 @@ interface Options {
   readonly listenerName?: string;
   readonly isAutoCreationEnabled?: boolean;
   readonly latelyFenced?: readonly number[];
+  /** Turns on `namesRandomController`. */
   readonly random?: SeededRandom;
   /** The auto-creation errors by topic name. Topics that are not listed are created. */
   readonly creationErrors?: ReadonlyMap<string, ErrorName>;
@@ -66,7 +67,11 @@ async function send(version: number, request: Partial<MetadataRequest>, options:
     latelyFenced: { has: (brokerId) => options.latelyFenced?.includes(brokerId) === true },
     autoCreation: options.isAutoCreationEnabled === false ? null : { create },
     clusterId: "cluster",
-    random: options.random ?? new SeededRandom(1),
+    controllerChoice: {
+      nodeId: 1,
+      random: options.random ?? new SeededRandom(1),
+      namesRandomController: options.random !== undefined,
+    },
   });
   const listenerName = options.listenerName ?? "PLAINTEXT";
   const context = Object.assign(new FakeContext(version), { listenerName });
@@ -100,7 +105,7 @@ describe("Metadata", () => {
       expect(b.topicId).toBe(version >= 10 ? idOf("b") : ZERO_UUID);
       expect(b.partitions[0]!.leaderEpoch).toBe(version >= 7 ? 0 : -1);
       expect(response.clusterId).toBe(version >= 2 ? "cluster" : null);
-      expect(version >= 1 ? [1, 2] : [-1]).toContain(response.controllerId);
+      expect(response.controllerId).toBe(version >= 1 ? 1 : -1);
       expect(response.brokers.map(({ nodeId, host }) => [nodeId, host])).toEqual([
         [1, "host1"],
         [2, "host2"],
@@ -125,7 +130,7 @@ describe("Metadata", () => {
     },
   );
 
-  test("reports a random unfenced broker as the controller, so that kafkajs connects to a second one", async () => {
+  test("with namesRandomController, reports a random unfenced broker as the controller", async () => {
     const image = runOperations(IMAGE, (current) =>
       registerBroker(current, registration(3), current.offset + 1),
     );

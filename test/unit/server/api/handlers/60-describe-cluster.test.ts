@@ -6,6 +6,7 @@ import type {
   DescribeClusterResponse,
 } from "../../../../../src/protocol/messages/60-describe-cluster.ts";
 import { describeClusterHandler } from "../../../../../src/server/api/handlers/60-describe-cluster.ts";
+import type { ControllerChoice } from "../../../../../src/server/metadata/image-queries.ts";
 import { registerBroker } from "../../../../../src/server/controller/broker-registration.ts";
 import { clusterOf, runOperations, registration } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
@@ -19,12 +20,17 @@ async function send(
   version: number,
   request: Partial<DescribeClusterRequest> = {},
   listenerName = "PLAINTEXT",
-  random = new SeededRandom(1),
+  choice: Partial<ControllerChoice> = {},
 ) {
   const handler = describeClusterHandler({
     metadata: { image: IMAGE },
     clusterId: "cluster",
-    random,
+    controllerChoice: {
+      nodeId: 1,
+      random: new SeededRandom(1),
+      namesRandomController: false,
+      ...choice,
+    },
   });
   const context = Object.assign(new FakeContext(version), { listenerName });
   const fields = {
@@ -53,10 +59,15 @@ describe("DescribeCluster", () => {
     },
   );
 
-  test("reports a random reachable broker as the controller", async () => {
-    const random = new SeededRandom(1);
+  test("reports a reachable broker as the controller, preferring this one", async () => {
+    expect((await send(2, {}, "PLAINTEXT", { nodeId: 2 })).controllerId).toBe(2);
+    expect([1, 2]).toContain((await send(2, {}, "PLAINTEXT", { nodeId: 3 })).controllerId);
+  });
+
+  test("with namesRandomController, reports a random reachable broker as the controller", async () => {
+    const choice = { random: new SeededRandom(1), namesRandomController: true };
     const responses = await Promise.all(
-      Array.from({ length: 20 }, () => send(2, {}, "PLAINTEXT", random)),
+      Array.from({ length: 20 }, () => send(2, {}, "PLAINTEXT", choice)),
     );
     expect(new Set(responses.map(({ controllerId }) => controllerId))).toEqual(new Set([1, 2]));
     expect((await send(2, {}, "ABSENT")).controllerId).toBe(-1);
