@@ -353,6 +353,7 @@ export class Node {
   /** Supports only batches that need no decompression. */
   readonly clientBatches = new ClientBatches({ clock: this.clock, offload: NO_OFFLOAD });
   readonly verifier = NO_VERIFIER;
+  readonly logger = SILENT_LOGGER;
 
   constructor(replication = SINGLE_NODE, { acceptsAnyFirstSequence = false } = {}) {
     const { clock, logs } = this;

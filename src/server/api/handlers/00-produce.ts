@@ -1,3 +1,6 @@
+import type { Clock } from "../../../base/clock.ts";
+import type { Logger } from "../../../base/logger.ts";
+import { RateLimitedLogger } from "../../../base/rate-limited-logger.ts";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../intercept/call.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorCode, type ErrorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
@@ -111,6 +114,8 @@ export interface ProduceDependencies {
   readonly clientBatches: ClientBatches;
   readonly verifier: Pick<TransactionVerifier, "appendVerified">;
   readonly leaderOf: LeaderLookup;
+  readonly clock: Clock;
+  readonly logger: Logger;
   /**
    * Whether ADMIN_CLIENT_ID may write to internal topics, where one malformed record keeps every later
    * coordinator from loading the partition. Default: false.
@@ -125,8 +130,9 @@ export function produceHandler(
   dependencies: ProduceDependencies,
 ): TypedApiHandler<typeof APIS.produce.request, typeof APIS.produce.response> {
   const rights = { inHandler: "Write on each topic, and on the transactional id of a transaction" };
+  const logger = new RateLimitedLogger(dependencies);
   return handlerFor(APIS.produce, rights, (request, context) => {
-    const append = new ProduceAppend(dependencies, request, context);
+    const append = new ProduceAppend(dependencies, logger, request, context);
     const responses = request.topicData
       .filter(({ partitionData }) => partitionData.length > 0)
       .map((topic) => append.topic(topic));
@@ -170,6 +176,7 @@ class ProduceAppend {
   readonly #replicas: ReplicaManager;
   readonly #prepare: ClientBatches["prepare"];
   readonly #verifier: ProduceDependencies["verifier"];
+  readonly #logger: RateLimitedLogger;
   readonly #request: ProduceRequest;
   readonly #context: RequestContext;
   readonly #isTransactionDenied: boolean;
@@ -187,6 +194,7 @@ class ProduceAppend {
 
   constructor(
     dependencies: Omit<ProduceDependencies, "leaderOf">,
+    logger: RateLimitedLogger,
     request: ProduceRequest,
     context: RequestContext,
   ) {
@@ -194,6 +202,7 @@ class ProduceAppend {
     const work = { decompressedBytes: 0 };
     this.#prepare = (batch, config) => dependencies.clientBatches.prepare(batch, config, work);
     this.#verifier = dependencies.verifier;
+    this.#logger = logger;
     this.#request = request;
     this.#context = context;
     this.#isTransactionDenied = isTransactionDenied(request, context.access);
@@ -432,6 +441,14 @@ class ProduceAppend {
     this.#fail(response, error, partition?.traffic ?? null);
     if (partition !== null && reportsLogStart(rejection.errorName, records)) {
       response.logStartOffset = partition.logStartOffset;
+    }
+    // This code explains nothing, and a response before v8, such as kafkajs gets, has no message.
+    if (partition !== null && error.errorName === "UNKNOWN_SERVER_ERROR") {
+      const { topic, partitionIndex } = partition;
+      this.#logger.warn(
+        { topic, partitionIndex, clientId: this.#context.clientId },
+        `Rejected a batch for ${topic}-${partitionIndex} with UNKNOWN_SERVER_ERROR: ${error.message}`,
+      );
     }
   }
 

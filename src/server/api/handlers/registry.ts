@@ -178,6 +178,7 @@ function dataHandlers(
     writeTxnMarkers,
     clock,
     offload,
+    logger,
     onResponseWithheld,
   }: HandlerDependencies,
   config: BrokerConfig,
@@ -194,6 +195,8 @@ function dataHandlers(
       clientBatches: new ClientBatches({ clock, offload }),
       verifier,
       leaderOf,
+      clock,
+      logger,
       trustsAdminClientId: switchesOf(config).trustsAdminClientId,
     }),
     fetchHandler(

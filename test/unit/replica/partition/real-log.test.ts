@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import { produceHandler } from "../../../../src/server/api/handlers/00-produce.ts";
 import { newFetchSessions } from "../../server/support/fetch-sessions.ts";
@@ -12,12 +13,19 @@ import { assignmentOf, batch, stateOf, TOPIC_ID } from "../support.ts";
 // stall.
 
 async function send(
-  { replicas, clientBatches }: Running,
+  { replicas, clientBatches, clock }: Running,
   records: Buffer,
   acks = -1,
 ): Promise<string> {
   const response = await call(
-    produceHandler({ replicas, clientBatches, verifier: NO_VERIFIER, leaderOf: () => null }),
+    produceHandler({
+      replicas,
+      clientBatches,
+      clock,
+      logger: SILENT_LOGGER,
+      verifier: NO_VERIFIER,
+      leaderOf: () => null,
+    }),
     new FakeContext(9),
     {
       acks,

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import {
   errorCode,
   type ErrorName,
@@ -84,6 +85,7 @@ class Leader {
     const records = batch(1, { ...producer, ...fields });
     const handler = produceHandler({
       ...this.running,
+      logger: SILENT_LOGGER,
       verifier: this.verifier,
       leaderOf: () => null,
     });

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { CLOSE_CONNECTION, NO_RESPONSE } from "../../../../../src/intercept/call.ts";
 import { codecFor } from "../../../../../src/protocol/codec/codec.ts";
 import { errorName, KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
@@ -9,6 +9,7 @@ import {
 } from "../../../../../src/protocol/messages/00-produce.ts";
 import { must } from "../../../../../src/base/assert.ts";
 import { crc32c } from "../../../../../src/base/crc32c.ts";
+import { type Logger, SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import type { Offload } from "../../../../../src/base/offload.ts";
 import { batchCompression } from "../../../../../src/protocol/records/batch.ts";
 import { compressSync } from "../../../../../src/protocol/records/compression.ts";
@@ -393,6 +394,28 @@ test("Produce appends a slice of the request frame without copying it", async ()
   await reply;
 });
 
+test("Produce logs the reason for UNKNOWN_SERVER_ERROR at a limited rate, since v7 has no message", async () => {
+  const node = await lead();
+  const warn = vi.fn<Logger["warn"]>();
+  const handler = produceHandler(Object.assign(node, { logger: { ...SILENT_LOGGER, warn } }));
+  const topicData = [{ name: "t", partitionData: [{ index: 0, records: batch() }] }];
+  const rejectWith = (error: KafkaError) => {
+    vi.spyOn(node.clientBatches, "prepare").mockRejectedValue(error);
+    return call(handler, new FakeContext(7, "shop"), { acks: 1, timeoutMs: 1_000, topicData });
+  };
+
+  await rejectWith(new KafkaError("CORRUPT_MESSAGE"));
+  expect(warn).not.toHaveBeenCalled();
+
+  for (let count = 0; count < 30; count += 1)
+    await rejectWith(new KafkaError("UNKNOWN_SERVER_ERROR", "The lz4 frame has linked blocks."));
+  expect(warn).toHaveBeenCalledTimes(10);
+  expect(warn).toHaveBeenLastCalledWith(
+    { topic: "t", partitionIndex: 0, clientId: "shop" },
+    "Rejected a batch for t-0 with UNKNOWN_SERVER_ERROR: The lz4 frame has linked blocks.",
+  );
+});
+
 describe("Produce with batches that must be recompressed", () => {
   const GZIP = { config: { ...LOG_CONFIG, compressionType: "gzip" } } as const;
 
@@ -536,6 +559,8 @@ describe("Produce in a multi-node cluster", () => {
         replicas: node.replicas,
         clientBatches: node.clientBatches,
         verifier: node.verifier,
+        clock: node.clock,
+        logger: node.logger,
         leaderOf,
       });
       const response = await call(handler, new FakeContext(version), {
