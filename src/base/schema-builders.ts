@@ -7,7 +7,8 @@ import { unknownName } from "./unknown-name.ts";
 export function input<Shape extends z.ZodRawShape>(shape: Shape) {
   const names = Object.keys(shape);
   const hintFor = (key = ""): string => {
-    const nearest = nearestName(key, names);
+    // Kafka and kafkajs say "ssl" for TLS, and by its spelling "sasl" would be nearest.
+    const nearest = key === "ssl" && names.includes("tls") ? "tls" : nearestName(key, names);
     if (nearest !== null) return `did you mean ${JSON.stringify(nearest)}?`;
     return names.length === 0 ? "there are none" : `the options are ${names.join(", ")}`;
   };

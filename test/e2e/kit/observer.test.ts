@@ -106,7 +106,7 @@ test.for([
   [{ brokers: "a:1" }, "brokers: expected array"],
   [{ brokers: [] }, "at least one HOST:PORT"],
   [{ brokers: ["a:1,b:2"] }, 'brokers[0]: expected one HOST:PORT, but got "a:1,b:2"'],
-  [{ brokers: ["a:1"], ssl: {} }, 'unknown option "ssl"'],
+  [{ brokers: ["a:1"], ssl: {} }, 'unknown option "ssl"; did you mean "tls"?'],
   [{ brokers: ["a:1"], sasl: { mechanism: "PLAIN" } }, "plain"],
 ] as const)("rejects the options %j", async ([options, message]) => {
   await expect(observeCluster(options as never)).rejects.toMatchObject(
