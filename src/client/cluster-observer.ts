@@ -78,8 +78,6 @@ export class ClusterObserver {
     string,
     { readonly address: Address; readonly nodeId: number | null }
   >();
-  /** Why addresses have not responded to the latest survey. */
-  #failures: string[] = [];
 
   private constructor(bootstrapServers: readonly Address[], security: ConnectionSecurity) {
     const clientId = "holdfast-observer";
@@ -94,7 +92,9 @@ export class ClusterObserver {
     // The schema also allows undefined for an option, which the client treats as absent.
     const observer = new ClusterObserver(brokers, security as ConnectionSecurity);
     try {
-      await observer.#until("a broker", timeoutMs, () => observer.#requestAll([]));
+      await new Deadline(observer.closed, timeoutMs).until("a broker", () =>
+        observer.#requestAll([]),
+      );
       return observer;
     } catch (error) {
       observer.close();
@@ -109,12 +109,13 @@ export class ClusterObserver {
 
   async leaderOf(id: PartitionId, timeoutMs?: number): Promise<number> {
     const goal = `the leader of ${id.topic}-${id.partition}`;
-    return (await this.#until(goal, timeoutMs, () => this.#findLeader(id))).partition.leader;
+    const found = await this.#until(goal, id.topic, timeoutMs, (survey) => findLeader(survey, id));
+    return found.partition.leader;
   }
 
   waitForIsr(id: PartitionId, size: number, timeoutMs?: number): Promise<PartitionMetadata> {
-    return this.#until<PartitionMetadata>(`an ISR of size ${size}`, timeoutMs, async () => {
-      const found = await this.#findLeader(id);
+    return this.#until(`an ISR of size ${size}`, id.topic, timeoutMs, (survey) => {
+      const found = findLeader(survey, id);
       if (found instanceof Pending) return found;
       const { partition } = found;
       return partition.isr.length === size ? partition : new Pending(describeIsr(partition));
@@ -123,9 +124,7 @@ export class ClusterObserver {
 
   readTopic(topic: string, encoding?: Encoding, timeoutMs?: number): Promise<TopicRecord[]> {
     const read = new TopicRead(encoding);
-    return this.#until<TopicRecord[]>(`the records of topic ${topic}`, timeoutMs, async () => {
-      const survey = await this.#surveyExisting(topic);
-      if (survey instanceof Pending) return survey;
+    return this.#until(`the records of topic ${topic}`, topic, timeoutMs, async (survey) => {
       for (const { partition } of survey.partitions.slice(read.partitions.length)) {
         const found = survey.findLeader(partition);
         const pending =
@@ -158,8 +157,7 @@ export class ClusterObserver {
     const survey = await this.#surveyExisting(topic).catch(
       (error: unknown) => new Pending(messageOf(error)),
     );
-    if (survey instanceof Pending)
-      return { sentences: [survey.reason, ...this.#failures], oldLeaders: [] };
+    if (survey instanceof Pending) return { sentences: [survey.reason], oldLeaders: [] };
     const {
       partitions,
       senders: [send],
@@ -170,7 +168,7 @@ export class ClusterObserver {
     const sentences = [
       ...(unconfirmed ? [unconfirmed.reason] : []),
       ...partitionProblems(partitions),
-      ...this.#failures,
+      ...survey.failures,
     ];
     const minIsr = (send && (await readMinInsyncReplicas(send, topic))) ?? 1;
     const rejecting = partitions.filter(({ isr }) => isr.length < minIsr);
@@ -190,21 +188,19 @@ export class ClusterObserver {
     this.#client.close();
   }
 
+  /** Repeats `attempt`, each time with a new survey of the topic. */
   #until<T>(
     goal: string,
+    topic: string,
     timeoutMs: number | undefined,
-    attempt: () => Promise<T | Pending>,
+    attempt: (survey: TopicSurvey) => T | Pending | Promise<T | Pending>,
   ): Promise<T> {
-    const context = { diagnose: () => Promise.resolve(this.#failures), isChanging: () => true };
-    return new Deadline(this.closed, timeoutMs, context).until<T>(goal, attempt);
-  }
-
-  async #findLeader(id: PartitionId): Promise<LedPartition | Pending> {
-    const survey = await this.#surveyExisting(id.topic);
-    if (survey instanceof Pending) return survey;
-    const count = survey.partitions.length;
-    if (id.partition >= count) throw unknownPartition(id, count);
-    return survey.findLeader(id.partition);
+    return new Deadline(this.closed, timeoutMs).until<T>(goal, async () => {
+      const survey = await this.#surveyExisting(topic);
+      if (survey instanceof Pending) return survey;
+      const result = await attempt(survey);
+      return result instanceof Pending ? pendingWith(result.reason, survey.failures) : result;
+    });
   }
 
   /** Like `#survey`, but rejects with NOT_FOUND if the topic does not exist. */
@@ -213,24 +209,24 @@ export class ClusterObserver {
     if (survey instanceof Pending) return survey;
     const exists = survey.exists();
     if (exists === false) throw unknownTopic(topic);
-    return exists === true ? survey : exists;
+    return exists === true ? survey : pendingWith(exists.reason, survey.failures);
   }
 
   async #survey(topic: string): Promise<TopicSurvey | Pending> {
-    const responses = await this.#requestAll([topic]);
-    if (responses instanceof Pending) return responses;
+    const result = await this.#requestAll([topic]);
+    if (result instanceof Pending) return result;
     try {
-      return new TopicSurvey(topic, responses);
+      return new TopicSurvey(topic, result.responses, result.failures);
     } catch (cause) {
       if (!(cause instanceof KafkaError)) throw cause;
       const message = `Cannot describe topic ${JSON.stringify(topic)}: ${cause.message}`;
-      if (cause.retriable) return new Pending(message);
+      if (cause.retriable) return pendingWith(message, result.failures);
       throw new ClusterError("INVALID_STATE", message, { cause });
     }
   }
 
   /** Requests metadata from every address, including those that the responses reveal. Pending if no advertised one responds. */
-  async #requestAll(topics: readonly string[]): Promise<BrokerResponse[] | Pending> {
+  async #requestAll(topics: readonly string[]) {
     const results = new Map<string, BrokerResponse["metadata"] | Pending>();
     while (results.size < this.#addresses.size) {
       const remaining = [...this.#addresses].filter(([text]) => !results.has(text));
@@ -242,22 +238,23 @@ export class ClusterObserver {
     }
     this.closed.throwIfAborted();
     const responses: BrokerResponse[] = [];
-    this.#failures = [];
+    const failures: string[] = [];
     for (const [text, { address, nodeId }] of this.#addresses) {
       const result = must(results.get(text), "every address has had a request");
       if (!(result instanceof Pending))
         responses.push({ nodeId, send: this.#client.senderTo(address), metadata: result });
-      else if (nodeId === null) this.#failures.push(result.reason);
-      else this.#failures.push(`Node ${nodeId} is unavailable. ${result.reason}`);
+      else if (nodeId === null) failures.push(result.reason);
+      else failures.push(`Node ${nodeId} is unavailable. ${result.reason}`);
     }
-    if (responses.some(({ nodeId }) => nodeId !== null)) return responses;
-    if (responses.length === 0) return new Pending("No broker responds.");
+    if (responses.some(({ nodeId }) => nodeId !== null)) return { responses, failures };
+    if (responses.length === 0) return pendingWith("No broker responds.", failures);
     const advertised = new Set(
       responses.flatMap(({ metadata }) => metadata.brokers.map(addressText)),
     );
-    return new Pending(
+    return pendingWith(
       `The brokers advertise [${[...advertised].join(", ")}], and none of these addresses responds. ` +
         "Set advertised.listeners to addresses that this process can reach.",
+      failures,
     );
   }
 
@@ -281,6 +278,16 @@ export class ClusterObserver {
       this.#addresses.set(addressText({ host, port }), { address: { host, port }, nodeId });
     return new Map(results);
   }
+}
+
+function findLeader(survey: TopicSurvey, id: PartitionId): LedPartition | Pending {
+  const count = survey.partitions.length;
+  if (id.partition >= count) throw unknownPartition(id, count);
+  return survey.findLeader(id.partition);
+}
+
+function pendingWith(reason: string, failures: readonly string[]): Pending {
+  return new Pending([reason, ...failures].join(" "));
 }
 
 /** Like Kafka's own clients, gives up if a broker rejects the credentials. */

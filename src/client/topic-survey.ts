@@ -23,6 +23,8 @@ export interface LedPartition {
 
 /** The metadata of one topic from all brokers that respond, at about the same time. */
 export class TopicSurvey {
+  /** Why the other addresses have not responded, as sentences. */
+  readonly failures: readonly string[];
   readonly #topic: string;
   readonly #responses: readonly BrokerResponse[];
   /** The responses that have the topic. */
@@ -31,7 +33,8 @@ export class TopicSurvey {
   })[];
 
   /** Throws KafkaError if a broker rejects the topic, such as for lack of an ACL. */
-  constructor(topic: string, responses: readonly BrokerResponse[]) {
+  constructor(topic: string, responses: readonly BrokerResponse[], failures: readonly string[]) {
+    this.failures = failures;
     this.#topic = topic;
     this.#responses = responses;
     this.#views = responses.flatMap((response) => {

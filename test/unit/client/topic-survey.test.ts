@@ -42,7 +42,7 @@ function from(nodeId: number | null, view: View = {}): BrokerResponse {
   return { nodeId, send, metadata: { brokers, topics: [topic] } };
 }
 
-const surveyOf = (responses: readonly BrokerResponse[]) => new TopicSurvey("orders", responses);
+const surveyOf = (responses: readonly BrokerResponse[]) => new TopicSurvey("orders", responses, []);
 const UNKNOWN = { error: "UNKNOWN_TOPIC_OR_PARTITION" } as const;
 const ELECTED = { leader: 2, epoch: 1, isr: [2, 3] };
 
