@@ -124,7 +124,7 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
  *
  * @example
  * const report = await run({ command: ["node", "producer.js"], faults: ["leader-crash"] });
- * expect(report.findings).toEqual([]);
+ * expect(report.verdict).toBe("passed");
  */
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
@@ -146,7 +146,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
  *   expect: ["topic:invoices"],
  *   report: "holdfast-exploration",
  * });
- * expect(report.exploration.failures).toEqual([]);
+ * expect(report.verdict).toBe("passed");
  */
 export async function explore(
   options: ExploreOptions,

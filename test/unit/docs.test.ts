@@ -160,3 +160,9 @@ describe("documents", () => {
     expect(documentedApis("supported")).toEqual(served);
   });
 });
+
+test("no example in a doc comment passes on an inconclusive report, which has no findings either", () => {
+  const assertsNone = /^ *\*.*\.(findings|failures)\)\.(toEqual\(\[\]\)|toHaveLength\(0\))/m;
+  const sources = filesIn("src").filter((path) => path.endsWith(".ts"));
+  expect(sources.filter((path) => assertsNone.test(readFileSync(path, "utf8")))).toEqual([]);
+});
