@@ -105,6 +105,8 @@ export type {
  * const traffic = cluster.keepSending("orders", send);
  * await traffic.waitForAcks(100);
  * const { id } = await cluster.leaderOf("orders", 0);
+ * execFileSync("docker", ["network", "disconnect", "holdfast_controllers", `holdfast-node-${id}-1`]);
+ * await setTimeout(2000); // The leader takes writes that it cannot replicate. A plain kill would miss their loss.
  * execFileSync("docker", ["kill", `holdfast-node-${id}-1`]);
  * await traffic.waitForAcks(100);
  * expect((await traffic.stop()).lost).toEqual([]);

@@ -3,7 +3,9 @@ import { connectProducer, startTestCluster } from "./helpers.js";
 import { startOrderService } from "./order-service.js";
 
 test("the orders that the service has accepted survive kill -9 of the leader", async () => {
-  const cluster = await startTestCluster({ topics: { orders: {} } });
+  // With the default of 9 seconds, kafkajs's default retries would outlast some failovers by luck.
+  const config = { "broker.session.timeout.ms": 15_000 };
+  const cluster = await startTestCluster({ config, topics: { orders: {} } });
   const service = await startOrderService(await connectProducer(cluster, { idempotent: true }));
   onTestFinished(() => service.close());
   const traffic = cluster.keepSending("orders", async (id) => {
@@ -13,7 +15,9 @@ test("the orders that the service has accepted survive kill -9 of the leader", a
   });
   await traffic.waitForAcks(100);
 
-  await (await cluster.leaderOf("orders", 0)).kill();
+  // Cuts the leader off from its followers, lets it take more writes, kills it, and restarts it.
+  const { metTraffic } = await cluster.scenario("unreplicated-tail", { topic: "orders" });
+  expect(metTraffic).toBe(true);
   await traffic.waitForAcks(100);
 
   await traffic.stop(); // Too early to compare: the service is still writing.

@@ -5,6 +5,8 @@ test("a rolling restart loses and duplicates nothing", async () => {
   const cluster = await startTestCluster({ topics: { orders: {} } });
   const producer = await connectProducer(cluster, { idempotent: true });
   const traffic = startTraffic(cluster, producer, "orders");
+  // Slow the replication, so that a write is in flight when a leader hands over.
+  await cluster.degrade({ from: "all", to: "all", latencyMs: 20 });
   await traffic.waitForAcks(20);
 
   for (const node of cluster.nodes) {

@@ -18,7 +18,11 @@ test("committed transactions survive kill -9 of their coordinator", async () => 
   });
   await traffic.waitForAcks(10);
 
-  await (await cluster.coordinatorOf({ transactionalId: "billing" })).kill();
+  // Hold the next commit, so that it is in flight when the coordinator is killed.
+  const coordinator = await cluster.coordinatorOf({ transactionalId: "billing" });
+  const rule = { api: "EndTxn", node: coordinator.id, action: "blackhole" };
+  await (await cluster.injectRequestFault(rule)).waitForHit();
+  await coordinator.kill();
   await traffic.waitForAcks(10, { timeoutMs: 120_000 });
 
   expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });

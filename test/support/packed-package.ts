@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { cp, mkdtemp, rename, rm, writeFile } from "node:fs/promises";
+import { cp, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -55,6 +55,17 @@ export class PackedProject {
     return name;
   }
 
+  /** Replaces the first occurrence of each key in a file of the project. Rejects if one is missing. */
+  async edit(path: string, replacements: Readonly<Record<string, string>>): Promise<void> {
+    const file = join(this.directory, path);
+    let text = await readFile(file, "utf8");
+    for (const [from, to] of Object.entries(replacements)) {
+      if (!text.includes(from)) throw new Error(`${path} does not contain ${from}`);
+      text = text.replace(from, to);
+    }
+    await writeFile(file, text);
+  }
+
   /** Runs a program in the project until it exits and its output has ended. */
   async run(
     command: string,
@@ -83,6 +94,9 @@ export class PackedProject {
     await rm(this.directory, { recursive: true, force: true });
   }
 }
+
+/** Matches the output of a Vitest test that expected `lost: []` from `traffic.stop()`, and got ids. */
+export const LOST_IDS = /^\+ +"lost": \[\n\+ +"[\da-f-]{36}",$/m;
 
 interface RunOptions {
   /** The working directory, relative to the project. */

@@ -1,35 +1,35 @@
-import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { PackedProject } from "../../support/packed-package.ts";
+import { readFile } from "node:fs/promises";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { LOST_IDS, PackedProject } from "../../support/packed-package.ts";
 
 // Runs examples/kill-tests from the packed package. test/unit/guide.test.ts checks that the documents show those files.
+// package.test.ts shows on every commit that the README's test can fail.
+
+let project: PackedProject;
+
+beforeAll(async () => {
+  const manifest = await readFile("examples/kill-tests/package.json", "utf8");
+  const { devDependencies } = JSON.parse(manifest) as { devDependencies: Record<string, string> };
+  const packages = ["avsc", "vitest"].map((name) => `${name}@${devDependencies[name]}`);
+  project = await PackedProject.install(packages);
+});
+
+afterAll(() => project.remove());
 
 test.for([
-  { name: "the durable profile", profile: "durable", target: "holdfast", result: "33 passed" },
-  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "33 passed" },
+  { name: "the durable profile", profile: "durable", target: "holdfast", result: "34 passed" },
+  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "34 passed" },
   // The four flush tests and three faults of the leader need a power loss or a disk fault.
-  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "26 passed | 7 skipped" },
+  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "27 passed | 7 skipped" },
 ])(
   "the guide's tests pass on $name",
   { timeout: 30 * 60_000 },
   async ({ profile, target, result }) => {
-    const manifest = await readFile("examples/kill-tests/package.json", "utf8");
-    const { devDependencies } = JSON.parse(manifest) as { devDependencies: Record<string, string> };
-    const packages = ["avsc", "vitest"].map((name) => `${name}@${devDependencies[name]}`);
-    const project = await PackedProject.install(packages);
-    onTestFinished(() => project.remove());
     const folder = await project.copyExample("kill-tests");
-
     // The README's test does without helpers.js, which reads the variables.
-    const file = join(project.directory, folder, "kill-leader.test.js");
-    const source = await readFile(file, "utf8");
-    const edited = source.replace(
-      "startCluster({",
-      `$& profile: "${profile}", target: "${target}",`,
-    );
-    expect(edited).not.toBe(source);
-    await writeFile(file, edited);
+    await project.edit(`${folder}/kill-leader.test.js`, {
+      'profile: "kafka"': `profile: "${profile}", target: "${target}"`,
+    });
 
     const args = ["test", "--", "--maxWorkers=1", "--reporter=verbose"];
     const env = { PROFILE: profile, TARGET: target };
@@ -38,3 +38,10 @@ test.for([
     expect(output).toContain(`Tests  ${result} (`);
   },
 );
+
+test("the service's test lists lost orders if the producer has too few retries", async () => {
+  const folder = await project.copyExample("kill-tests");
+  await project.edit(`${folder}/helpers.js`, { "retries: 60": "retries: 2" });
+  const { stderr } = await project.run("npm", ["test", "order-service"], { folder });
+  expect(stderr).toMatch(LOST_IDS);
+});

@@ -6,7 +6,7 @@ import { startCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, startConsole } from "../../support/console-client.ts";
 import { linksOf } from "../../support/markdown.ts";
 import { matcherUsage } from "../../support/matcher-usage.ts";
-import { PackedProject } from "../../support/packed-package.ts";
+import { LOST_IDS, PackedProject } from "../../support/packed-package.ts";
 import { outputOf } from "../../support/programs.ts";
 
 // The packed package, as a user gets it. All tests share one installation, which uses --engine-strict.
@@ -227,6 +227,16 @@ describe("the examples", () => {
   test("the README's kill test passes", async () => {
     const folder = await project.copyExample("kill-tests");
     expect(await runTests(folder, "npm", ["test", "kill-leader"])).toMatch(/Tests +1 passed/);
+  });
+
+  test("the README's kill test lists lost orders with acks=1", async () => {
+    const folder = await project.copyExample("kill-tests");
+    await project.edit(`${folder}/kill-leader.test.js`, {
+      "acks: -1": "acks: 1",
+      "idempotent: true": "idempotent: false",
+    });
+    const { stderr } = await project.run("npm", ["test", "kill-leader"], { folder });
+    expect(stderr).toMatch(LOST_IDS);
   });
 
   test.each([

@@ -265,7 +265,7 @@ export class Cluster {
    * const send = (id) => producer.send({ topic: "orders", messages: [{ value: JSON.stringify({ id }) }] });
    * const traffic = cluster.keepSending("orders", send);
    * await traffic.waitForAcks(100);
-   * await (await cluster.leaderOf("orders", 0)).kill();
+   * expect((await cluster.scenario("unreplicated-tail", { topic: "orders" })).metTraffic).toBe(true);
    * await traffic.waitForAcks(100);
    * expect((await traffic.stop()).lost).toEqual([]);
    */
@@ -399,7 +399,7 @@ export class Cluster {
     await this.#connection.call("kill", { nodes: ["all"] });
   }
 
-  /** Simulates a power loss on all nodes at once. What they have not fsynced is lost. */
+  /** Simulates a power loss on all nodes at once, as {@link ClusterNode.powerOff} does. What they have not fsynced is lost. */
   async powerOff(): Promise<void> {
     checkNoArguments("powerOff", arguments.length);
     await this.#connection.call("powerOff", { nodes: ["all"] });
@@ -467,7 +467,7 @@ export class Cluster {
    * Waits for a request of the application, aims a sequence of faults at the partition or coordinator
    * that it uses, and restores the cluster. Scenarios run one at a time, in the order of the calls.
    *
-   * @example const { metTraffic } = await cluster.scenario("unreplicated-tail", { topic: "orders" });
+   * @example expect((await cluster.scenario("unreplicated-tail", { topic: "orders" })).metTraffic).toBe(true);
    */
   async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
     const { crash, ...aim } = checked(options);

@@ -1,0 +1,21 @@
+import { expect, test } from "vitest";
+import { connectProducer, startTestCluster } from "./helpers.js";
+
+test("every line of an acknowledged order survives kill -9 of a leader", async () => {
+  const cluster = await startTestCluster({ topics: { orders: { partitions: 3 } } });
+  const producer = await connectProducer(cluster, { idempotent: true });
+  const items = ["tea", "cup", "pot"];
+  const sendOrder = (id) => {
+    // One key keeps the lines in one partition.
+    const messages = items.map((item) => ({ key: id, value: JSON.stringify({ id, item }) }));
+    return producer.send({ topic: "orders", messages });
+  };
+  const traffic = cluster.keepSending("orders", sendOrder, { recordsPerSend: items.length });
+  await traffic.waitForAcks(50);
+
+  const { metTraffic } = await cluster.scenario("unreplicated-tail", { topic: "orders" });
+  expect(metTraffic).toBe(true);
+  await traffic.waitForAcks(50);
+
+  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+});
