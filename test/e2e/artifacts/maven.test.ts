@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdir, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { edited, fileOn } from "../../support/edited-example.ts";
 import { artifact, type CommandOptions, UserWithoutNode } from "./user.ts";
 
 const { version } = JSON.parse(readFileSync("package.json", "utf8")) as { version: string };
@@ -83,9 +84,7 @@ describe(
 );
 
 test("the package's own tests pass, including the check against the OpenAPI document", async () => {
-  // Maven ignores a file that it got from a repository which this project does not name.
-  await user.copy(artifact(/^maven$/), ".m2/repository");
-  await user.outputOf("find", [".m2", "-name", "_remote.repositories", "-delete"]);
+  await installInLocalRepository();
   const folder = await user.copy("packages/java");
   await rm(join(folder, "target"), { recursive: true, force: true });
   const stdout = await user.outputOf("mvn", [...MAVEN_FLAGS, "test"], inFolder(folder));
@@ -93,6 +92,31 @@ test("the package's own tests pass, including the check against the OpenAPI docu
   expect(stdout).toMatch(/Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0.*OpenApiTest/);
   await user.expectNothingRunning();
 });
+
+// The rehearsal follows the page, and so runs this test unchanged.
+test("the start page's first test lists lost orders with acks=1 and no idempotence", async () => {
+  await installInLocalRepository();
+  await user.copy("examples/spring-junit", "billing");
+  const path = "src/test/java/shop/KillLeaderTest.java";
+  const lossy = edited(fileOn("docs/testing/start-java.md", path), {
+    '"acks", "all"': '"acks", "1"',
+    '"enable.idempotence", true': '"enable.idempotence", false',
+  });
+  await user.write(`billing/${path}`, lossy);
+  const args = [...MAVEN_FLAGS, "test", "-Dtest=KillLeaderTest"];
+  const { exitCode, stdout } = await user.run("mvn", args, inFolder("billing"));
+
+  expect(stdout).toMatch(/\[lost\]\s+Expecting empty but was: \["order-\d+"/);
+  expect(exitCode).toBe(1);
+  await user.expectNothingRunning();
+});
+
+/** Makes the artifacts available to a project that does not name the file repository. */
+async function installInLocalRepository(): Promise<void> {
+  await user.copy(artifact(/^maven$/), ".m2/repository");
+  // Maven ignores a file that it got from a repository which the project does not name.
+  await user.outputOf("find", [".m2", "-name", "_remote.repositories", "-delete"]);
+}
 
 function inFolder(folder: string, env: Readonly<Record<string, string>> = {}): CommandOptions {
   // Java takes the home directory from the user database, and ignores HOME.

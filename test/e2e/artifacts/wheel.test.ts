@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { edited, fileOn } from "../../support/edited-example.ts";
 import { artifact, UserWithoutNode } from "./user.ts";
 
 const EXAMPLE = "examples/pytest";
@@ -41,6 +42,20 @@ test("the plugin catches the example's lossy producer and passes its twin, under
   const output = await user.outputOf("pytest", ["-n", "2"], { env, folder: EXAMPLE });
   expect(output).toContain("2 passed");
   expect(output).toContain("holdfast: Assumed for orders: min.insync.replicas=2");
+});
+
+// The rehearsal follows the page, and so runs this test unchanged.
+test("the start page's first test lists lost orders with acks=1 and no idempotence", async () => {
+  const name = "test_kill_leader.py";
+  const lossy = edited(fileOn("docs/testing/start-python.md", name), {
+    '"acks": "all"': '"acks": "1"',
+    '"enable.idempotence": True': '"enable.idempotence": False',
+  });
+  await user.write(`start/${name}`, lossy);
+  const { exitCode, stdout } = await user.run("pytest", [name], { env, folder: "start" });
+
+  expect(stdout).toMatch(/^> +assert lost == \[\]\nE +AssertionError: assert \['order-\d+'/m);
+  expect(exitCode).toBe(1);
 });
 
 test("the package passes its own tests, and agrees with the OpenAPI document", async () => {
