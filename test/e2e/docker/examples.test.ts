@@ -1,7 +1,9 @@
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
+import { edited } from "../../support/edited-example.ts";
 import { PackedProject } from "../../support/packed-package.ts";
+import type { ProgramResult } from "../../support/programs.ts";
 import { Containers, docker } from "./containers.ts";
 
 describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", () => {
@@ -15,18 +17,39 @@ describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", 
 
   afterAll(() => project.remove());
 
-  test("kill-leader passes", async () => {
-    await Containers.with({}, async (containers) => {
+  /** Runs the example kill-leader, with `edits` to its text, on a new cluster in the profile that its page uses. */
+  function runKillLeader(edits: Readonly<Record<string, string>> = {}): Promise<ProgramResult> {
+    return Containers.with({ KAFKA_HOLDFAST_PROFILE: "kafka" }, async (containers) => {
       await containers.start();
-      // Only ports and names are replaced, so that a developer's own cluster is left alone.
       const folder = await project.copyExample("kill-leader");
       const file = join(project.directory, folder, "kill-leader.test.js");
-      const source = (await readFile(file, "utf8"))
-        .replace(/brokers = \[.*\]/, `brokers = ${JSON.stringify(containers.bootstrap.split(","))}`)
-        .replaceAll("holdfast-node", `${containers.name}-node`);
+      // Ports and names are replaced, so that a developer's own cluster is left alone.
+      const source = edited(await readFile(file, "utf8"), {
+        '["127.0.0.1:9092", "127.0.0.1:9192", "127.0.0.1:9292"]': JSON.stringify(
+          containers.bootstrap.split(","),
+        ),
+        "holdfast-node": `${containers.name}-node`,
+        holdfast_controllers: `${containers.name}_controllers`,
+        ...edits,
+      });
       await writeFile(file, source);
-      expect(await project.outputOf("npm", ["test"], { folder })).toMatch(/Tests +1 passed/);
+      return project.run("npm", ["test"], { folder });
     });
+  }
+
+  test("kill-leader passes", async () => {
+    const { exitCode, stdout, stderr } = await runKillLeader();
+    expect(stdout + stderr).toMatch(/Tests +1 passed/);
+    expect(exitCode).toBe(0);
+  });
+
+  test("kill-leader lists lost orders with acks=1 and no idempotence", async () => {
+    const { exitCode, stdout, stderr } = await runKillLeader({
+      "acks: -1": "acks: 1",
+      "idempotent: true": "idempotent: false",
+    });
+    expect(stdout + stderr).toMatch(/^\+ +"lost": \[\n\+ +"[\da-f-]{36}"/m);
+    expect(exitCode).toBe(1);
   });
 
   test("testcontainers passes", async () => {
