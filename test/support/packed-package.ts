@@ -3,6 +3,7 @@ import { cp, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { edited } from "./edited-example.ts";
 import { outputOf, type ProgramResult } from "./programs.ts";
 
 /**
@@ -55,15 +56,10 @@ export class PackedProject {
     return name;
   }
 
-  /** Replaces the first occurrence of each key in a file of the project. Rejects if one is missing. */
-  async edit(path: string, replacements: Readonly<Record<string, string>>): Promise<void> {
+  /** Changes a file of the project, as {@link edited} does. */
+  async edit(path: string, edits: Readonly<Record<string, string>>): Promise<void> {
     const file = join(this.directory, path);
-    let text = await readFile(file, "utf8");
-    for (const [from, to] of Object.entries(replacements)) {
-      if (!text.includes(from)) throw new Error(`${path} does not contain ${from}`);
-      text = text.replace(from, to);
-    }
-    await writeFile(file, text);
+    await writeFile(file, edited(await readFile(file, "utf8"), edits));
   }
 
   /** Runs a program in the project until it exits and its output has ended. */

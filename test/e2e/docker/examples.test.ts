@@ -1,8 +1,6 @@
-import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { readFile } from "node:fs/promises";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
-import { edited } from "../../support/edited-example.ts";
-import { PackedProject } from "../../support/packed-package.ts";
+import { LOST_IDS, PackedProject } from "../../support/packed-package.ts";
 import type { ProgramResult } from "../../support/programs.ts";
 import { Containers, docker } from "./containers.ts";
 
@@ -22,9 +20,8 @@ describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", 
     return Containers.with({ KAFKA_HOLDFAST_PROFILE: "kafka" }, async (containers) => {
       await containers.start();
       const folder = await project.copyExample("kill-leader");
-      const file = join(project.directory, folder, "kill-leader.test.js");
       // Ports and names are replaced, so that a developer's own cluster is left alone.
-      const source = edited(await readFile(file, "utf8"), {
+      await project.edit(`${folder}/kill-leader.test.js`, {
         '["127.0.0.1:9092", "127.0.0.1:9192", "127.0.0.1:9292"]': JSON.stringify(
           containers.bootstrap.split(","),
         ),
@@ -32,7 +29,6 @@ describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", 
         holdfast_controllers: `${containers.name}_controllers`,
         ...edits,
       });
-      await writeFile(file, source);
       return project.run("npm", ["test"], { folder });
     });
   }
@@ -48,7 +44,7 @@ describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", 
       "acks: -1": "acks: 1",
       "idempotent: true": "idempotent: false",
     });
-    expect(stdout + stderr).toMatch(/^\+ +"lost": \[\n\+ +"[\da-f-]{36}"/m);
+    expect(stdout + stderr).toMatch(LOST_IDS);
     expect(exitCode).toBe(1);
   });
 
