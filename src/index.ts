@@ -106,7 +106,8 @@ export type {
  * await traffic.waitForAcks(100);
  * const { id } = await cluster.leaderOf("orders", 0);
  * execFileSync("docker", ["network", "disconnect", "holdfast_controllers", `holdfast-node-${id}-1`]);
- * await setTimeout(2000); // The leader takes writes that it cannot replicate. A plain kill would miss their loss.
+ * // With acks=1, the leader now acknowledges records that no follower has. With acks=all, this wait times out.
+ * await traffic.waitForAcks(20, { timeoutMs: 2000 }).catch(() => {});
  * execFileSync("docker", ["kill", `holdfast-node-${id}-1`]);
  * await traffic.waitForAcks(100);
  * expect((await traffic.stop()).lost).toEqual([]);

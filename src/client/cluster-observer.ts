@@ -137,17 +137,16 @@ export class ClusterObserver {
     });
   }
 
-  /** Returns the topic's partitions as the brokers that respond have them now, or null if none responds. */
+  /** Returns the topic's partitions as the brokers that respond have them now, or null if they cannot tell whether it exists. */
   async partitionsOf(topic: string): Promise<PartitionState[] | null> {
     const survey = await this.#survey(topic);
-    if (survey instanceof Pending) return null;
-    const { partitions, senders } = survey;
+    if (survey instanceof Pending || survey.exists() instanceof Pending) return null;
+    const { partitions, brokers } = survey;
     const offsets = await Promise.all(
-      senders.map((send) => readReplicaOffsets(send, partitions).catch(() => [])),
+      brokers.map(({ send }) => readReplicaOffsets(send, partitions).catch(() => [])),
     );
     return partitions.map(({ leader }, index) => {
-      const found = survey.findLeader(index);
-      const ofLeader = found instanceof Pending ? [] : offsets[senders.indexOf(found.send)];
+      const ofLeader = offsets[brokers.findIndex(({ nodeId }) => nodeId === (leader ?? -1))];
       return { leader, logEndOffset: ofLeader?.[index]?.logEndOffset ?? null };
     });
   }
@@ -158,10 +157,8 @@ export class ClusterObserver {
       (error: unknown) => new Pending(messageOf(error)),
     );
     if (survey instanceof Pending) return { sentences: [survey.reason], oldLeaders: [] };
-    const {
-      partitions,
-      senders: [send],
-    } = survey;
+    const { partitions } = survey;
+    const send = survey.brokers[0]?.send;
     const unconfirmed = partitions
       .map((each) => survey.findLeader(each.partition))
       .find((each) => each instanceof Pending);

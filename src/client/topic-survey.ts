@@ -53,9 +53,9 @@ export class TopicSurvey {
     ).flat();
   }
 
-  /** The functions that send requests to the brokers that have the topic. */
-  get senders(): readonly SendRequest[] {
-    return this.#views.map(({ send }) => send);
+  /** The brokers that have the topic. */
+  get brokers(): readonly Pick<BrokerResponse, "nodeId" | "send">[] {
+    return this.#views;
   }
 
   /** Returns whether the topic exists. One broker that has it suffices, because the others may have missed its creation. */

@@ -35,6 +35,11 @@ async function observe({ brokers }: Cluster) {
   return observed;
 }
 
+function silenceWarnings(): void {
+  const warn = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => warn.mockRestore());
+}
+
 function failure(code: string, pattern: RegExp) {
   return { code, message: expect.stringMatching(pattern) as string };
 }
@@ -63,8 +68,7 @@ describe.for([
   });
 
   test("tells a loss of everything from hashed ids and from a misspelled topic", async () => {
-    const warn = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-    onTestFinished(() => warn.mockRestore());
+    silenceWarnings();
     const { cluster, write } = await start({ nodes: 1 });
     const subject = await open(cluster);
     async function sendFive(topic: string, send: (id: string) => Promise<unknown>) {
@@ -90,8 +94,7 @@ describe.for([
   });
 
   test("that begins in an outage does not take an older record for its own", async () => {
-    const warn = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-    onTestFinished(() => warn.mockRestore());
+    silenceWarnings();
     const nodes = [{}, { roles: ["broker" as const] }];
     const { cluster, write } = await start({ nodes, topics: { orders: { replicas: [2] } } });
     const subject = await open(cluster);
@@ -104,6 +107,24 @@ describe.for([
     const { acknowledged, lost } = await dropping.stop();
     expect(lost).toEqual(acknowledged);
   });
+
+  test("does not take a topic for new because the only running broker has missed it", async () => {
+    silenceWarnings();
+    const nodes = [{}, { roles: ["broker" as const] }];
+    const { cluster, write } = await start({ nodes, topics: {} });
+    const subject = await open(cluster);
+    await cluster.isolate(2);
+    await cluster.createTopic("orders", { replicas: [1] });
+    await write("an older record");
+    await cluster.node(1).kill();
+
+    const dropping = subject.keepSending("orders", async () => {});
+    await dropping.waitForAcks(5);
+    await cluster.heal();
+    await cluster.node(1).start();
+    const { acknowledged, lost } = await dropping.stop();
+    expect(lost).toEqual(acknowledged);
+  });
 });
 
 test("finds the record that kafkajs drops after it has stored another of the send twice", async () => {
@@ -112,6 +133,7 @@ test("finds the record that kafkajs drops after it has stored another of the sen
     {},
     { idempotent: true },
   );
+  // kafkajs retries a record without a key on the other partition, and then reuses its sequence number on the first.
   const sent: string[] = [];
   async function writeLines(id: string) {
     if (sent.push(id) === 2)

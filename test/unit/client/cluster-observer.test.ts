@@ -3,6 +3,7 @@ import { addressText } from "../../../src/base/address.ts";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
 import { ClusterObserver } from "../../../src/client/cluster-observer.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
+import { errorCode } from "../../../src/protocol/errors/kafka-error.ts";
 import { until } from "../../support/until.ts";
 import { FakeBroker } from "./fake-broker.ts";
 
@@ -22,7 +23,7 @@ async function observeTwoBrokers() {
   leader.on(APIS.describeConfigs, ({ socket }) => socket.destroy());
   const observer = await ClusterObserver.open({ brokers: [addressText(leader.address)] });
   onTestFinished(() => observer.close());
-  return { observer, leader, other };
+  return { observer, leader, other, brokers };
 }
 
 test("an error lists the brokers that have not responded to its own call", async () => {
@@ -46,4 +47,30 @@ test("an error does not list the brokers that have not responded to a concurrent
 
   expect(await error).toContain("cannot be read from its leader");
   expect(await error).not.toContain("is unavailable");
+});
+
+test("the end offset is the leader's, even while a follower in the ISR is silent", async () => {
+  const { observer, leader, other, brokers } = await observeTwoBrokers();
+  const partition = { partitionIndex: 0, errorCode: 0 };
+  const partitions = [{ ...partition, leaderId: 1, replicaNodes: [1, 2], isrNodes: [1, 2] }];
+  const topics = [{ errorCode: 0, name: "orders", topicId: ZERO_UUID, partitions }];
+  leader.on(APIS.metadata, ({ respond }) => respond({ brokers, topics }));
+  leader.on(APIS.listOffsets, ({ respond }) =>
+    respond({ topics: [{ name: "orders", partitions: [{ ...partition, offset: 7 }] }] }),
+  );
+  const fetched = { ...partition, highWatermark: 5, records: null };
+  leader.on(APIS.fetch, ({ respond }) =>
+    respond({ responses: [{ topic: "orders", partitions: [fetched] }] }),
+  );
+  other.on(APIS.metadata, ({ socket }) => socket.destroy());
+  expect(await observer.partitionsOf("orders")).toEqual([{ leader: 1, logEndOffset: 7 }]);
+});
+
+test("a topic does not count as new while a silent broker may have it", async () => {
+  const { observer, leader, other, brokers } = await observeTwoBrokers();
+  const unknown = { errorCode: errorCode("UNKNOWN_TOPIC_OR_PARTITION"), name: "orders" };
+  const topics = [{ ...unknown, topicId: ZERO_UUID, partitions: [] }];
+  other.on(APIS.metadata, ({ respond }) => respond({ brokers, topics }));
+  leader.on(APIS.metadata, ({ socket }) => socket.destroy());
+  expect(await observer.partitionsOf("orders")).toBeNull();
 });

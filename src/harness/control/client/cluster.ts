@@ -535,15 +535,16 @@ export class Cluster {
   }
 
   async #partitionsOf(topic: string): Promise<PartitionState[] | null> {
-    const { partitions } = await this.status();
-    // Any broker that responds has the internal topics.
-    if (partitions.length === 0) return null;
-    return partitions
-      .filter((partition) => partition.topic === topic)
-      .map(({ leader, logs }) => ({
-        leader,
-        logEndOffset: logs.find(({ node }) => node === leader)?.logEndOffset ?? null,
-      }));
+    const { nodes, partitions } = await this.status();
+    const ofTopic = partitions.filter((partition) => partition.topic === topic);
+    // Any broker that responds has the internal topics. But it may have missed the creation of this one.
+    const haveAllResponded =
+      partitions.length > 0 && nodes.every(({ state }) => state === "running");
+    if (ofTopic.length === 0 && !haveAllResponded) return null;
+    return ofTopic.map(({ leader, logs }) => ({
+      leader,
+      logEndOffset: logs.find(({ node }) => node === leader)?.logEndOffset ?? null,
+    }));
   }
 
   async #findNode(node: NodeSelector, options: WaitOptions): Promise<ClusterNode> {

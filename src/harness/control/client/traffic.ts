@@ -22,8 +22,10 @@ export interface TrafficOptions {
   readonly ratePerSecond?: number | undefined;
   /**
    * The number of records in which a send puts its id, or a function that returns that number for an id. These records must
-   * differ in their key, value or headers, because equal ones count as copies of one record. Without this option, a send
-   * writes one record, and {@link Traffic.stop} rejects if an id is in records that differ.
+   * differ in their key, value or headers, because equal ones count as copies of one record. A retry must write an equal
+   * record, or it counts as another one, and can hide a loss. The function may also get the id of a failed send.
+   *
+   * Without this option, a send writes one record, and {@link Traffic.stop} rejects if an id is in records that differ.
    */
   readonly recordsPerSend?: number | ((id: string) => number) | undefined;
 }
@@ -48,7 +50,7 @@ export interface TrafficCluster {
   /** Aborts when the cluster closes. */
   readonly closed: AbortSignal;
   readonly readTopic: (topic: string, options: ReadTopicOptions) => Promise<readonly TopicRecord[]>;
-  /** Returns the topic's partitions in order, none if it is unknown, or null if no broker responds. It waits for no election. */
+  /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
   readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;
   /** Describes the writes to a topic during a wait that has failed. `start` is from before the first send. */
   readonly diagnose: (
@@ -311,10 +313,11 @@ export class Traffic {
     // This is no error, because a power loss can really take the end of a log, or all of it.
     if (lost.at(-1) === acknowledged.at(-1) && !this.#hasWarned) {
       this.#hasWarned = true;
+      const ofCount = ", in as many different records as recordsPerSend says";
       process.stderr.write(
         `holdfast: Topic ${this.#topic} lacks ${lost.length} of ${acknowledged.length} acknowledged ids, including the last. ` +
-          "Unless a fault has destroyed them, check that they go to this topic. If a service writes them later, wait " +
-          'for it and call stop() again: see "Send through your own service" in docs/testing/clusters.md.\n',
+          `Unless a fault has destroyed them, check that they go to this topic${this.#recordsPerSend === undefined ? "" : ofCount}. ` +
+          'If a service writes them later, wait for it and call stop() again: see "Send through your own service" in docs/testing/clusters.md.\n',
       );
     }
     return { acknowledged, failed: [...this.#failed], lost, duplicated };
