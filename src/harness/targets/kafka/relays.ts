@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import type { Address } from "../../../base/address.ts";
 import type { Clock } from "../../../base/clock.ts";
 import type { LinkFault } from "../../control/api/types.ts";
-import { TcpRelay } from "../../wire/tcp-relay.ts";
+import { type Stream, type TcpFault, TcpRelay } from "../../wire/tcp-relay.ts";
 
 const LOOPBACK = "127.0.0.1";
 /** The position of the client id's length in a request: after the size, API key, version and correlation id. */
@@ -41,16 +41,16 @@ export class Relays {
 
   /** Opens a relay to a plaintext listener of the node `to`, and returns the address for the node to advertise. */
   async open(to: number, listener: Address): Promise<Address> {
-    const port = await this.#relay.listen({ host: LOOPBACK, port: 0 }, async (socket) => {
+    const port = await this.#relay.listen({ host: LOOPBACK, port: 0 }, async (socket, relayed) => {
       const clientId = await firstClientIdOf(socket);
       if (clientId === null) return null;
       const from = nodeIdIn(clientId);
       this.#onConnection?.({ clientId, from, to });
-      return {
-        upstreams: [listener],
-        requestFault: () => this.#links.find((link) => link.from === from && link.to === to),
-        responseFault: () => this.#links.find((link) => link.from === to && link.to === from),
-      };
+      const requestFault = () => this.#links.find((link) => link.from === from && link.to === to);
+      const responseFault = () => this.#links.find((link) => link.from === to && link.to === from);
+      dropBlockedBytesAtDisconnect(relayed.requests, requestFault);
+      dropBlockedBytesAtDisconnect(relayed.responses, responseFault);
+      return { upstreams: [listener], requestFault, responseFault };
     });
     return { host: LOOPBACK, port };
   }
@@ -64,6 +64,17 @@ export class Relays {
   close(): Promise<void> {
     return this.#relay.close();
   }
+}
+
+/**
+ * Drops the bytes that a blocked link holds once their sender disconnects, as when its machine crashes. Otherwise a leader
+ * that was isolated and then killed would still replicate its last records when the link heals.
+ */
+function dropBlockedBytesAtDisconnect(stream: Stream, fault: () => TcpFault | undefined): void {
+  stream.intercept((segment) => {
+    if (typeof segment === "string" && fault()?.isBlocked === true) stream.discard();
+    stream.push(segment);
+  });
 }
 
 /** Resolves with the client id of a connection's first request, or with null if the client ends it before. */

@@ -109,14 +109,28 @@ describe("Relays", () => {
     muted.socket.write("held");
     other.socket.write("passes");
     await muted.receives("passes");
-    muted.socket.end();
     await roundTrip();
     expect(other.text).not.toContain("held");
+
+    relays.setLinkFaults([]);
+    await other.receives("held");
+  });
+
+  test.each([
+    ["requests", blocked(2, 1)],
+    ["responses", blocked(1, 2)],
+  ])("drops the blocked %s of a sender that crashes, and holds its FIN", async (kind, fault) => {
+    const { relays, open, roundTrip } = await setUp();
+    const ends = await open("broker-2-fetcher-0");
+    const [muted, other] = kind === "requests" ? ends : [ends[1], ends[0]];
+    relays.setLinkFaults([fault]);
+    muted.socket.end("unreplicated");
+    await roundTrip();
     expect(other.isClosed).toBe(false);
 
     relays.setLinkFaults([]);
     await spinUntil(() => other.isClosed);
-    expect(other.text).toMatch(/held$/);
+    expect(other.text).not.toContain("unreplicated");
   });
 
   test.each([blocked(2, 1), blocked(1, 2)])(
