@@ -4,20 +4,15 @@ import { inspect } from "node:util";
 import type { TopicRecord } from "../api/types.ts";
 
 /**
- * An id is a valid version 4 UUID: a random prefix, two fixed groups, and a counter. The fixed groups tell it from an
- * application's own UUIDs. All ids have one length, so the next byte of a binary format cannot extend one.
+ * An id is a valid version 4 UUID with two fixed groups, which tell it from an application's own UUIDs. All ids have one
+ * length, so the next byte of a binary format cannot extend one.
  */
-const FIXED_GROUPS = "-4afc-a1d5-";
-const COUNTER_DIGITS = 12;
-const ID = new RegExp(`[\\da-f]{8}-[\\da-f]{4}${FIXED_GROUPS}\\d{${COUNTER_DIGITS}}`, "g");
+const FIXED_GROUPS = "4afc-a1d5";
+const ID = new RegExp(`[\\da-f]{8}-[\\da-f]{4}-${FIXED_GROUPS}-[\\da-f]{12}`, "g");
 
-/** Returns the start that all ids of one traffic share. */
-export function newIdPrefix(): string {
-  return `${randomUUID().split("-", 2).join("-")}${FIXED_GROUPS}`;
-}
-
-export function idOf(prefix: string, number: number): string {
-  return `${prefix}${String(number).padStart(COUNTER_DIGITS, "0")}`;
+/** Returns an id whose other groups are random, because an application may choose a partition by its first or last digits. */
+export function newId(): string {
+  return randomUUID().split("-").toSpliced(2, 2, FIXED_GROUPS).join("-");
 }
 
 /** Returns the ids of any traffic in the key, the value and the headers of a record that was read as base64. */

@@ -5,7 +5,7 @@ import type { PartitionState, WriteDiagnosis } from "../../../client/topic-probl
 import { Deadline, Pending } from "../../../client/wait.ts";
 import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
-import { describeRecord, distinctRecords, idOf, idsIn, newIdPrefix } from "./record-ids.ts";
+import { describeRecord, distinctRecords, idsIn, newId } from "./record-ids.ts";
 
 /**
  * Writes a record that contains `id`, the 36 characters of a UUID. That text may be anywhere in the key, the value or a
@@ -79,10 +79,8 @@ export class Traffic {
   readonly #topic: string;
   readonly #sendFunction: SendFunction;
   readonly #recordsPerSend: TrafficOptions["recordsPerSend"];
-  /** Keeps the ids apart from those of any other traffic on the topic. */
-  readonly #prefix = newIdPrefix();
-  /** The outcome of each send, in the order in which they began. */
-  readonly #outcomes: Outcome[] = [];
+  /** The outcome of each send by its id, in the order in which the sends began. */
+  readonly #outcomes = new Map<string, Outcome>();
   readonly #acknowledged: string[] = [];
   readonly #failed: TrafficResult["failed"][number][] = [];
   /** The topic's partitions before the first send. A value that was unknown then is the first that has been read since. */
@@ -205,13 +203,13 @@ export class Traffic {
   }
 
   async #send(): Promise<void> {
-    const number = this.#outcomes.push("in flight");
-    const id = idOf(this.#prefix, number);
+    const id = newId();
+    this.#outcomes.set(id, "in flight");
     try {
       const result = this.#sendFunction(id) as Partial<PromiseLike<unknown>> | undefined;
       if (typeof result?.then === "function") {
         await (result as PromiseLike<unknown>);
-        this.#outcomes[number - 1] = "acknowledged";
+        this.#outcomes.set(id, "acknowledged");
         this.#acknowledged.push(id);
         this.#lastAckMs = clock.nowMs();
       } else {
@@ -222,14 +220,14 @@ export class Traffic {
         );
       }
     } catch (error) {
-      this.#outcomes[number - 1] = "failed";
+      this.#outcomes.set(id, "failed");
       this.#failed.push({ id, error });
     }
     this.#onSettled?.();
   }
 
   #countInFlight(): number {
-    return this.#outcomes.length - this.#acknowledged.length - this.#failed.length;
+    return this.#outcomes.size - this.#acknowledged.length - this.#failed.length;
   }
 
   async #waitFor(
@@ -238,12 +236,12 @@ export class Traffic {
     options: WaitOptions,
   ): Promise<void> {
     checkCount(`${method}: count`, count, 1);
-    const earlierCount = this.#outcomes.length;
+    const earlierCount = this.#outcomes.size;
     const outcome = method === "waitForAcks" ? "acknowledged" : "failed";
     const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic}`;
     await this.#deadlineOf(method, options).until(goal, () => {
       if (this.#misuse !== null) throw this.#misuse;
-      const later = this.#outcomes.slice(earlierCount);
+      const later = [...this.#outcomes.values()].slice(earlierCount);
       const total = later.filter((each) => each === outcome).length;
       const counted = outcome === "acknowledged" ? maxAcksInARow(later) : total;
       if (counted >= count) return null;
@@ -297,7 +295,7 @@ export class Traffic {
   #compare(records: readonly TopicRecord[]): TrafficResult {
     const occurrences = records
       .flatMap((record) => Array.from(idsIn(record), (id) => ({ id, record })))
-      .filter(({ id }) => id.startsWith(this.#prefix));
+      .filter(({ id }) => this.#outcomes.has(id));
     if (occurrences.length === 0) this.#checkIdsAreVisible(records);
     const complete = new Set<string>();
     const duplicated: string[] = [];

@@ -161,7 +161,7 @@ describe("a send of several records", () => {
     await expect(compareLines(["a", "a", "aab"], {}, [])).rejects.toMatchObject({
       code: "INVALID_ARGUMENT",
       message: expect.stringMatching(
-        /0003" in records that differ.*3 a'.*3 b'.*recordsPerSend/,
+        /"(.{36})" in records that differ.*'\1 a'.*'\1 b'.*recordsPerSend/,
       ) as string,
     });
   });
@@ -199,7 +199,7 @@ describe("a send of several records", () => {
   test("rejects a function that does not know an id", async () => {
     const recordsPerSend = () => undefined as unknown as number;
     await expect(compareLines([], { recordsPerSend }, [])).rejects.toThrow(
-      /the result of recordsPerSend\(".*0001"\) must be an integer of at least 1, but is undefined/,
+      /the result of recordsPerSend\(".{36}"\) must be an integer of at least 1, but is undefined/,
     );
   });
 });
@@ -208,6 +208,13 @@ describe("an id", () => {
   test("is a version 4 UUID", async () => {
     const { acknowledged } = await compare((id) => [id]);
     expect(z.array(z.uuidv4()).parse(acknowledged)).toHaveLength(new Set(acknowledged).size);
+  });
+
+  test("spreads the sends of an application that partitions by its first or last digit", async () => {
+    const stored: string[] = [];
+    const { traffic } = start((id) => Promise.resolve(stored.push(id)), stored);
+    await traffic.waitForAcks(1000);
+    for (const index of [0, -1]) expect(new Set(stored.map((id) => id.at(index))).size).toBe(16);
   });
 
   test.for<[string, (id: string) => Stored]>([
