@@ -1,4 +1,4 @@
-// The table of a run's options, in the sections of `holdfast run --help`. CONTRIBUTING.md says how to add one.
+// The table of a run's options, in the sections of `holdfast run --help`. docs/internals/extending.md says how to add one.
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { FINDING_KINDS, GUARANTEES } from "../../../harness/checks/types.ts";
 import type { Plan } from "../../../harness/faults/plan.ts";
