@@ -1,5 +1,5 @@
 name: Holdfast
-description: Runs a Kafka application under faults, and fails unless it is shown to lose no data
+description: Runs a Kafka application under faults, and fails unless it is shown to lose no data (experimental)
 
 inputs:
   args:
