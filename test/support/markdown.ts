@@ -43,39 +43,54 @@ export function linksOf(pages: readonly string[]) {
   );
 }
 
-/** A fenced code block. `title` is the name of the file that the block shows. */
+/** A fenced code block. */
 export interface CodeBlock {
   readonly language: string;
+  /** The name of the file that the block shows, from `title="NAME"` on the fence. */
   readonly title: string | undefined;
+  /** The exit code of the block's last command, from `exit=N` on the fence. The default is 0. */
+  readonly exitCode: number;
   readonly text: string;
 }
 
 export function codeBlocksOf(page: string): CodeBlock[] {
-  const blocks = readFileSync(page, "utf8").matchAll(/^```(\w*)(?: title="(.+)")?\n([^]*?)^```$/gm);
-  return Array.from(blocks, ([, language, title, text]) => ({
+  const blocks = readFileSync(page, "utf8").matchAll(/^( *)```(\w*)(.*)\n([^]*?)^\1```$/gm);
+  return Array.from(blocks, ([, indent, language, attributes, text]) => ({
     language: language!,
-    title,
-    text: text!,
+    title: / title="(.+)"/.exec(attributes!)?.[1],
+    exitCode: Number(/ exit=(\d+)/.exec(attributes!)?.[1] ?? 0),
+    text: text!.replace(new RegExp(`^${indent!}`, "gm"), ""),
   }));
+}
+
+/** The comments in shell commands. A `#` inside a word, quotes or a here-document starts none. */
+export function shellCommentsIn(commands: string): string[] {
+  const hereDocument = /(<<-? *(['"]?)(\w+)\2.*\n)[^]*?^\t*\3$/gm;
+  const quotedOrComment = /\\.|'[^']*'|"(?:\\[^]|[^"\\])*"|(?<=^|[\s;&|])#.*/g;
+  const matches = commands.replace(hereDocument, "$1").match(quotedOrComment) ?? [];
+  return matches.filter((match) => match.startsWith("#"));
 }
 
 /**
  * Returns a bash script that does what a reader of the blocks would: it saves each block that has a title, and runs each
- * `sh` block. It stops at the first command that fails. A command that ends in `# exits with N` must exit with N.
+ * `sh` block. It stops at the first command that fails. The last command of a block must exit with the block's `exitCode`.
  */
 export function scriptOf(blocks: readonly CodeBlock[]): string {
-  const steps = blocks.flatMap(({ language, title, text }) => {
+  const steps = blocks.flatMap(({ language, title, exitCode, text }) => {
     if (title !== undefined) {
       return `mkdir -p '${dirname(title)}'\ncat > '${title}' <<'END_OF_FILE'\n${text}END_OF_FILE`;
     }
-    return language === "sh" ? text.replaceAll("\\\n", " ").trimEnd().split("\n").map(checked) : [];
+    if (language !== "sh") return [];
+    const commands = text.replaceAll("\\\n", " ").trimEnd().split("\n");
+    return commands.map((each, index) =>
+      checked(each, index === commands.length - 1 ? exitCode : 0),
+    );
   });
   return ["set -e", ...steps].join("\n");
 }
 
-function checked(command: string): string {
-  const code = /# exits with (\d+)$/.exec(command)?.[1];
-  if (code !== undefined) {
+function checked(command: string, code: number): string {
+  if (code !== 0) {
     return `status=0; { ${command}\n} || status=$?\n[ $status = ${code} ] || { echo "Expected exit code ${code}, got $status" >&2; exit 1; }`;
   }
   // `set -e` ignores a failure on the left of `&&`.

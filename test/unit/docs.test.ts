@@ -3,7 +3,13 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { apiByKey } from "../../src/protocol/apis.ts";
 import { documentedApis } from "../golden/api-status.ts";
-import { linksOf, proseOf } from "../support/markdown.ts";
+import {
+  type CodeBlock,
+  codeBlocksOf,
+  linksOf,
+  proseOf,
+  shellCommentsIn,
+} from "../support/markdown.ts";
 
 /** The top-level folders that are under version control. */
 const FOLDERS = [
@@ -60,6 +66,12 @@ function scriptsIn(file: string): string[] {
 function scriptsOf(packageFile: string): string[] {
   const { scripts = {} } = JSON.parse(readFileSync(packageFile, "utf8")) as { scripts?: object };
   return Object.keys(scripts);
+}
+
+/** The text of a block that a reader pastes at a prompt. A block with a title is a file to save. */
+function commandsOf({ language, title, text }: CodeBlock): string {
+  if (language === "console") return text.match(/(?<=^\$ )(.*\\\n)*.*/gm)?.join("\n") ?? "";
+  return title === undefined && ["sh", "bash", "shell", "zsh"].includes(language) ? text : "";
 }
 
 /** Whether the source has a class, a function, a method or a property with that name. */
@@ -145,6 +157,17 @@ describe("documents", () => {
       }));
     });
     expect(commands).toEqual([]);
+  });
+
+  test("no shell block has a comment, whose words zsh's prompt would take for arguments", () => {
+    const blocks = [...pages, ...filesIn(".github").filter((path) => path.endsWith(".md"))].flatMap(
+      (page) => codeBlocksOf(page).map((block) => ({ page, commands: commandsOf(block) })),
+    );
+    expect(blocks.filter(({ commands }) => commands !== "").length).toBeGreaterThan(20);
+    const comments = blocks.flatMap(({ page, commands }) =>
+      shellCommentsIn(commands).map((comment) => `${page}: ${comment}`),
+    );
+    expect(comments).toEqual([]);
   });
 
   test("the protocol page lists exactly the APIs that have a handler, with their versions", () => {

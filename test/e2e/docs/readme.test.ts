@@ -86,8 +86,7 @@ test("the kafkajs service loses records as shown, and passes with the fix", TWO_
   )!;
   const file = join(checkout, "examples/billing.mjs");
   await writeFile(file, (await readFile(file, "utf8")).replace(bug!, fix!));
-  const text = fail!.text.replace("# exits with 3", "");
-  expect(await follow([{ ...fail!, text }], checkout)).toMatch(/^PASSED: /m);
+  expect(await follow([{ ...fail!, exitCode: 0 }], checkout)).toMatch(/^PASSED: /m);
 });
 
 test("the package that a clone builds installs in another project", async () => {
