@@ -50,7 +50,7 @@ export async function nodePorts(
   const random = new SystemRandom();
   const { diskFaults, peerFaults } =
     supervision ?? loadFaultFiles(config, { clock, logger }, onFaults);
-  const nodeDisk = new NodeDisk({ clock, random });
+  const nodeDisk = new NodeDisk({ clock, random, warn: (message) => logger.warn({}, message) });
   if (config["holdfast.disk.page.cache"] !== "file") {
     await writeBackPageCacheFiles(config, { disk: nodeDisk, clock, random }, logger);
   }

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import net from "node:net";
 import { DiskError, type DiskLock, isNotFound } from "../../base/disk.ts";
 import type { Random } from "../../base/random.ts";
@@ -79,6 +80,23 @@ export async function takeDirectoryLock(
   } finally {
     sockets.close();
   }
+}
+
+/**
+ * Locks a directory that cannot hold a socket, such as a Windows drive in WSL. The lock is a socket
+ * in Linux's abstract namespace, so it is the same for every user and every TMPDIR, and leaves no
+ * file. Other machines and containers do not see it. Throws DiskError EBUSY if it is taken.
+ */
+export async function takeLocalLock(realPath: string): Promise<DiskLock> {
+  // Such a drive usually ignores case, and a real path keeps the caller's spelling.
+  const hash = createHash("sha256").update(realPath.toLowerCase()).digest("hex");
+  // Node 20 pads a shorter name to the size of `sun_path`. Later versions do not, and would miss the lock.
+  const name = `\0holdfast-lock-${hash}`.padEnd(108, "-");
+  const server = net.createServer((connection) => connection.destroy()).unref();
+  await listen(server, name, realPath).catch((error: unknown) => {
+    throw error instanceof DiskError && error.code === "EADDRINUSE" ? busy(realPath) : error;
+  });
+  return { release: () => new Promise((resolve) => server.close(() => resolve())) };
 }
 
 interface SocketDirectory {
@@ -188,7 +206,7 @@ function listen(server: net.Server, path: string, directory: string): Promise<vo
     server.on("error", (error: NodeJS.ErrnoException) => {
       reject(new DiskError(error.code ?? "EIO", directory, "lock", { cause: error }));
     });
-    server.listen({ path }, resolve);
+    server.listen({ path, exclusive: true }, resolve);
   });
 }
 

@@ -1,7 +1,7 @@
 // The real file system calls behind the directory lock.
 import fs from "node:fs";
 import { join, resolve } from "node:path";
-import { busy, type DirectoryAlias, type LockFiles } from "./directory-lock.ts";
+import { busy, type DirectoryAlias, LOCK_NAME, type LockFiles } from "./directory-lock.ts";
 import { codeOf } from "./io-queues.ts";
 import { attemptSync } from "./sync-files.ts";
 
@@ -52,6 +52,19 @@ export function maybeFlock(directory: string): (() => void) | null {
     if (codeOf(error) !== "EAGAIN") return null;
     throw busy(directory);
   }
+}
+
+/** Whether names that differ only in case are the same file in a directory that this process has locked. */
+export function ignoresCase(directory: string): boolean {
+  const existsInUpperCase = (name: string): boolean =>
+    fs.existsSync(join(directory, name.toUpperCase()));
+  if (fs.existsSync(join(directory, LOCK_NAME))) return existsInUpperCase(LOCK_NAME);
+  // The lock's socket is elsewhere, so another file must stand in for it.
+  const name = `${LOCK_NAME}-case`;
+  attemptSync("lock", directory, () => fs.writeFileSync(join(directory, name), ""));
+  const exists = existsInUpperCase(name);
+  LOCK_FILES.unlink(join(directory, name));
+  return exists;
 }
 
 function descriptorAlias(directory: string): DirectoryAlias {

@@ -13,9 +13,9 @@ import {
 } from "../../base/disk.ts";
 import { type Random, SystemRandom } from "../../base/random.ts";
 import { skipBytes } from "../../base/vectors.ts";
-import { takeDirectoryLock } from "./directory-lock.ts";
+import { takeDirectoryLock, takeLocalLock } from "./directory-lock.ts";
 import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./io-queues.ts";
-import { LOCK_FILES, maybeFlock } from "./lock-files.ts";
+import { ignoresCase, LOCK_FILES, maybeFlock } from "./lock-files.ts";
 import { writeLostPages } from "./lost-pages.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 import { attemptSync } from "./sync-files.ts";
@@ -34,12 +34,15 @@ export interface NodeDiskDependencies {
   readonly clock?: Clock;
   /** Used to generate unique socket names for the directory lock. */
   readonly random?: Random;
+  /** Receives the warning that a directory's lock holds only on this machine. */
+  readonly warn?: (message: string) => void;
 }
 
 /** The production Disk, backed by `node:fs`. Each locked directory gets its own I/O queues. */
 export class NodeDisk implements Disk {
   readonly #clock: Clock;
   readonly #random: Random;
+  readonly #warn: NodeDiskDependencies["warn"];
   readonly #queues = new Map<string, DirectoryQueues>();
   readonly #defaultQueues = this.#createQueues();
   /** Real paths of the directories that this process has locked. */
@@ -49,9 +52,11 @@ export class NodeDisk implements Disk {
   constructor({
     clock = new SystemClock(),
     random = new SystemRandom(),
+    warn,
   }: NodeDiskDependencies = {}) {
     this.#clock = clock;
     this.#random = random;
+    this.#warn = warn;
   }
 
   /** The number of asynchronous system calls that have returned. It stops growing if the disk hangs. */
@@ -147,8 +152,7 @@ export class NodeDisk implements Disk {
     const realPath = attemptSync("lock", directory, () => fs.realpathSync(directory));
     if (this.#locked.has(realPath)) throw new DiskError("EDEADLK", directory, "lock");
     let releaseFlock = maybeFlock(directory);
-    const dependencies = { files: LOCK_FILES, random: this.#random };
-    const lock = await takeDirectoryLock(dependencies, directory).catch((error: unknown) => {
+    const lock = await this.#takeLock(directory, realPath).catch((error: unknown) => {
       releaseFlock?.();
       throw error;
     });
@@ -156,8 +160,7 @@ export class NodeDisk implements Disk {
     this.#queues.set(root, this.#createQueues());
     this.#locked.add(realPath);
     return {
-      // The lock's socket is named `.lock`.
-      ignoresCase: fs.existsSync(`${directory}/.LOCK`),
+      ignoresCase: lock.ignoresCase,
       release: async () => {
         this.#queues.delete(root);
         this.#locked.delete(realPath);
@@ -166,6 +169,26 @@ export class NodeDisk implements Disk {
         await lock.release();
       },
     };
+  }
+
+  async #takeLock(directory: string, realPath: string): Promise<Required<DiskLock>> {
+    const dependencies = { files: LOCK_FILES, random: this.#random };
+    const lock = await takeDirectoryLock(dependencies, directory).catch(async (error: unknown) => {
+      const rejectsSockets = error instanceof DiskError && error.code === "ENOTSUP";
+      if (!rejectsSockets || process.platform !== "linux") throw error;
+      const localLock = await takeLocalLock(realPath);
+      this.#warn?.(
+        `Directory ${directory} cannot hold a Unix socket, so its lock holds only on this machine or in this ` +
+          "container. Do not use the directory from another one at the same time",
+      );
+      return localLock;
+    });
+    try {
+      return { ignoresCase: ignoresCase(directory), release: () => lock.release() };
+    } catch (error) {
+      await lock.release();
+      throw error;
+    }
   }
 
   #createQueues(): DirectoryQueues {

@@ -62,10 +62,18 @@ export function asDirectoryError(directory: string, error: unknown): unknown {
       { cause: error },
     );
   }
+  const remedy =
+    lockRemedyOf(error) ??
+    "make it writable for this user, or set log.dirs to a different directory";
   return new DirectoryError(
     "NOT_WRITABLE",
-    `log directory ${directory} cannot be used (${error.message}): make it writable for this ` +
-      "user, or set log.dirs to a different directory",
+    `log directory ${directory} cannot be used (${error.message}): ${remedy}`,
     { cause: error },
   );
+}
+
+/** Returns the remedy if locking a directory has failed with EIO, and otherwise null. */
+export function lockRemedyOf({ operation, code }: DiskError): string | null {
+  if (operation !== "lock" || code !== "EIO") return null;
+  return "check the disk, or use a named volume if it is a bind mount of Docker Desktop, which may reject the lock's Unix socket";
 }
