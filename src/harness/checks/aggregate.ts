@@ -1,5 +1,6 @@
 import type { CheckResultEvent, RunEvent } from "../timeline/run-events.ts";
 import type { Coded } from "./cause.ts";
+import { withoutNodeWarnings } from "./output/node-warnings.ts";
 
 /** The lowest exit code with which a shell reports that it could not start a program, or that a signal killed it. */
 const FIRST_SHELL_CODE = 126;
@@ -96,7 +97,8 @@ export class Aggregate {
     this.isRight = result.code === 0;
     // The command may query the application, and then fails once that has stopped. From then on, only a pass counts.
     if (this.#phase === "stopping" || this.#phase === "auditing") return;
-    const text = JSON.stringify([result.code, result.lines]);
+    // A warning of Node has the process's id, which differs every time.
+    const text = `${result.code} ${withoutNodeWarnings(result.lines.join("\n")).trim()}`;
     this.hasChanged = !this.#seen.has(text);
     this.changeCount = this.#seen.add(text).size;
     this.last = result;

@@ -31,6 +31,7 @@ const RANKS = [
   "remark",
   "stderr",
   "client-noise",
+  "node-warning",
   "routine",
 ] as const;
 type Rank = (typeof RANKS)[number];
@@ -60,7 +61,7 @@ interface Candidate {
 function lastRankOf({ kind, causeCode, fault }: Finding): Rank {
   const isLate = /^(committed|dropped)-after-late-write$/.test(causeCode);
   const isRedelivered = kind === "duplicated" && fault?.kind === "application-crash";
-  return isLate || isRedelivered ? "named-error" : "client-noise";
+  return isLate || isRedelivered ? "named-error" : "node-warning";
 }
 
 /** Returns for how long after its trace a message may be about a record. A handler can still fail after an early commit. */
@@ -158,9 +159,11 @@ class Selection {
     this.#candidates = new Map(sorted.slice(0, MAX_CANDIDATES));
   }
 
-  /** Returns the messages to quote. A client's noise is quoted only if nothing is better. */
+  /** Returns the messages to quote. A client's noise is quoted only if nothing is better, and Node's warnings only if there is nothing else. */
   best(): Candidate[] {
-    const best = [...this.#candidates.values()]
+    const all = [...this.#candidates.values()];
+    const own = all.filter(({ rank }) => rank !== "node-warning");
+    const best = (own.length > 0 ? own : all)
       .sort(byRelevance)
       .filter(({ rank }, index) => rank !== "client-noise" || index === 0)
       .slice(0, this.#focus.maxCount);
@@ -184,13 +187,13 @@ function patternOf({ process, kind, lines }: LogMessage): Pattern {
   const { text, frame } = summarizeMessage(lines);
   return {
     // A client also logs the exceptions that the application's handler throws.
-    kind: frame ? "error" : kind,
+    kind: frame && kind !== "node-warning" ? "error" : kind,
     words: [programOf(process), frame?.line, text.replaceAll(/\b(?=\w*\d)\w+/g, "0")].join(),
   };
 }
 
 function rankOf(kind: MessageKind, hasId: boolean): Rank {
-  if (!hasId || kind === "routine") return kind;
+  if (!hasId || kind === "routine" || kind === "node-warning") return kind;
   return kind === "stderr" ? "named" : "named-error";
 }
 

@@ -6,6 +6,7 @@ import { describeTopic } from "../../client/live-topic.ts";
 import { Deadline, sleep } from "../../client/wait.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import { type DeliverySpec, hasOwnIds } from "../application/delivery/spec.ts";
+import { withoutNodeWarnings } from "../../harness/checks/output/node-warnings.ts";
 import { DependencyUse } from "../../harness/checks/dependency-use.ts";
 import { fedIdsIn } from "../../harness/checks/evidence/fed-ids.ts";
 import { TIMES } from "../../harness/checks/times.ts";
@@ -238,7 +239,8 @@ class Observer implements EventReader {
 
   #readLine(text: string, stream: string): void {
     if (stream === "stdout" && fedIdsIn(text).length > 0) this.#stdout.push(text);
-    if (this.#views.traffic.isActive && reportsFailure(text)) this.#failureLineCount += 1;
+    if (this.#views.traffic.isActive && reportsFailure(withoutNodeWarnings(text)))
+      this.#failureLineCount += 1;
     const port = LOCAL_BROKER.exec(text)?.[1];
     if (port !== undefined) this.#loggedBrokerPort ??= Number(port);
   }

@@ -2,6 +2,7 @@
 import { stripVTControlCharacters } from "node:util";
 import type { OutputLine, RunEvent } from "../../timeline/run-events.ts";
 import { TIMES } from "../times.ts";
+import { withoutNodeWarnings } from "./node-warnings.ts";
 
 export type MessageKind =
   /** A warning or an error. A line without a log level counts if it matches `TROUBLE`. */
@@ -14,6 +15,8 @@ export type MessageKind =
   | "remark"
   /** Any other line without a level on standard error. */
   | "stderr"
+  /** A process warning of Node, such as "(node:12) DeprecationWarning: …". */
+  | "node-warning"
   | "routine";
 
 /** A line of the application's output, together with those that continue it. */
@@ -26,6 +29,8 @@ export interface LogMessage {
 
 /** The max number of lines in one message. It is enough for a Spring stack trace with several causes. */
 const MAX_MESSAGE_LINES = 400;
+/** The max number of lines, from the first one of a warning of Node, in which its end is looked for. */
+const MAX_WARNING_LINES = 50;
 /** The number of characters at the start of a line that are used to classify it. */
 const HEAD_LENGTH = 300;
 
@@ -58,6 +63,7 @@ const EXCEPTION = /^Caused by: |^(?:\s+\[cause\]: )?[\w.$]*(?:Error|Exception)\b
 /** Classifies the first line of a message. */
 export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): MessageKind {
   const head = text.slice(0, HEAD_LENGTH);
+  if (isNodeWarning([head])) return "node-warning";
   const level = LEVEL.exec(head)?.[0];
   if (level !== undefined && !HIGH_LEVEL.test(level))
     return isRemark(level, head) ? "remark" : "routine";
@@ -65,6 +71,10 @@ export function kindOf({ text, stream }: Pick<OutputLine, "text" | "stream">): M
   if (CLIENT.test(head)) return NOISE.test(head) ? "client-noise" : "client-error";
   if (level !== undefined || hasTrouble(head)) return "error";
   return stream === "stderr" ? "stderr" : "routine";
+}
+
+function isNodeWarning(lines: readonly string[]): boolean {
+  return lines[0] !== "" && withoutNodeWarnings(lines.join("\n")) === "";
 }
 
 function hasTrouble(head: string): boolean {
@@ -85,20 +95,42 @@ export function isContinuation(text: string): boolean {
  * same stdout or stderr, so the messages of different streams may be out of order.
  */
 export function* messagesIn(events: Iterable<RunEvent>): Generator<LogMessage> {
-  const lastByStream = new Map<string, LogMessage>();
+  // The last message of each stream. After a warning of Node, also the following ones, which may turn out to be part of it.
+  const heldByStream = new Map<string, LogMessage[]>();
   for (const event of events) {
     if (event.kind !== "output") continue;
     const { process, stream, printedMs: timeMs = event.timeMs } = event;
     const key = `${stream} ${process}`;
+    const held = heldByStream.get(key) ?? [];
+    heldByStream.set(key, held);
     const text = stripVTControlCharacters(event.text);
-    const last = lastByStream.get(key);
+    if (maybeExtendWarning(held, text)) continue;
+    const last = held.at(-1);
     if (last !== undefined && continues(last, text, timeMs)) last.lines.push(text);
     else if (text.trim() !== "") {
-      if (last !== undefined) yield last;
-      lastByStream.set(key, { timeMs, process, kind: kindOf({ text, stream }), lines: [text] });
+      const kind = kindOf({ text, stream });
+      if (kind === "node-warning" || openWarningIn(held) === undefined) yield* held.splice(0);
+      held.push({ timeMs, process, kind, lines: [text] });
     }
   }
-  yield* lastByStream.values();
+  yield* [...heldByStream.values()].flat();
+}
+
+/** Returns the first of the held messages, if it is a warning of Node whose end may still come. */
+function openWarningIn(held: readonly LogMessage[]): LogMessage | undefined {
+  if (held[0]?.kind !== "node-warning") return undefined;
+  return held.flatMap(({ lines }) => lines).length < MAX_WARNING_LINES ? held[0] : undefined;
+}
+
+/** Joins the held messages and a line into one message, if together they are a warning of Node. */
+function maybeExtendWarning(held: LogMessage[], text: string): boolean {
+  const warning = openWarningIn(held);
+  if (warning === undefined) return false;
+  const added = [...held.slice(1).flatMap(({ lines }) => lines), text];
+  if (!isNodeWarning([...warning.lines, ...added])) return false;
+  warning.lines.push(...added);
+  held.length = 1;
+  return true;
 }
 
 /** Returns the last line that names an exception. */
@@ -111,6 +143,7 @@ export function exceptionIn(lines: readonly string[]): string | undefined {
 
 function continues(message: LogMessage, text: string, timeMs: number): boolean {
   const { kind, lines } = message;
+  if (kind === "node-warning") return false;
   const delayMs = timeMs - message.timeMs;
   if (delayMs > TIMES.complaintMs || lines.length >= MAX_MESSAGE_LINES) return false;
   if (isContinuation(text)) return true;

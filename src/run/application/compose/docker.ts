@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as z from "zod";
+import { withoutNodeWarnings } from "../../../harness/checks/output/node-warnings.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -89,9 +90,11 @@ export async function inspect(ids: readonly string[]): Promise<ContainerInfo[]> 
   return z.array(container).parse(JSON.parse(await docker(["container", "inspect", ...ids])));
 }
 
-/** Returns the end of a program's output as one line. */
+/** Returns the end of a program's output as one line. It has Node's warnings only if there is nothing else. */
 export function lastLinesOf(output: string): string {
-  const lines = output.split("\n").map((line) => line.trim());
+  const lines = (withoutNodeWarnings(output).trim() || output)
+    .split("\n")
+    .map((line) => line.trim());
   return lines
     .filter((line) => line !== "" && !PROGRESS_LINE.test(line))
     .slice(-MAX_ERROR_LINE_COUNT)

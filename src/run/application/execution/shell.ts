@@ -1,5 +1,7 @@
 import { sleep } from "../../../client/wait.ts";
+import { withoutNodeWarnings } from "../../../harness/checks/output/node-warnings.ts";
 import { printable } from "../../../harness/report/text.ts";
+import type { Stream } from "./execution.ts";
 import { exitOf } from "./exit.ts";
 import { addOwnClient } from "./own-clients.ts";
 import { ProcessExecution, type ProcessExecutionOptions } from "./process-execution.ts";
@@ -8,6 +10,8 @@ import { SHELL } from "./process-tree.ts";
 const MAX_STDOUT_LENGTH = 256 * 1024 ** 2;
 const MAX_QUOTED_LENGTH = 500;
 const MAX_TAIL_LENGTH = 1_000;
+/** The end of a stream that is searched for something other than Node's warnings. */
+const MAX_SEARCHED_LENGTH = 16_000;
 
 export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
   /** The lines of its input, which it need not read. */
@@ -20,7 +24,7 @@ export interface ShellOptions extends Pick<ProcessExecutionOptions, "env"> {
 
 export interface ShellResult {
   readonly stdout: string;
-  /** The end of stdout, and then that of stderr. */
+  /** The end of stdout, and then that of stderr. It has Node's warnings only if there is nothing else. */
   readonly tail: string;
   /** Null unless it has exited by itself. */
   readonly code: number | null;
@@ -42,7 +46,8 @@ export async function runShell(
     command: [...SHELL, command],
     stdin: stdin === undefined ? "ignore" : "pipe",
     onText(text, stream) {
-      if (stream === "stderr") output.stderr = (output.stderr + text).slice(-2 * MAX_TAIL_LENGTH);
+      if (stream === "stderr")
+        output.stderr = (output.stderr + text).slice(-2 * MAX_SEARCHED_LENGTH);
       else if (output.stdout.length <= MAX_STDOUT_LENGTH) output.stdout += text;
       else ended.abort();
     },
@@ -53,10 +58,11 @@ export async function runShell(
   ended.abort();
   execution.requestStop("SIGKILL");
   await execution.close(0);
-  const { stdout, stderr } = output;
+  const { stdout } = output;
+  const ends = quotableEndsOf(output);
   const isFlood = stdout.length > MAX_STDOUT_LENGTH;
   const code = typeof outcome === "number" && !isFlood ? outcome : null;
-  const result = { stdout, tail: `${tailOf(stdout)}\n${tailOf(stderr)}`, code };
+  const result = { stdout, tail: `${tailOf(ends.stdout)}\n${tailOf(ends.stderr)}`, code };
   if (isFlood) {
     const status = `printed more than ${MAX_STDOUT_LENGTH} characters`;
     return { ...result, status, failure: status };
@@ -64,8 +70,15 @@ export async function runShell(
   const unfinished = signal.aborted ? "was interrupted" : `did not finish within ${timeoutMs} ms`;
   const status = outcome === undefined ? unfinished : exitOf(outcome, null).status;
   if (code === 0) return { ...result, status, failure: null };
-  const quote = quoteOf(stderr) || (isStdoutSecret === true ? "" : quoteOf(stdout));
+  const quote = quoteOf(ends.stderr) || (isStdoutSecret === true ? "" : quoteOf(ends.stdout));
   return { ...result, status, failure: quote === "" ? status : `${status} (${printable(quote)})` };
+}
+
+function quotableEndsOf(output: Record<Stream, string>): Record<Stream, string> {
+  const stdout = tailOf(output.stdout, MAX_SEARCHED_LENGTH);
+  const stderr = tailOf(output.stderr, MAX_SEARCHED_LENGTH);
+  const own = { stdout: withoutNodeWarnings(stdout), stderr: withoutNodeWarnings(stderr) };
+  return (own.stdout + own.stderr).trim() === "" ? { stdout, stderr } : own;
 }
 
 function quoteOf(text: string): string {

@@ -75,7 +75,40 @@ test.for([
   },
 );
 
+const HINT = "(Use `node --trace-warnings ...` to show where the warning was created)";
+const NEGATIVE_TIMEOUT = [
+  "(node:102) TimeoutNegativeWarning: -5 is a negative number.",
+  "Timeout duration was set to 1.",
+];
+
+describe.for([
+  { name: "the first one", warning: [...NEGATIVE_TIMEOUT, HINT] },
+  { name: "a later one", warning: NEGATIVE_TIMEOUT },
+  { name: "with a code", warning: ["(node:7) [DEP0040] DeprecationWarning: Do not use punycode."] },
+  { name: "with details", warning: ["(node:7) Warning: Old SDK.", "", "It will fail.", HINT] },
+  { name: "traced", warning: [...NEGATIVE_TIMEOUT, "    at poll (/app/billing.mjs:9:1)"] },
+])("a warning of Node ($name)", ({ warning }) => {
+  test("is quoted if there is nothing else", async () => {
+    expect(await quotesOf([...warning, ...warning])).toMatchObject([
+      { text: warning[0], count: 2 },
+    ]);
+  });
+
+  test.for(["Error: no charge", "status 503", "  status 503", NOISE])(
+    "neither hides nor joins the message %s",
+    async (line) => {
+      const lines = [...warning, line, ...warning, line];
+      expect(await textsOf(lines)).toEqual([`app: ${line.trim()} (2 times)`]);
+    },
+  );
+});
+
 describe("a finding's quotes", () => {
+  test("have a rejection that Node reports as a warning", async () => {
+    const line = "(node:7) UnhandledPromiseRejectionWarning: Error: no charge";
+    expect(await textsOf([...NEGATIVE_TIMEOUT, line, HINT])).toContain(`app: ${line}`);
+  });
+
   test("have the frame of a line of JSON that was truncated", async () => {
     const line = stackTrace("java-json").slice(0, -20);
     expect(await quotesOf([line])).toMatchObject([{ frame: { line: 3 } }]);

@@ -5,8 +5,10 @@ import {
   type SentInput,
 } from "../../../../../src/run/application/delivery/check-command.ts";
 import { deliverySpecOf } from "../../../../../src/run/application/delivery/spec.ts";
+import { runShell } from "../../../../../src/run/application/execution/shell.ts";
 import { redactFact } from "../../../../../src/run/engine/redacted.ts";
 import { Redactor } from "../../../../../src/run/engine/secrets.ts";
+import { Aggregate } from "../../../../../src/harness/checks/aggregate.ts";
 import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import { withTemporaryFolder } from "../../../../support/broker-process.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
@@ -72,6 +74,28 @@ test("the command need not read more input than a pipe holds", async () => {
     code: 1,
     lines: ["wrong"],
   });
+});
+
+const WARN = `"${process.execPath}" --eval 'process.emitWarning("harmless")'`;
+
+test.for([`echo wrong; ${WARN}`, `${WARN}; echo wrong >&2`, `${WARN} 2>&1; echo wrong`])(
+  "its lines leave out a warning of Node (%#)",
+  async (command) => {
+    expect((await resultOf(command)).lines).toEqual(["wrong"]);
+  },
+);
+
+test("a command that prints only a warning of Node makes no progress", async () => {
+  const checks = new Aggregate();
+  for (const timeMs of [1, 2]) checks.read({ timeMs, ...(await resultOf(`${WARN}; exit 1`)) });
+  expect(checks.last?.lines[0]).toMatch(/Warning: harmless$/);
+  expect(checks.hasChanged).toBe(false);
+});
+
+test("the failure of a shell command quotes its stdout rather than a warning of Node", async () => {
+  const options = { env: {}, timeoutMs: 60_000, signal: new AbortController().signal };
+  const { failure } = await runShell(`echo no such table; ${WARN}; exit 1`, options);
+  expect(failure).toMatch(/ \(no such table\)$/);
 });
 
 test("its lines pass the redaction of secrets", async () => {
