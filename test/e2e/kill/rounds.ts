@@ -1,3 +1,5 @@
+import { readdir } from "node:fs/promises";
+import { join } from "node:path";
 import type { Admin } from "kafkajs";
 import type { ClusterNode } from "../../../src/index.ts";
 import { type Crash, killNow, startNodes } from "../../support/clusters.ts";
@@ -133,9 +135,9 @@ export async function killRounds(broker: ClusterNode, plan: KillPlan): Promise<K
     let keyed: readonly ConsumedRecord[] = [];
     const isRead = async () => {
       keyed = await readLog(bootstrap, KEYED);
-      return !plan.isCleaned || keyed.length < keyedAcks.count / 2;
+      return !plan.isCleaned || (await isCompacted(broker, keyed));
     };
-    await until(isRead, "compaction has removed half of the records");
+    await until(isRead, "compaction has removed half of the records below the active segment");
     return {
       rounds: ackToKillMs.filter((ageMs) => ageMs < CLOSE_MS).length,
       lateRounds: ackToKillMs.filter((ageMs) => ageMs >= CLOSE_MS).length,
@@ -152,6 +154,21 @@ export async function killRounds(broker: ClusterNode, plan: KillPlan): Promise<K
     for (const producer of producers) producer.kill("SIGKILL");
     if (broker.state === "running") await broker.stop();
   }
+}
+
+/**
+ * Whether the cleaner has removed half of the records below the active segment, or all but one for each key. It never
+ * compacts the active segment, which may hold most records if the producer has sent a backlog at the end.
+ */
+async function isCompacted(
+  broker: ClusterNode,
+  records: readonly ConsumedRecord[],
+): Promise<boolean> {
+  const names = await readdir(join(broker.dataDir, `${KEYED}-0`));
+  const segments = names.filter((name) => name.endsWith(".log"));
+  const activeBaseOffset = Math.max(...segments.map((name) => Number.parseInt(name, 10)));
+  const keptCount = records.filter(({ offset }) => offset < activeBaseOffset).length;
+  return keptCount <= Math.max(activeBaseOffset / 2, KEYS);
 }
 
 async function createTopics(bootstrap: string): Promise<void> {
