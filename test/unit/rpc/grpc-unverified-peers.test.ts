@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { Client, credentials, Metadata, type ServiceError } from "@grpc/grpc-js";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
@@ -66,6 +67,17 @@ describe("unverified connections to the gRPC listener", () => {
     socket.on("error", () => undefined).on("close", () => (state.isClosed = true));
     if (bytes.length > 0) socket.write(bytes);
     return state;
+  }
+
+  /** Dials one connection after another. A burst would overflow the listen queue, which holds 128 on macOS. */
+  async function dialMany(count: number): Promise<ReturnType<typeof dial>[]> {
+    const connections = [];
+    while (connections.length < count) {
+      const connection = dial();
+      connections.push(connection);
+      await once(connection.socket, "connect");
+    }
+    return connections;
   }
 
   /** Makes a call with a plain gRPC client and resolves with its error. */
@@ -152,7 +164,7 @@ describe("unverified connections to the gRPC listener", () => {
   });
 
   test("keeps at most 64 unverified connections and still accepts a node", async () => {
-    const connections = Array.from({ length: 300 }, () => dial());
+    const connections = await dialMany(300);
     await spinUntil(() => connections.filter(({ isClosed }) => isClosed).length === 300 - 64);
     expect(clock.pendingCount).toBe(64);
     // The oldest were closed. A node of the cluster can still connect, and is never evicted.
@@ -167,7 +179,7 @@ describe("unverified connections to the gRPC listener", () => {
       onEnd: ({ kind }) => void ends.push(kind),
     });
     await spinUntil(() => opens.length === 1);
-    const more = Array.from({ length: 100 }, () => dial());
+    const more = await dialMany(100);
     await spinUntil(() => more.filter(({ isClosed }) => isClosed).length === 100 - 64);
     // The accepted stream keeps working long after the timeout for unverified connections.
     for (let second = 1; second <= 60; second += 1) {
