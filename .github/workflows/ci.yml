@@ -13,7 +13,7 @@ env:
   HOLDFAST_INSTALL: "1"
 
 jobs:
-  # What a contributor runs, on the Node that the image carries and on the current LTS. `.ci/run` covers Node 20.19.
+  # What a contributor runs, on the Node that the image carries and on the current LTS. `.ci/run` runs it on Node 20.19.
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 15
@@ -43,6 +43,7 @@ jobs:
         env:
           HOLDFAST_BUILT: "1"
 
+  # `.ci/run` starts its checks on Node 24, whichever version the runner has.
   commit:
     runs-on: ubuntu-latest
     timeout-minutes: 40

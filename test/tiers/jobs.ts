@@ -64,9 +64,15 @@ const OUTBOX = "test/e2e/docker/outbox.test.ts";
 const PITFALLS = "test/e2e/package/pitfalls.test.ts";
 const SMOKE = "test/e2e/integration/smoke.test.ts";
 
+// The suites of the test kit and of `holdfast run`. Every commit runs them on Node 24, and the weekly tier on Node 20.19.
+const KIT = suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND, OBSERVER_FAULTS]) });
+const RUN = suite("run", 8.4, {
+  files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]),
+});
+
 /** The checks of the commit tier that install nothing. They go to the lane that is free first. */
 const COMMIT_IN_ANY_LANE = [
-  suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND, OBSERVER_FAULTS]) }),
+  KIT,
   // Each seed runs twice. The numbers of seeds make the workloads take about equally long.
   simulation("audit", 0.6, "--seeds 1-2 --jobs 1"),
   simulation("data", 0.6, "--seeds 1-1 --jobs 1"),
@@ -79,7 +85,8 @@ const COMMIT_IN_ANY_LANE = [
 ];
 
 /**
- * The commit tier. Its seeds are fixed, so that a commit does not fail on an old bug that a new seed finds.
+ * The commit tier, which `.ci/run` starts on Node 24.
+ * Its seeds are fixed, so that a commit does not fail on an old bug that a new seed finds.
  * All checks that install toolchains share a lane, because two installations would compete for the same files and locks.
  */
 const COMMIT_JOB: Job = {
@@ -101,10 +108,11 @@ const COMMIT_JOB: Job = {
       ...COMMIT_IN_ANY_LANE,
     ],
     [
-      onNode("24", suite("smoke", 0.3, { files: [SMOKE] })),
+      // Only this file fails if a broker or the CLI provokes a warning of Node.
+      suite("smoke", 0.3, { files: [SMOKE] }),
       onNode("26", suite("smoke", 0.3, { files: [SMOKE] })),
       onNode("20.19", npmTest(7, "nice")),
-      suite("run", 8.4, { files: testFilesIn("test/e2e/run", [...LONG_RUNS, EXPLORE_SHARDS]) }),
+      RUN,
       ...COMMIT_IN_ANY_LANE,
     ],
   ],
@@ -262,6 +270,7 @@ const WEEKLY_JOBS: readonly Job[] = [
     program("bench-smoke", 4, "npm run bench -- --smoke", "kafka", "go"),
   ),
   job("kafka-suite", kafkaTests(45, "")),
+  job("oldest-node", onNode("20.19", KIT), onNode("20.19", RUN)),
   job(
     "drop-in",
     suite("docker", 50, { name: "layouts", files: [LAYOUTS], needs: ["kafka", "docker"] }),
@@ -339,7 +348,7 @@ function npmTest(minutes: number, prefix: string): Check {
 }
 
 /** Makes a check, and the brokers that it starts, run on a release line of Node. */
-function onNode(line: "20.19" | "24" | "26", check: Check): Check {
+function onNode(line: "20.19" | "26", check: Check): Check {
   const command = `bash scripts/with-node.sh ${line} env ${check.command}`;
   return { ...check, name: `${check.name}-node-${line}`, command };
 }
