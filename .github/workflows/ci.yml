@@ -15,7 +15,7 @@ env:
 jobs:
   # What a contributor runs, on the Node that the image carries and on the current LTS. `.ci/run` runs it on Node 20.19.
   test:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     strategy:
       matrix:
@@ -31,7 +31,7 @@ jobs:
 
   # Kills, pauses and disconnects the containers of docker/compose.yaml during writes.
   docker:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
@@ -45,7 +45,7 @@ jobs:
 
   # `.ci/run` starts its checks on Node 24, whichever version the runner has.
   commit:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 40
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
@@ -83,7 +83,7 @@ jobs:
 
   # The action as a user's workflow calls it, which builds it from its checkout.
   action:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0

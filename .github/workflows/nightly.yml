@@ -23,7 +23,7 @@ env:
 jobs:
   # The jobs are defined in test/tiers/jobs.ts.
   list:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
@@ -45,7 +45,7 @@ jobs:
   run:
     name: ${{ matrix.job }}
     needs: list
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # The runner stops a job after 300 minutes. The rest is for the installation and the upload.
     timeout-minutes: 320
     strategy:
@@ -61,9 +61,11 @@ jobs:
       - env:
           CHECKS: ${{ matrix.checks }}
           HOLDFAST_BUILT: "1"
+        # The sudo of newer Ubuntu releases keeps only the variables that are named.
         run: |
           read -ra checks <<< "$CHECKS"
-          ${AS_ROOT:+sudo --preserve-env env "PATH=$PATH"} npm run "test:$TIER" -- "${checks[@]}"
+          kept=CI,HOLDFAST_BUILT,HOLDFAST_INSTALL,JAVA_HOME
+          ${AS_ROOT:+sudo "--preserve-env=$kept" env "PATH=$PATH"} npm run "test:$TIER" -- "${checks[@]}"
       - if: always()
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:

@@ -14,6 +14,7 @@ export const TOOLCHAINS = [
   "mounts",
   "prometheus",
   "qemu",
+  "redis",
   "root",
 ] as const;
 export type Toolchain = (typeof TOOLCHAINS)[number];

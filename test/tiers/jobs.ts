@@ -417,16 +417,21 @@ function trials(minutes: number, rounds: number): Check {
 /** Returns the check of test/field/NAME.test.ts. */
 function field(name: string, minutes: number, env = ""): Check {
   const files = [`test/field/${name}.test.ts`];
-  return suite("field", minutes, { name: `field-${name}`, files, env, needs: ["kafka", "go"] });
+  return suite("field", minutes, {
+    name: `field-${name}`,
+    files,
+    env,
+    needs: ["kafka", "go", "redis"],
+  });
 }
 
 function score(name: string, minutes: number, selection: string): Check {
   const command = `npm run score -- ${selection} --out "$RESULTS"`;
-  return withKafka(program(`score-${name}`, minutes, command, "go"));
+  return withKafka(program(`score-${name}`, minutes, command, "go", "redis"));
 }
 
 /** Returns a check that explores one variant of the corpus. */
 function explored(name: string, minutes: number, flags: string): Check {
   const command = `${TSX} test/field/explore.ts ${name} --out "$RESULTS" ${flags}`;
-  return withKafka(program(`explore-${name.split("/")[0]!}`, minutes, command, "go"));
+  return withKafka(program(`explore-${name.split("/")[0]!}`, minutes, command, "go", "redis"));
 }

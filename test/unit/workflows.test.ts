@@ -16,3 +16,8 @@ test("every action of another repository is pinned to a commit, with its version
   expect(actions).not.toEqual([]);
   expect(actions.filter((each) => !/@[\da-f]{40} # v\d+\.\d+\.\d+$/.test(each))).toEqual([]);
 });
+
+// GitHub moves `ubuntu-latest` to a new release, with other packages and another sudo, without a commit of ours.
+test("every job on Ubuntu names its version", () => {
+  expect(FILES.filter((file) => readFileSync(file, "utf8").includes("ubuntu-latest"))).toEqual([]);
+});

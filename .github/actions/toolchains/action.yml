@@ -1,5 +1,5 @@
 name: Toolchains
-description: Provides Node and the toolchains that test/tiers/checks.ts names
+description: Provides Node, Python and the toolchains that test/tiers/checks.ts names
 
 inputs:
   names:
@@ -17,6 +17,10 @@ runs:
     # The `npm pack` of Node 20's npm 10 ignores --ignore-scripts, and so rebuilds dist while other suites use it.
     - shell: bash
       run: npm install --global npm@11
+    # The pinned Python clients have no wheels for the newest releases of Python.
+    - uses: actions/setup-python@a26af69be951a213d495a4c3e4e4022e16d87065 # v5.6.0
+      with:
+        python-version: "3.11"
     - if: contains(fromJSON(inputs.names), 'kafka')
       uses: actions/setup-java@cf277c60eb25467037889841efdb72551f06f6c3 # v4.9.1
       with:
@@ -24,7 +28,7 @@ runs:
         java-version: "17"
     - if: contains(fromJSON(inputs.names), 'kafka')
       shell: bash
-      run: sudo apt-get update && sudo apt-get install -y kcat maven python3-venv
+      run: sudo apt-get update && sudo apt-get install -y kcat libzstd-dev maven zlib1g-dev
     - if: contains(fromJSON(inputs.names), 'go')
       uses: actions/setup-go@40f1582b2485089dde7abd97c1529aa768e1baff # v5.6.0
       with:
@@ -47,6 +51,10 @@ runs:
     - if: contains(fromJSON(inputs.names), 'qemu')
       shell: bash
       run: sudo apt-get update && sudo apt-get install -y --no-install-recommends qemu-user libstdc++6-arm64-cross
+    # The tests start servers of their own. The runner's image has PostgreSQL.
+    - if: contains(fromJSON(inputs.names), 'redis')
+      shell: bash
+      run: sudo apt-get update && sudo apt-get install -y redis-server && sudo systemctl stop redis-server
     # Ubuntu forbids the user namespace in which the tests mount a small tmpfs, or leave the network.
     - if: contains(fromJSON(inputs.names), 'mounts')
       shell: bash

@@ -209,6 +209,17 @@ describe("the GitHub workflows", () => {
     expect(new Set(matchesOf(action, /inputs\.names\), '(.+)'\)/g))).toEqual(new Set(TOOLCHAINS));
   });
 
+  test("give Redis to each check that runs the corpus", () => {
+    const corpus = checksIn(JOBS).filter(({ command }) => /test\/field\/|run score/.test(command));
+    expect(corpus).not.toEqual([]);
+    expect(corpus.filter(({ needs }) => !needs.includes("redis"))).toEqual([]);
+  });
+
+  test("keep the tests' variables for a job that runs as root", () => {
+    const kept = matchesOf(workflow, /\bkept=(\S+)/g).flatMap((names) => names.split(","));
+    expect(kept).toEqual(expect.arrayContaining(matchesOf(workflow, /^ +(HOLDFAST_\w+):/gm)));
+  });
+
   test("give the commit tier its toolchains", () => {
     const names = JSON.stringify(toolchainsOf(commit[0]!));
     expect(read(".github/workflows/ci.yml")).toContain(`names: '${names}'`);
