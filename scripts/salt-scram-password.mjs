@@ -25,7 +25,7 @@ function withSaltedPassword({ mechanism, name, iterations, salt: givenSalt, secr
       ? secret.saltedPassword
       : pbkdf2Sync(secret.password, salt, iterations, mechanism.keyBytes, mechanism.digest);
   const fields = [
-    `name=${JSON.stringify(name)}`,
+    `name="${name}"`,
     `iterations=${iterations}`,
     `salt="${salt.toString("base64")}"`,
     `saltedpassword="${saltedPassword.toString("base64")}"`,

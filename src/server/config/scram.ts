@@ -23,11 +23,13 @@ export interface BootstrapCredential {
     | { readonly kind: "salted"; readonly saltedPassword: Buffer };
 }
 
-const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
-const CREDENTIAL = new RegExp(String.raw`([\w-]+)=\[((?:${QUOTED}|[^"\]])*)\][\s,]*`, "gy");
+/** A value may contain a bracket, so a credential ends only before the next one or at the end of the text. */
+const CREDENTIAL = /([\w-]+)=\[(.*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
+/** A value in quotes. It may contain any character, but no comma that begins another field. */
+const QUOTED = String.raw`"(?:(?!,\s*\w+=).)*"`;
 const FIELD = new RegExp(
-  String.raw`\s*(name|password|iterations|salt|saltedpassword)=(${QUOTED}|[^",]*)(?:,|$)`,
-  "gy",
+  String.raw`\s*(name|password|iterations|salt|saltedpassword)=(${QUOTED}|[^,]*)(?:,|$)`,
+  "gsy",
 );
 
 /**
@@ -73,12 +75,9 @@ function pairsOf(text: string, pattern: RegExp): readonly (readonly [string, str
   return [...text.matchAll(pattern)].map(([, key = "", value = ""]) => [key, value]);
 }
 
+/** Removes one pair of outer quotes. As in Kafka's ScramParser, there are no escape sequences. */
 function unquote(value: string): string {
-  try {
-    return value.startsWith('"') ? String(JSON.parse(value)) : value;
-  } catch {
-    throw invalid("a quoted value is not a JSON string");
-  }
+  return value.replace(/^"(.*)"$/s, "$1");
 }
 
 function invalid(problem: string): ConfigError {

@@ -1,9 +1,11 @@
+import { pbkdf2Sync } from "node:crypto";
 import { expect, test } from "vitest";
 import { parseJaasConfig } from "../../../../src/server/config/jaas.ts";
 import { LayeredConfig } from "../../../../src/server/config/layers.ts";
 import { overriddenConfigNotice } from "../../../../src/server/config/notices.ts";
 import { saslListenersOf } from "../../../../src/server/config/sasl.ts";
 import { parseBootstrapCredentials } from "../../../../src/server/config/scram.ts";
+import { outputOf } from "../../../support/programs.ts";
 import { readCommandLine } from "../../../../src/server/process/command-line.ts";
 import { PLAIN_JAAS_CONFIG, SECRET } from "../../../support/sasl/credentials.ts";
 
@@ -64,6 +66,7 @@ test.each([
     },
   ],
   ["syntax error", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=my,${SECRET}]` }],
+  ["unknown field", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password="${SECRET}",rounds="1"]` }],
   ["a mechanism is not", { [BOOTSTRAP]: `SCRAM-SHA-1=[name=a,password=${SECRET}]` }],
   ["needs a password", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,saltedpassword=${SECRET}]` }],
   ["iterations must be", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET},iterations=1]` }],
@@ -92,10 +95,39 @@ test("JAAS options may have quotes, escapes and comments", () => {
   });
 });
 
-test("a quoted bootstrap password may contain any character", () => {
-  const password = '],name="x\\';
-  const text = `SCRAM-SHA-512=[name=a,password=${JSON.stringify(password)},iterations=8192]`;
-  expect(parseBootstrapCredentials(text)).toMatchObject([
-    { name: "a", iterations: 8192, secret: { password } },
+// The passwords are those of Kafka 4.3.1's ScramParser, except for the last, which Kafka rejects.
+test.for([
+  [String.raw`"one\two"`, String.raw`one\two`],
+  [String.raw`"a\"`, "a\\"],
+  ['a"b', 'a"b'],
+  ['"a"b"', 'a"b'],
+  ['""a""', '"a"'],
+  ['"a', '"a'],
+  ['"', '"'],
+  [" a ", " a "],
+  ["a]b", "a]b"],
+  ["a=[b]", "a=[b]"],
+  ['"a,b"', "a,b"],
+])(
+  "the bootstrap password %s is taken literally, apart from its outer quotes",
+  ([value, password]) => {
+    const text = `SCRAM-SHA-512=[password=${value},name="a"], SCRAM-SHA-256=[name=b,password=${value}]`;
+    expect(parseBootstrapCredentials(text)).toMatchObject([
+      { name: "a", secret: { password } },
+      { name: "b", secret: { password } },
+    ]);
+  },
+);
+
+test("kafka-storage format salts the literal password, and keeps the user's name", async () => {
+  const text = String.raw`SCRAM-SHA-512=[name="shop\ann",salt=c2FsdA==,password="one\two"]`;
+  const salted = await outputOf(
+    "node",
+    ["--import", "tsx", "scripts/salt-scram-password.mjs"],
+    text,
+  );
+  const saltedPassword = pbkdf2Sync(String.raw`one\two`, "salt", 4096, 64, "sha512");
+  expect(parseBootstrapCredentials(salted)).toMatchObject([
+    { name: String.raw`shop\ann`, secret: { saltedPassword } },
   ]);
 });
