@@ -86,13 +86,17 @@ export const LIST_PARTITION_REASSIGNMENTS = command(APIS.listPartitionReassignme
     ({ topics }) =>
     (image) => ({
       records: [],
-      response: listed(listPartitionReassignments(image, topics)),
+      response: reassignmentList(listPartitionReassignments(image, topics)),
       respondsImmediately: true,
     }),
-  errorResponse: (_request, _response, error) => listed([], error),
+  errorResponse: (_request, _response, error) => reassignmentList([], error),
 });
 
-function listed(topics: ReturnType<typeof listPartitionReassignments>, error?: ApiError) {
+/** Builds a ListPartitionReassignments response. */
+export function reassignmentList(
+  topics: ReturnType<typeof listPartitionReassignments>,
+  error?: ApiError,
+) {
   return { throttleTimeMs: 0, ...errorFields(error), topics };
 }
 

@@ -51,7 +51,7 @@ test.each([0, 1])(
     expect(await send([{ partitionIndex: 0, replicas }])).toMatchObject([{ errorCode: 0 }]);
     const [rejected] = await send([{ partitionIndex: 0, replicas: null }]);
     expect(errorName(rejected!.errorCode)).toBe("NO_REASSIGNMENT_IN_PROGRESS");
-    const metadata = dryRunController(image);
+    const metadata = { ...dryRunController(image), controllerId: 1, image };
     const handler = listPartitionReassignmentsHandler({ metadata });
     const listed = await call(handler, new FakeContext(0), { timeoutMs: 78, topics: null });
     expect(listed).toMatchObject({ errorCode: 0, topics: [] });
