@@ -70,9 +70,10 @@ COPY --from=build /opt/holdfast/dist/bin dist/bin
 COPY --from=build /opt/holdfast/dist/console dist/console
 COPY --from=sbom /opt/holdfast/sbom.cdx.json ./
 
-# As in Apache Kafka's image, where health checks call ./opt/kafka/bin/kafka-topics.sh.
-WORKDIR /
+# The working directory is writable, as in Confluent's image. In Apache's it is /, so health checks call ./opt/kafka/bin/kafka-topics.sh.
+WORKDIR /home/appuser
 USER appuser
+RUN ln -s /opt opt
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9644
 # The default profile is not here but in config.sh, because a variable would override the profile of a mounted file.

@@ -84,6 +84,14 @@ describe.skipIf(inject("dockerProblem") !== "")("Docker image", () => {
     });
   });
 
+  test("has a writable working directory, in which any user can call ./opt/kafka/bin", async () => {
+    await docker("run", "--rm", "holdfast", "touch", "plan.json");
+    const tool = ["./opt/kafka/bin/kafka-storage.sh", "random-uuid"];
+    expect(await docker("run", "--rm", "--user=1234:1234", "holdfast", ...tool)).toMatch(
+      /^\S{22}$/m,
+    );
+  });
+
   test("reads a mounted server.properties, and environment variables override it", async () => {
     await withTemporaryFolder(async (folder) => {
       const file = join(folder, "server.properties");
