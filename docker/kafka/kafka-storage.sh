@@ -71,8 +71,9 @@ format() {
     return
   fi
   mkdir -p "$directory"
-  # The file is private, because a client can authenticate with a salted password too.
-  install -m 600 /dev/null "$directory/$FORMAT_FILE.tmp"
+  # A file with users is private, because a client can authenticate with a salted password too.
+  if [ -n "$users" ]; then mode=600; else mode=644; fi
+  install -m $mode /dev/null "$directory/$FORMAT_FILE.tmp"
   printf '%s\n' "cluster.id=$cluster_id" "scram.credentials=$users" >"$directory/$FORMAT_FILE.tmp"
   # An init container often runs as root, unlike the broker, which must read the file.
   [ "$(id -u)" != 0 ] || chown "$(broker_user_of "$directory")" "$directory/$FORMAT_FILE.tmp"

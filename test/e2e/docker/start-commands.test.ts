@@ -172,18 +172,32 @@ describe.skipIf(inject("dockerProblem") !== "")("start commands", () => {
     expect(await shell(`stat --format %a ${files}`)).toBe("600\n600\n");
   });
 
-  test("a format by root in an init container counts for the broker that shares its volume", async () => {
-    const volume = (await docker("volume", "create")).trim();
-    onTestFinished(() => docker("volume", "rm", volume).then(ignore));
-    const mount = `--volume=${volume}:/var/lib/kafka/data`;
-    const format = `kafka-storage format -t ${CLUSTER_ID} -c /opt/holdfast/docker/node.properties`;
-    await docker("run", "--rm", "--user=root", mount, "holdfast", ...format.split(" "));
+  test.for([
+    { users: "no users", broker: "1001", options: [] },
+    { users: "a user", broker: "appuser", options: ["-S", "SCRAM-SHA-512=[name=a,password=b]"] },
+  ])(
+    "a format by root with $users counts for a broker of user $broker on the same volume",
+    async ({ broker, options }) => {
+      const volume = (await docker("volume", "create")).trim();
+      onTestFinished(() => docker("volume", "rm", volume).then(ignore));
+      const mount = `--volume=${volume}:/var/lib/kafka/data`;
+      const format = `kafka-storage format -t ${CLUSTER_ID} -c /opt/holdfast/docker/node.properties`;
+      await docker(
+        "run",
+        "--rm",
+        "--user=root",
+        mount,
+        "holdfast",
+        ...format.split(" "),
+        ...options,
+      );
 
-    const id = (await docker("run", "--detach", mount, "holdfast")).trim();
-    onTestFinished(() => docker("rm", "--force", id).then(ignore));
-    await shellIn(id, "cub kafka-ready 1 120 -b localhost:9092");
-    expect(await shellIn(id, `kafka-cluster cluster-id ${AT}`)).toContain(CLUSTER_ID);
-  });
+      const id = (await docker("run", "--detach", `--user=${broker}`, mount, "holdfast")).trim();
+      onTestFinished(() => docker("rm", "--force", id).then(ignore));
+      await shellIn(id, `until ${HEALTH}; do sleep 0.2; done`);
+      expect(await shellIn(id, "cat /var/lib/kafka/data/meta.properties")).toContain(CLUSTER_ID);
+    },
+  );
 
   test("the tools run under the Helm chart's security settings", async () => {
     const restricted = ["--read-only", "--cap-drop=ALL", "--security-opt=no-new-privileges"];
