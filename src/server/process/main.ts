@@ -152,9 +152,11 @@ function logStarted(
     listeners.length === 0 ? "The controller has started" : `Listening on ${addresses}`,
   );
   logger.info({}, describeDurability(durabilityOf(broker.config)));
+  // Kafka's wording, in any role. Testcontainers for Python waits for this text, and so do many users' own tests.
+  logger.info({}, "Kafka Server started");
   const [first] = listeners;
   if (first === undefined) return;
-  // Kafka's wording. Testcontainers waits for this text before it lets a test connect.
+  // Kafka's wording. Testcontainers for Java and Go wait for this text before they let a test connect.
   logger.info({}, "The broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
   const bootstrap = `${first.host}:${first.port}`;
   logger.info(

@@ -1,8 +1,14 @@
 import { readFile } from "node:fs/promises";
+import { resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, inject, test } from "vitest";
 import { LOST_IDS, PackedProject } from "../../support/packed-package.ts";
 import type { ProgramResult } from "../../support/programs.ts";
 import { Containers, docker } from "./containers.ts";
+
+const TESTCONTAINERS_ENV = {
+  // Ryuk, the container that cleans up after Testcontainers, would have to be pulled from a registry.
+  TESTCONTAINERS_RYUK_DISABLED: "true",
+};
 
 describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", () => {
   let project: PackedProject;
@@ -50,10 +56,19 @@ describe.skipIf(inject("dockerProblem") !== "")("the examples that use Docker", 
 
   test("testcontainers passes", async () => {
     await docker("tag", "holdfast", "holdfast:8.0.0");
-    // Ryuk, the container that cleans up after Testcontainers, would have to be pulled from a registry.
-    const env = { TESTCONTAINERS_RYUK_DISABLED: "true" };
+    const env = TESTCONTAINERS_ENV;
     const folder = await project.copyExample("testcontainers");
     expect(await project.outputOf("npm", ["test"], { folder, env })).toMatch(/\bpass 2$/m);
+  });
+
+  test("the stock KafkaContainer of Testcontainers for Python serves a producer and a group", async () => {
+    await docker("tag", "holdfast", "holdfast:8.0.0");
+    const source = resolve("test/e2e/docker/testcontainers-python");
+    await project.outputOf("python3", ["-m", "venv", "venv"]);
+    await project.outputOf("venv/bin/pip", ["install", "-r", `${source}/requirements.txt`]);
+    const env = TESTCONTAINERS_ENV;
+    const output = await project.outputOf("venv/bin/python", [`${source}/round_trip.py`], { env });
+    expect(output).toMatch(/^order 17$/m);
   });
 });
 

@@ -103,6 +103,18 @@ describe.skipIf(inject("dockerProblem") !== "")("start commands", () => {
     expect(await logs()).toMatch(DURABILITY_LINES[mode]);
   });
 
+  test("a controller-only node logs Kafka's message that it has started", async () => {
+    const { id } = await start(`exec ${run}`, {
+      KAFKA_NODE_ID: "1",
+      KAFKA_PROCESS_ROLES: "controller",
+      KAFKA_CONTROLLER_QUORUM_VOTERS: "1@localhost:9093",
+      KAFKA_CONTROLLER_LISTENER_NAMES: "CONTROLLER",
+      KAFKA_LISTENERS: "CONTROLLER://:9093",
+    });
+    const logs = () => docker("logs", id);
+    await until(async () => (await logs()).includes("Kafka Server started"), "it is logged", logs);
+  });
+
   test("kafka-server-start -daemon returns, and kafka-server-stop ends the daemon", async () => {
     const { shell } = await start(
       `${FORMAT}; kafka-server-start -daemon ${QUICK_START}; sleep infinity`,

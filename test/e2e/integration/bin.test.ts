@@ -316,6 +316,7 @@ describe("bin/broker process", () => {
         "Durability: acks=all requires 1 in-sync replica; " +
           "acks do not wait for fsync (log.flush.interval.messages is not set)",
       );
+      expect(output).toContain("Kafka Server started");
       expect(output).toContain(`Connect a Kafka client to 127.0.0.1:${broker.port}`);
       expect(await readdir(dataDirectory)).toContain(".kafka_cleanshutdown");
     });
