@@ -63,6 +63,7 @@ const OBSERVER_FAULTS = "test/e2e/kit/observer-faults.test.ts";
 const OUTBOX = "test/e2e/docker/outbox.test.ts";
 const PITFALLS = "test/e2e/package/pitfalls.test.ts";
 const SMOKE = "test/e2e/integration/smoke.test.ts";
+const YARN = "test/e2e/package/yarn.test.ts";
 
 // The suites of the test kit and of `holdfast run`. Every commit runs them on Node 24, and the weekly tier on Node 20.19.
 const KIT = suite("kit", 7, { files: testFilesIn("test/e2e/kit", [LAB_COMMAND, OBSERVER_FAULTS]) });
@@ -98,7 +99,7 @@ const COMMIT_JOB: Job = {
         needs: ["kafka"],
       }),
       suite("package", 3.5, {
-        files: testFilesIn("test/e2e/package", [GUIDE, PITFALLS]),
+        files: testFilesIn("test/e2e/package", [GUIDE, PITFALLS, YARN]),
         needs: ["kafka"],
       }),
       suite("report", 1, { needs: ["chromium"] }),
@@ -280,6 +281,7 @@ const WEEKLY_JOBS: readonly Job[] = [
     pitfalls(35, FULL),
     suite("audit", 8, { env: FULL, needs: ["kafka"] }),
     suite("audit-memory", 10),
+    suite("package", 1, { name: "yarn", files: [YARN] }),
     suite("arm64", 3, { needs: ["mounts", "qemu"] }),
     suite("sequences", 40, { env: `${FULL} HOLDFAST_SEED=$SEED` }),
     suite("run", 8, { name: "explore-shards", files: [EXPLORE_SHARDS] }),

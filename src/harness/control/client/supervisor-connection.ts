@@ -6,6 +6,7 @@ import { type BirpcReturn, createBirpc } from "birpc";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
+import { inheritedNodeOptions } from "../../../base/node-options.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
 import type { Arguments, RemoteObject, SupervisorCalls, SupervisorEvents } from "../api/ipc.ts";
@@ -51,8 +52,11 @@ export class SupervisorConnection implements Connection {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
       // In its own session, the supervisor survives a signal to the test's process group and cleans up.
       detached: true,
-      // Loaders, coverage and debugger flags are meant for the test, not for the cluster.
-      env: { ...process.env, NODE_OPTIONS: "", NODE_V8_COVERAGE: "" },
+      env: {
+        ...process.env,
+        NODE_OPTIONS: inheritedNodeOptions(process.env["NODE_OPTIONS"]),
+        NODE_V8_COVERAGE: "",
+      },
     });
     this.#child.stderr
       ?.setEncoding("utf8")

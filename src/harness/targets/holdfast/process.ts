@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
+import { inheritedNodeOptions } from "../../../base/node-options.ts";
 import {
   type BrokerMessage,
   type NodeCallInput,
@@ -30,7 +31,7 @@ export interface NodeProcessOptions {
 const MAX_OUTPUT_LENGTH = 4 * 1024 * 1024;
 
 /** The variables that would configure a broker differently depending on who runs the test. */
-const HIDDEN_VARIABLES = /^(KAFKA_|NODE_OPTIONS$)/;
+const HIDDEN_VARIABLES = /^KAFKA_/;
 
 /** One `bin/broker` child process. It shuts down when its IPC channel closes, unless it is paused. */
 export class NodeProcess {
@@ -215,6 +216,7 @@ function environmentOf({ isSupervised }: NodeProcessOptions): NodeJS.ProcessEnv 
   const inherited = Object.entries(process.env).filter(([name]) => !HIDDEN_VARIABLES.test(name));
   return {
     ...Object.fromEntries(inherited),
+    NODE_OPTIONS: inheritedNodeOptions(process.env["NODE_OPTIONS"]),
     [SUPERVISED_VARIABLE]: isSupervised ? "1" : undefined,
   };
 }
