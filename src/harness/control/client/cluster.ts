@@ -259,7 +259,7 @@ export class Cluster {
   /**
    * Calls `send` again and again, each time with a new id, until {@link Traffic.stop} or {@link close}. `send` puts the id
    * anywhere in a record. `stop` then tells which acknowledged ids the topic lacks, so it also finds a loss inside the client.
-   * The sends run in this process, on real timers. Throws `INVALID_ARGUMENT`.
+   * The sends run in this process, on real timers. Throws `INVALID_STATE` under fake timers, and `INVALID_ARGUMENT`.
    *
    * @example
    * const send = (id) => producer.send({ topic: "orders", messages: [{ value: JSON.stringify({ id }) }] });

@@ -92,7 +92,7 @@ export class Traffic {
   #onSettled: (() => void) | null = null;
   #isStopped = false;
   #hasWarned = false;
-  /** Set if the send function cannot tell success from failure, so that no result would mean anything. */
+  /** Set if the send function cannot tell success from failure, or if fake timers have stopped the sends. */
   #misuse: ClusterError | null = null;
 
   /** @internal */
@@ -109,6 +109,7 @@ export class Traffic {
     checkCount("keepSending: ratePerSecond", ratePerSecond, 1);
     if (recordsPerSend !== undefined && typeof recordsPerSend !== "function")
       checkCount("keepSending: recordsPerSend", recordsPerSend, 1);
+    this.#throwIfMisused();
     this.#cluster = cluster;
     this.#topic = topic;
     this.#sendFunction = send;
@@ -150,7 +151,7 @@ export class Traffic {
     this.#isStopped = true;
     const topic = this.#topic;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
-      if (this.#misuse !== null) throw this.#misuse;
+      this.#throwIfMisused();
       return this.#countInFlight() === 0 ? null : new Pending(this.#describe());
     });
     if (this.#acknowledged.length === 0) {
@@ -166,6 +167,7 @@ export class Traffic {
     await this.#readStart();
     let nextSendMs = 0;
     for (;;) {
+      this.#checkTimers();
       const waitMs = Math.max(0, nextSendMs - clock.nowMs());
       nextSendMs = clock.nowMs() + waitMs + intervalMs;
       // Always yield to the event loop, or a send that fails at once would starve it. A timer takes at least 1 ms.
@@ -175,6 +177,21 @@ export class Traffic {
       if (this.#countInFlight() === concurrency)
         await new Promise<void>((resolve) => (this.#onSettled = resolve));
     }
+  }
+
+  /** Sets `#misuse` under the fake timers of Vitest, Jest and Sinon, which all give `setTimeout` a `clock`. */
+  #checkTimers(): void {
+    if (!("clock" in setTimeout)) return;
+    this.#misuse ??= new ClusterError(
+      "INVALID_STATE",
+      "keepSending: the traffic needs real timers, but fake timers are on. Call vi.useRealTimers() or " +
+        "jest.useRealTimers() before keepSending(), and keep them until stop() has resolved.",
+    );
+  }
+
+  #throwIfMisused(): void {
+    this.#checkTimers();
+    if (this.#misuse !== null) throw this.#misuse;
   }
 
   #hasEnded(): boolean {
@@ -240,7 +257,7 @@ export class Traffic {
     const outcome = method === "waitForAcks" ? "acknowledged" : "failed";
     const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic}`;
     await this.#deadlineOf(method, options).until(goal, () => {
-      if (this.#misuse !== null) throw this.#misuse;
+      this.#throwIfMisused();
       const later = [...this.#outcomes.values()].slice(earlierCount);
       const total = later.filter((each) => each === outcome).length;
       const counted = outcome === "acknowledged" ? maxAcksInARow(later) : total;

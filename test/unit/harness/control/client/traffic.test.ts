@@ -51,6 +51,17 @@ async function compare(write: (id: string) => Stored[], stored: Stored[] = []) {
   return traffic.stop();
 }
 
+function useFakeTimers(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+}
+
+/** Turns on fake timers without the property by which a traffic recognizes them. */
+function useHiddenFakeTimers(): void {
+  useFakeTimers();
+  Reflect.deleteProperty(setTimeout, "clock");
+}
+
 function silenceWarnings() {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
@@ -321,8 +332,7 @@ describe("a wait", () => {
     ["fails", () => Promise.reject(new Error("down"))],
     ["hangs", () => new Promise(() => {})],
   ])("for acks does not resolve while every third send %s", async ([, toOfflinePartition]) => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "performance"] });
-    onTestFinished(() => void vi.useRealTimers());
+    useHiddenFakeTimers();
     let sends = 0;
     let isOffline = true;
     const send = () => (++sends % 3 === 0 && isOffline ? toOfflinePartition() : Promise.resolve());
@@ -359,8 +369,7 @@ describe("a wait", () => {
   });
 
   test("does not call a client stuck while its sends are acknowledged", async () => {
-    vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "performance"] });
-    onTestFinished(() => void vi.useRealTimers());
+    useHiddenFakeTimers();
     const { traffic } = start(async () => {}, [], { ratePerSecond: 50 });
     const message = traffic.waitForFailures(1, { timeoutMs: 1000 }).catch(String);
     await vi.advanceTimersByTimeAsync(1100);
@@ -389,6 +398,37 @@ test("a function that returns no promise is called once, and every later call re
   expect(send).toHaveBeenCalledOnce();
 });
 
+describe("under fake timers", () => {
+  const expected = failure("INVALID_STATE", "needs real timers");
+
+  test("the traffic does not begin", () => {
+    useFakeTimers();
+    expect(() => start(async () => {})).toThrow("needs real timers");
+  });
+
+  test("a wait in progress rejects, and so does stop()", async () => {
+    const { send, waitForCalls } = heldSends();
+    const { traffic } = start(send);
+    await waitForCalls(1);
+    const wait = traffic.waitForAcks(1);
+    await nextTick();
+    useFakeTimers();
+    await expect(wait).rejects.toMatchObject(expected);
+    await expect(traffic.stop()).rejects.toMatchObject(expected);
+  });
+
+  test("the sends end, which a wait reports after the real timers are back", async () => {
+    const { calls, send, waitForCalls } = heldSends();
+    const { traffic } = start(send);
+    await waitForCalls(1);
+    useFakeTimers();
+    calls[0]!();
+    await vi.advanceTimersByTimeAsync(0);
+    vi.useRealTimers();
+    await expect(traffic.waitForAcks(1)).rejects.toMatchObject(expected);
+  });
+});
+
 test("keeps to the concurrency, and stop() rejects if a send does not settle", async () => {
   const { calls, send, waitForCalls } = heldSends();
   const { traffic } = start(send, [], { concurrency: 3 });
@@ -405,8 +445,7 @@ test("keeps to the concurrency, and stop() rejects if a send does not settle", a
 });
 
 test("keeps to the rate", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "setImmediate", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
+  useHiddenFakeTimers();
   const send = vi.fn<SendFunction>(async () => {});
   start(send, [], { concurrency: 10, ratePerSecond: 50 });
   await vi.advanceTimersByTimeAsync(1990);
