@@ -1,3 +1,5 @@
+import timers from "node:timers";
+
 /** A handle to a scheduled callback. Cancelling twice, or after the callback ran, has no effect. */
 export interface Timer {
   cancel(): void;
@@ -74,8 +76,8 @@ export function nextPoll(clock: Pick<Clock, "afterPoll">): Promise<void> {
   return new Promise((resolve) => clock.afterPoll(resolve));
 }
 
-/** Captured at module load, because the simulator's guard replaces the global `setImmediate`. */
-const systemSetImmediate = setImmediate;
+/** Node's own `setImmediate`. The simulator's guard replaces the global one, and Jest's jsdom environment removes it. */
+const systemSetImmediate = timers.setImmediate;
 
 /**
  * Resolves after one real event loop tick, by which time all pending promise callbacks have run.
@@ -144,6 +146,7 @@ export class SystemClock implements Clock {
   }
 
   afterPoll(callback: () => void): void {
-    setImmediate(callback);
+    if (typeof setImmediate === "function") setImmediate(callback);
+    else systemSetImmediate(callback);
   }
 }
