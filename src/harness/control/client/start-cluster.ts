@@ -63,7 +63,7 @@ export interface OwnedCluster extends Pick<SupervisorCalls, "auditAndSave" | "au
 }
 
 /**
- * Throws START_FAILED if no cluster can run on this operating system.
+ * Throws START_FAILED if no cluster can run on this operating system or runtime.
  * @internal
  */
 export function checkPlatform(): void {
