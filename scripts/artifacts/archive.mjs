@@ -23,10 +23,13 @@ export async function buildSourceMaps({ outputDirectory, version }) {
   return [path];
 }
 
-/** Writes the `entries` of `directory` to a tarball, with flags that both GNU tar and macOS's bsdtar accept. */
+/** Writes the `entries` of `directory` to a tarball, with GNU tar or with macOS's bsdtar. */
 async function writeTarball(path, directory, entries) {
   // When root extracts a tarball, the files get the recorded owner, which must not be the user id of the build.
-  const flags = ["--owner=0", "--group=0", "--numeric-owner", "--no-xattrs"];
+  // GNU tar has no --uid, and older versions of bsdtar have no --owner.
+  const { stdout } = await promisify(execFile)("tar", ["--version"]);
+  const owner = stdout.startsWith("bsdtar") ? ["--uid=0", "--gid=0"] : ["--owner=0", "--group=0"];
+  const flags = [...owner, "--numeric-owner", "--no-xattrs"];
   await promisify(execFile)("tar", ["-czf", path, ...flags, "-C", directory, ...entries], {
     // Keeps macOS from adding a "._" file for each file with metadata.
     env: { ...process.env, COPYFILE_DISABLE: "1" },
