@@ -1,9 +1,16 @@
 // Collects the licenses of the bundled packages, which must accompany every copy of their code.
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { EXTERNAL_PACKAGES } from "./external-packages.mjs";
 
 /** The folders of the bundled packages, as JSON. The bundle script writes it last, and the SBOM is made from it. */
 export const BUNDLED_PACKAGES_FILE = "dist/bundled-packages.json";
+
+/**
+ * The license texts that packages lack, in a folder for each package's name. @bokuweb/zstd-wasm only names its two
+ * licenses: MIT, of which this is the standard text, and that of Zstandard, which it contains as WebAssembly.
+ */
+const MISSING_TEXTS = join(import.meta.dirname, "licenses");
 
 /** Returns the folders of the packages that contain the given source files. */
 export function packageFoldersOf(files) {
@@ -13,21 +20,34 @@ export function packageFoldersOf(files) {
   return [...new Set(folders)].sort();
 }
 
-/** Returns the text of the notices file for the packages in the given folders. */
+/**
+ * Returns the text of the notices file for the bundled packages in the given folders. The archive, the wheel, the Maven
+ * engine and the image also carry the external packages, so it includes those of them that lack their own texts.
+ */
 export function thirdPartyNotices(folders) {
-  const notices = new Set(folders.map(noticeOf));
-  const introduction = "Holdfast's bundles contain code from the following packages.";
+  const external = EXTERNAL_PACKAGES.filter((name) => existsSync(join(MISSING_TEXTS, name)));
+  const all = [...folders, ...external.map((name) => join("node_modules", name))];
+  const notices = new Set(all.map(noticeOf));
+  const introduction = "Holdfast contains or loads code from the following packages.";
   return `${[introduction, ...[...notices].sort()].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
 }
 
 function noticeOf(folder) {
-  const read = (name) => readFileSync(join(folder, name), "utf8").trim();
-  const { name, version, license, author } = JSON.parse(read("package.json"));
-  const texts = readdirSync(folder)
-    .filter((file) => /^(licen[cs]e|notice)/i.test(file))
-    .map(read);
+  const { name, version, license, author } = JSON.parse(read(join(folder, "package.json")));
+  const texts = [
+    ...filesIn(folder).filter((file) => /^(licen[cs]e|notice)/i.test(basename(file))),
+    ...filesIn(join(MISSING_TEXTS, name)),
+  ].map(read);
   if (texts.length === 0) {
     texts.push(`By ${author?.name ?? author}. The package has no license file.`);
   }
   return [`${name} ${version} (${license})`, ...texts].join("\n\n");
+}
+
+function filesIn(folder) {
+  return existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
+}
+
+function read(path) {
+  return readFileSync(path, "utf8").trim();
 }

@@ -45,6 +45,10 @@ describe("the contents", () => {
     expect(executables.toSorted()).toEqual(["bin/holdfast", "runtime/node"]);
     expect(files).toEqual(expect.arrayContaining(["LICENSE", "THIRD-PARTY-NOTICES.txt"]));
     expect(readFileSync(join(root, "runtime/LICENSE"), "utf8")).toMatch(/^Node\.js is licensed/);
+    // The wheel and the Maven engine carry the same file.
+    expect(readFileSync(join(root, "THIRD-PARTY-NOTICES.txt"), "utf8")).toMatch(
+      /^@bokuweb\/zstd-wasm .*\n\nMIT License\n[^]*^For Zstandard software$/m,
+    );
   });
 
   // Without it, Holdfast would still work, but more slowly.

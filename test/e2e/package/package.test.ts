@@ -113,7 +113,7 @@ describe("the tarball", () => {
     const notices = await readFile(join(installed, "dist/bin/THIRD-PARTY-NOTICES.txt"), "utf8");
     const licensed = notices.split(/^-{80}$/m).filter((notice) => notice.includes("Copyright"));
     expect(licensed.map((notice) => notice.trim().split(" ")[0])).toEqual(
-      expect.arrayContaining(["fastify", "pino", "zod", "commander"]),
+      expect.arrayContaining(["fastify", "pino", "zod", "commander", "@bokuweb/zstd-wasm"]),
     );
   });
 
