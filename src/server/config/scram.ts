@@ -23,8 +23,11 @@ export interface BootstrapCredential {
     | { readonly kind: "salted"; readonly saltedPassword: Buffer };
 }
 
-/** A value may contain a bracket, so a credential ends only before the next one or at the end of the text. */
-const CREDENTIAL = /([\w-]+)=\[(.*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
+/**
+ * A value may contain a bracket, so a credential ends only before the next one or at the end of the text. It never
+ * contains the start of another, or a wrong separator would give one user the password of the next.
+ */
+const CREDENTIAL = /([\w-]+)=\[((?:(?!SCRAM-SHA-\d+=\[).)*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
 /** A value in quotes. It may contain any character, but no comma that begins another field. */
 const QUOTED = String.raw`"(?:(?!,\s*\w+=).)*"`;
 const FIELD = new RegExp(
