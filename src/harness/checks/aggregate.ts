@@ -97,7 +97,7 @@ export class Aggregate {
     this.isRight = result.code === 0;
     // The command may query the application, and then fails once that has stopped. From then on, only a pass counts.
     if (this.#phase === "stopping" || this.#phase === "auditing") return;
-    // A warning of Node has the process's id, which differs every time.
+    // A Node process warning contains the pid, which differs every time.
     const text = `${result.code} ${withoutNodeWarnings(result.lines.join("\n")).trim()}`;
     this.hasChanged = !this.#seen.has(text);
     this.changeCount = this.#seen.add(text).size;

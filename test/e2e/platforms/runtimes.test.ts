@@ -26,3 +26,11 @@ test("without a global setImmediate, as under Jest with jsdom, a cluster starts 
     stderr: "",
   });
 });
+
+test("under the fake timers of node:test, keepSending() says that it needs real ones", () => {
+  const script = `
+    const cluster = await holdfast.startCluster({ nodes: 1 });
+    (await import("node:test")).mock.timers.enable();
+    cluster.keepSending("orders", async () => {});`;
+  expect(runAfter("", script).stderr).toContain("the traffic needs real timers");
+});

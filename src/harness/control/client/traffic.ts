@@ -1,3 +1,4 @@
+import timers from "node:timers";
 import { delay, nextPoll, SystemClock } from "../../../base/clock.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
@@ -67,6 +68,7 @@ const MAX_CAUSE_DEPTH = 5;
 const LOOK_UP_INTERVAL_MS = 50;
 
 const clock = new SystemClock();
+const originalSetTimeout = timers.setTimeout;
 
 /**
  * A stream of sends with unique ids, from {@link Cluster.keepSending}. It is Jepsen's set test: add elements
@@ -179,13 +181,13 @@ export class Traffic {
     }
   }
 
-  /** Sets `#misuse` under the fake timers of Vitest, Jest and Sinon, which all give `setTimeout` a `clock`. */
+  /** Sets `#misuse` under the fake timers of Vitest, Jest and Sinon, which give `setTimeout` a `clock`, and of `node:test`. */
   #checkTimers(): void {
-    if (!("clock" in setTimeout)) return;
+    if (!("clock" in setTimeout) && timers.setTimeout === originalSetTimeout) return;
     this.#misuse ??= new ClusterError(
       "INVALID_STATE",
-      "keepSending: the traffic needs real timers, but fake timers are on. Call vi.useRealTimers() or " +
-        "jest.useRealTimers() before keepSending(), and keep them until stop() has resolved.",
+      "keepSending: the traffic needs real timers, but fake timers are on. Call vi.useRealTimers(), " +
+        "jest.useRealTimers() or mock.timers.reset() before keepSending(), and keep real timers until stop() has resolved.",
     );
   }
 
