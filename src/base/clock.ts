@@ -78,6 +78,15 @@ export function nextPoll(clock: Pick<Clock, "afterPoll">): Promise<void> {
 
 /** Node's own `setImmediate`. The simulator's guard replaces the global one, and Jest's jsdom environment removes it. */
 const systemSetImmediate = timers.setImmediate;
+const systemSetTimeout = timers.setTimeout;
+
+/**
+ * Whether a test runner's fake timers are on. Those of Vitest, Jest and Sinon give `setTimeout` a
+ * `clock`. Those of `node:test` show only in that the function has been replaced.
+ */
+export function areTimersFake(): boolean {
+  return "clock" in setTimeout || timers.setTimeout !== systemSetTimeout;
+}
 
 /**
  * Resolves after one real event loop tick, by which time all pending promise callbacks have run.

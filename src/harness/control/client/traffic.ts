@@ -1,5 +1,4 @@
-import timers from "node:timers";
-import { delay, nextPoll, SystemClock } from "../../../base/clock.ts";
+import { areTimersFake, delay, nextPoll, SystemClock } from "../../../base/clock.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
@@ -68,7 +67,6 @@ const MAX_CAUSE_DEPTH = 5;
 const LOOK_UP_INTERVAL_MS = 50;
 
 const clock = new SystemClock();
-const originalSetTimeout = timers.setTimeout;
 
 /**
  * A stream of sends with unique ids, from {@link Cluster.keepSending}. It is Jepsen's set test: add elements
@@ -181,9 +179,8 @@ export class Traffic {
     }
   }
 
-  /** Sets `#misuse` under the fake timers of Vitest, Jest and Sinon, which give `setTimeout` a `clock`, and of `node:test`. */
   #checkTimers(): void {
-    if (!("clock" in setTimeout) && timers.setTimeout === originalSetTimeout) return;
+    if (!areTimersFake()) return;
     this.#misuse ??= new ClusterError(
       "INVALID_STATE",
       "keepSending: the traffic needs real timers, but fake timers are on. Call vi.useRealTimers(), " +
