@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
+import { withoutNodeWarnings } from "../../../src/harness/checks/output/node-warnings.ts";
 import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
 import type { Reporter } from "../../../src/harness/report/reporter.ts";
 import type { Scenario } from "../../../src/harness/faults/types.ts";
@@ -71,7 +72,7 @@ describe.concurrent("run()", () => {
       "inconclusive",
     ]);
     expect(events).toContain("end lost-ack");
-    expect(output).toBe("connected\nfinished after the last record\n");
+    expect(withoutNodeWarnings(output).trim()).toBe("connected\nfinished after the last record");
   });
 
   test.for<[string, string[], string]>([
