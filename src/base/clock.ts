@@ -1,4 +1,5 @@
 import timers from "node:timers";
+import { promisify } from "node:util";
 
 /** A handle to a scheduled callback. Cancelling twice, or after the callback ran, has no effect. */
 export interface Timer {
@@ -78,14 +79,13 @@ export function nextPoll(clock: Pick<Clock, "afterPoll">): Promise<void> {
 
 /** Node's own `setImmediate`. The simulator's guard replaces the global one, and Jest's jsdom environment removes it. */
 const systemSetImmediate = timers.setImmediate;
-const systemSetTimeout = timers.setTimeout;
 
 /**
  * Whether a test runner's fake timers are on. Those of Vitest, Jest and Sinon give `setTimeout` a
- * `clock`. Those of `node:test` show only in that the function has been replaced.
+ * `clock`. Those of `node:test` lack the real function's variant for `promisify()`.
  */
 export function areTimersFake(): boolean {
-  return "clock" in setTimeout || timers.setTimeout !== systemSetTimeout;
+  return "clock" in setTimeout || !(promisify.custom in timers.setTimeout);
 }
 
 /**

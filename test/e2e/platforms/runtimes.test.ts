@@ -34,3 +34,13 @@ test("under the fake timers of node:test, keepSending() says that it needs real 
     cluster.keepSending("orders", async () => {});`;
   expect(runAfter("", script).stderr).toContain("the traffic needs real timers");
 });
+
+test("keepSending() works once the timers are real again, also if they were fake during the import", () => {
+  const script = `
+    mock.timers.reset();
+    const cluster = await holdfast.startCluster({ nodes: 1, topics: { orders: {} } });
+    await cluster.keepSending("orders", async () => {}).waitForAcks(3);
+    await cluster.close();`;
+  const fake = `const { mock } = await import("node:test"); mock.timers.enable({ apis: ["setTimeout"] })`;
+  expect(runAfter(fake, script)).toMatchObject({ status: 0 });
+});

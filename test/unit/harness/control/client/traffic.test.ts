@@ -1,4 +1,3 @@
-import timers from "node:timers";
 import { setImmediate as nextTick } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as z from "zod";
@@ -57,11 +56,9 @@ function useFakeTimers(): void {
   onTestFinished(() => void vi.useRealTimers());
 }
 
-/** Turns on fake timers without the signs by which a traffic recognizes them. */
+/** Turns on fake timers without the property by which a traffic recognizes them. */
 function useHiddenFakeTimers(): void {
-  const original = timers.setTimeout;
   useFakeTimers();
-  timers.setTimeout = original;
   Reflect.deleteProperty(setTimeout, "clock");
 }
 
