@@ -43,7 +43,9 @@ export function parseBootstrapCredentials(text: string | null): readonly Bootstr
   return pairsOf(text ?? "", CREDENTIAL).map(([mechanismName, body]) => {
     const mechanism = SCRAM_MECHANISMS.find(({ name }) => name === mechanismName);
     if (mechanism === undefined) throw invalid("a mechanism is not SCRAM-SHA-256 or SCRAM-SHA-512");
-    const fields = new Map(pairsOf(body, FIELD).map(([key, value]) => [key, unquote(value)]));
+    const pairs = pairsOf(body, FIELD);
+    const fields = new Map(pairs.map(([key, value]) => [key, unquote(value)]));
+    if (fields.size < pairs.length) throw invalid("a credential has the same field twice");
     const name = fields.get("name") ?? "";
     if (name === "") throw invalid("a credential has no name");
     const { min, max } = SCRAM_ITERATIONS;

@@ -70,6 +70,10 @@ test.each([
     "syntax error",
     { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET}];SCRAM-SHA-256=[name=b,password=b]` },
   ],
+  [
+    "the same field twice",
+    { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET}];[name=b,password=b]` },
+  ],
   ["unknown field", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password="${SECRET}",rounds="1"]` }],
   ["a mechanism is not", { [BOOTSTRAP]: `SCRAM-SHA-1=[name=a,password=${SECRET}]` }],
   ["needs a password", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,saltedpassword=${SECRET}]` }],
