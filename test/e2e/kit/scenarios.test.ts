@@ -45,14 +45,15 @@ async function begin(names: readonly ScenarioName[], options: ScenarioOptions) {
   return { finished: Promise.all(results) };
 }
 
-/** Sends the numbers from 0 to `count - 1` one at a time, and returns those that were acknowledged. */
-async function produce(topic: string, { count = 3, acks = -1, retries = 1_000 }) {
+/** Sends each index of `acks` with that setting, one at a time, and returns those that were acknowledged. */
+async function produce(topic: string, { acks = [-1, -1, -1], retries = 1_000 }) {
   const retry = { retries, initialRetryTime: 50, maxRetryTime: 200 };
   const producer = kafkaClient(...cluster.brokers).producer({ retry });
   await producer.connect();
   const acknowledged: string[] = [];
-  for (const value of Array.from({ length: count }, (_, index) => String(index))) {
-    const sending = producer.send({ topic, acks, messages: [{ value }] });
+  for (const [index, setting] of acks.entries()) {
+    const value = String(index);
+    const sending = producer.send({ topic, acks: setting, messages: [{ value }] });
     acknowledged.push(...(await sending.then(() => [value]).catch(() => [])));
   }
   await producer.disconnect();
@@ -81,7 +82,8 @@ describe("cluster.scenario", () => {
   test("queued scenarios each meet a producer that sends only seven requests", async () => {
     const topic = await newTopic();
     const { finished } = await begin(["lost-ack", "retriable-errors", "unreplicated-tail"], {});
-    const acknowledged = await produce(topic, { count: 7, acks: 1, retries: 0 });
+    // The crash may lose any write with acks=1, so only the last one has it.
+    const acknowledged = await produce(topic, { acks: [-1, -1, -1, -1, -1, -1, 1], retries: 0 });
     expect((await finished).map(({ metTraffic }) => metTraffic)).toEqual([true, true, true]);
     expect(acknowledged).toEqual(["1", "3", "5", "6"]);
     expect(await valuesIn(topic)).toEqual(["0", "1", "3", "5"]);
@@ -120,7 +122,7 @@ describe("cluster.scenario", () => {
   ])("%s loses an acknowledged record with %j and acks=%i", async ([name, config, acks]) => {
     const topic = await newTopic(config);
     const { finished } = await begin([name], { topic });
-    expect(await produce(topic, { count: 1, acks })).toEqual(["0"]);
+    expect(await produce(topic, { acks: [acks] })).toEqual(["0"]);
     await finished;
     await expectRestored();
     expect(await valuesIn(topic)).toEqual([]);
@@ -183,7 +185,7 @@ describe("cluster.scenario", () => {
       holdfast(`cluster ${line} --json --url ${cluster.controlUrl}`);
     const started = await command(`start-scenario lost-ack --topic ${topic} --timeout-ms 600000`);
     const { id } = JSON.parse(started.stdout) as { id: number };
-    await produce(topic, { count: 1 });
+    await produce(topic, { acks: [-1] });
     const { stdout } = await command(`wait-for-scenario ${id}`);
     expect(JSON.parse(stdout)).toMatchObject({ name: "lost-ack", metTraffic: true });
     expect(await command(`wait-for-scenario ${id}`)).toMatchObject({ stdout });
