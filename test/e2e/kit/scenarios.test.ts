@@ -45,7 +45,7 @@ async function begin(names: readonly ScenarioName[], options: ScenarioOptions) {
   return { finished: Promise.all(results) };
 }
 
-/** Sends each index of `acks` with that setting, one at a time, and returns those that were acknowledged. */
+/** Sends "0", "1" and so on, one record for each setting in `acks`. Returns those that were acknowledged. */
 async function produce(topic: string, { acks = [-1, -1, -1], retries = 1_000 }) {
   const retry = { retries, initialRetryTime: 50, maxRetryTime: 200 };
   const producer = kafkaClient(...cluster.brokers).producer({ retry });
