@@ -31,13 +31,19 @@ export function reportPathsOf(directory: string): Record<Format, string> {
 
 /** Rejects if writing the reports to a directory would replace a file of the user's, as with `--report .`. */
 export async function checkReportsAreOwn(directory: string): Promise<void> {
-  for (const { file, own } of Object.values(FORMATS)) {
-    const path = join(directory, file);
-    // A run that was killed may have left an empty file.
-    const sizeBytes = (await stat(path).catch(() => null))?.size ?? 0;
-    if (sizeBytes === 0 || own.test(await readFile(path, "utf8"))) continue;
-    throw new Error(`it would replace ${path}, which no run has written`);
-  }
+  for (const { file, own } of Object.values(FORMATS)) await checkIsOwn(join(directory, file), own);
+}
+
+/** Rejects if a file exists, and is not an HTML page of Holdfast's. */
+export function checkPageIsOwn(path: string): Promise<void> {
+  return checkIsOwn(path, FORMATS.html.own);
+}
+
+async function checkIsOwn(path: string, own: RegExp): Promise<void> {
+  // A run that was killed may have left an empty file.
+  const sizeBytes = (await stat(path).catch(() => null))?.size ?? 0;
+  if (sizeBytes === 0 || own.test(await readFile(path, "utf8"))) return;
+  throw new Error(`it would replace ${path}, which no run has written`);
 }
 
 /** Writes a report in all formats, each atomically, and returns their paths. It replaces only earlier reports. */

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startCluster } from "../../../src/index.ts";
@@ -11,6 +11,18 @@ import { expectAgreementWithLab } from "../../support/explain.ts";
 import { freePorts } from "../../support/ports.ts";
 
 const CELL = "acks=1,flush=never/zombie-leader";
+
+test("holdfast lab does not replace a file of the user's", async () => {
+  await withTemporaryFolder(async (folder) => {
+    const path = join(folder, "holdfast-lab.html");
+    writeFileSync(path, "<p>Notes</p>");
+    expect(await holdfast(`lab --cell ${CELL}`, { folder })).toMatchObject({
+      code: 2,
+      stderr: textWith("it would replace holdfast-lab.html"),
+    });
+    expect(readFileSync(path, "utf8")).toBe("<p>Notes</p>");
+  });
+});
 
 test("holdfast lab writes its page, and the command on it replays the same run", async () => {
   await withTemporaryFolder(async (folder) => {
