@@ -35,7 +35,12 @@ function run(flags: string, program: string): Promise<AuditReport> {
 /** Starts the run's cluster again, and reads the ids in its topics with Confluent's deserializers. */
 async function truthOf(format: string) {
   const dataDir = join(folder, "cluster");
-  const cluster = await startCluster({ dataDir, ledger: false, timeoutMs: START_TIMEOUT_MS });
+  const cluster = await startCluster({
+    profile: "durable",
+    dataDir,
+    ledger: false,
+    timeoutMs: START_TIMEOUT_MS,
+  });
   const env = [
     `KAFKA_BOOTSTRAP_SERVERS=${cluster.bootstrapServers}`,
     `SCHEMA_REGISTRY_URL=${cluster.schemaRegistryUrl}`,

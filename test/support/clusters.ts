@@ -22,6 +22,7 @@ export const BROKER_DEFAULTS: Config = {
 /** Starts a single-node cluster with a broker's defaults, so that a test can read its files. */
 export function startBroker(config: Config = {}, options: ClusterOptions = {}): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     nodes: 1,
     timeoutMs: START_TIMEOUT_MS,
     config: { ...BROKER_DEFAULTS, "offsets.topic.num.partitions": 50, ...config },

@@ -116,7 +116,10 @@ export class ClusterOwner {
             ]),
         `Data and logs:     ${info.dataDir}`,
       ].join("\n"),
-      describeAssumptions(assumptionsOf(spec, info.nodes.length), KAFKA_PROFILE.flag).join("\n"),
+      describeAssumptions(
+        assumptionsOf({ ...spec, profile: info.profile }, info.nodes.length),
+        KAFKA_PROFILE.flag,
+      ).join("\n"),
       `The cluster is ready. ${hint}`,
     );
     const json = { event: "ready", bootstrapServers, ...info, warnings };
@@ -154,10 +157,10 @@ export class ClusterOwner {
 
 /** Returns what a new cluster assumes for a topic without configs. */
 export function assumptionsOf(
-  { target, profile, config = {} }: ClusterSpec,
+  { profile, config = {} }: ClusterSpec,
   brokerCount: number,
 ): CodedAssumption[] {
-  if (target === "kafka" || profile === "kafka") return [];
+  if (profile !== "durable") return [];
   const codes: CodedAssumption["code"][] = [];
   const defaults = profileDefaults("durable", Object.keys(config));
   if (brokerCount >= 3 && defaults.has("min.insync.replicas")) codes.push("min-isr");

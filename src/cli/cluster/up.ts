@@ -9,6 +9,7 @@ import type {
 } from "../../harness/control/api/types.ts";
 import { controlToken } from "../../harness/control/client/control-token.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
+import { holdsCluster } from "../../harness/targets/nodes/data-files.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
@@ -22,7 +23,7 @@ type TargetFlags = Pick<ClusterSpec, "target" | "kafkaHome" | "kafkaVersion">;
 
 interface UpOptions extends ClusterLocation, SecurityFlags, TargetFlags {
   readonly nodes?: number;
-  readonly profile: ClusterProfile;
+  readonly profile?: ClusterProfile;
   readonly config?: Config;
   readonly topic?: Readonly<Record<string, TopicOptions>>;
   readonly basePort: number;
@@ -70,7 +71,11 @@ export function upCommand(): Command {
   const { profile, config, topics, host, advertise, schemaRegistryPort, security } =
     CLUSTER_OPTIONS;
   addFlags(command, {
-    profile,
+    profile: {
+      ...profile,
+      default: undefined,
+      defaultHelp: "as before, or else durable; kafka with --temporary",
+    },
     config,
     topics,
     host,
@@ -97,8 +102,7 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     kafkaHome: options.kafkaHome,
     kafkaVersion: options.kafkaVersion,
     nodes: options.nodes,
-    // Only our brokers have a profile, so the default must not reach another target.
-    profile: options.profile === "durable" ? undefined : options.profile,
+    profile: options.profile ?? defaultProfileOf(options),
     config: { ...configIn(file), ...options.config },
     topics: options.topic,
     security: securityOf(options),
@@ -121,6 +125,15 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
   await (options.detach === true
     ? owner.runDetached(spec)
     : owner.runInForeground(spec, { stopsWithStdin: isTemporary }));
+}
+
+/** A new Holdfast cluster that keeps its data is durable. Any other has the default of `startCluster()`. */
+function defaultProfileOf({
+  temporary,
+  target,
+  dataDir = DEFAULT_DATA_DIR,
+}: UpOptions): ClusterProfile | undefined {
+  return temporary === true || target === "kafka" || holdsCluster(dataDir) ? undefined : "durable";
 }
 
 function configIn(file: string | undefined): Config {

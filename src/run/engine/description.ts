@@ -22,10 +22,10 @@ import {
 } from "../application/processes/spec.ts";
 import type { AuditOptions } from "../../harness/checks/types.ts";
 import { clusterSpec } from "../../harness/control/api/schemas.ts";
-import type { ClusterSpec } from "../../harness/control/api/types.ts";
+import type { ClusterProfile, ClusterSpec } from "../../harness/control/api/types.ts";
 import { controlToken } from "../../harness/control/client/control-token.ts";
 import type { Situation } from "../../harness/faults/types.ts";
-import { brokerCountOf, profileOf } from "../../harness/targets/nodes/default-config.ts";
+import { brokerCountOf } from "../../harness/targets/nodes/default-config.ts";
 import type { RunOptions } from "./options.ts";
 import { filled, type Job } from "./placeholders.ts";
 import { Redactor } from "./secrets.ts";
@@ -108,6 +108,14 @@ export function situationOf(
   };
 }
 
+/**
+ * Returns the profile of a run's cluster. Apache Kafka has only its own. A run can default to `durable`, because its
+ * steps have outages as long as Kafka's failover.
+ */
+export function profileOf({ target, profile = "durable" }: ClusterSpec): ClusterProfile {
+  return target === "kafka" ? "kafka" : profile;
+}
+
 /** Whether a process gets only the address of the last broker. That broker then cannot move to another port. */
 function hasOnlyLastBroker({ processes }: ApplicationSpec, brokerCount: number): boolean {
   return processes.some((each) => Math.min(...brokersNamedBy(each, brokerCount)) === brokerCount);
@@ -139,6 +147,7 @@ function clusterSpecOf(options: RunOptions): ClusterSpec {
   return {
     ...Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape)),
     control: { ...options.control, token },
+    profile: options.profile ?? profileOf(options),
     // In a run, this is the port of the registry's relay.
     schemaRegistryPort: undefined,
   };

@@ -9,13 +9,10 @@ import { errorsIn } from "../../harness/report/verdict.ts";
 import type { PlanStep } from "../../harness/faults/plan.ts";
 import type { Scenarios } from "../../harness/faults/selection.ts";
 import { limitOf, splitBySupport, stepNameOf } from "../../harness/faults/target-limits.ts";
-import {
-  brokerCountOf,
-  defaultConfigOf,
-  profileOf,
-} from "../../harness/targets/nodes/default-config.ts";
+import { brokerCountOf, defaultConfigOf } from "../../harness/targets/nodes/default-config.ts";
 import { targetOf } from "../../harness/targets/supervisor/target-options.ts";
 import type { RunConfig } from "./config.ts";
+import { profileOf } from "./description.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
 import { type TargetTraits, traitsOf } from "../../harness/timeline/target-traits.ts";

@@ -21,7 +21,12 @@ beforeAll(async () => {
     "group.consumer.heartbeat.interval.ms": 200,
     "group.consumer.min.heartbeat.interval.ms": 200,
   };
-  cluster = await startCluster({ nodes: 3, config, timeoutMs: START_TIMEOUT_MS });
+  cluster = await startCluster({
+    profile: "durable",
+    nodes: 3,
+    config,
+    timeoutMs: START_TIMEOUT_MS,
+  });
 });
 
 afterAll(() => cluster.close());

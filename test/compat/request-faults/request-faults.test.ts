@@ -9,7 +9,11 @@ const FOLDER = "test/compat/request-faults";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, topics: { java: {}, librdkafka: {} } });
+  cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    topics: { java: {}, librdkafka: {} },
+  });
 });
 
 afterAll(() => cluster.close());

@@ -45,6 +45,7 @@ afterAll(() => Promise.all(clients.map(async (client) => client.exit?.())));
 describe.each(MODES)("%s", (_mode, security, feature) => {
   beforeAll(async () => {
     cluster = await startCluster({
+      profile: "durable",
       security,
       topics: Object.fromEntries(clients.map(({ name }) => [name, {}])),
       timeoutMs: START_TIMEOUT_MS,

@@ -27,7 +27,12 @@ const clients = new Map<ClientName, StockClient>();
 
 beforeAll(async () => {
   const config = { "transaction.abort.timed.out.transaction.cleanup.interval.ms": 100 };
-  cluster = await startCluster({ nodes: 3, config, timeoutMs: START_TIMEOUT_MS });
+  cluster = await startCluster({
+    profile: "durable",
+    nodes: 3,
+    config,
+    timeoutMs: START_TIMEOUT_MS,
+  });
 });
 
 afterAll(async () => {

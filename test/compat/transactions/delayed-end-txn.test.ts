@@ -31,6 +31,7 @@ test("with transaction.version=2, a delayed EndTxn is rejected", async () => {
  */
 async function delayCommitIntoNextTransaction(transactionVersion: number) {
   const cluster = await startCluster({
+    profile: "durable",
     nodes: 1,
     config: { "holdfast.bootstrap.transaction.version": transactionVersion },
     timeoutMs: START_TIMEOUT_MS,

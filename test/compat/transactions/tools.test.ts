@@ -24,6 +24,7 @@ const OUTCOMES = { committed: "commit", aborted: "abort", open: null } as const;
 
 beforeAll(async () => {
   cluster = await startCluster({
+    profile: "durable",
     nodes: 3,
     timeoutMs: START_TIMEOUT_MS,
     topics: { orders: { partitions: 3 } },

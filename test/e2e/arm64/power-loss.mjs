@@ -13,7 +13,7 @@ const topics = {
 };
 
 console.log(`Node ${Number.parseInt(process.versions.node, 10)} on ${process.arch}`);
-const cluster = await startCluster({ nodes: 3, topics });
+const cluster = await startCluster({ profile: "durable", nodes: 3, topics });
 try {
   await writeValues();
   console.log(`before: ${await countValues()}`);

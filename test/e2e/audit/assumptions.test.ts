@@ -11,7 +11,7 @@ test("a value that the user has set is no assumption, even if it equals the defa
     fsynced: { config: { "flush.messages": 1 } },
     replicated: { config: { "min.insync.replicas": 2 } },
   };
-  await using cluster = await startCluster({ topics, ...WAIT });
+  await using cluster = await startCluster({ profile: "durable", topics, ...WAIT });
   for (const topic of Object.keys(topics)) await send(cluster, topic, "a");
   expect((await cluster.audit(WAIT)).assumptions).toMatchObject([
     { code: "min-isr", topics: ["bare", "fsynced"] },
@@ -28,6 +28,7 @@ test("a value that the user has set is no assumption, even if it equals the defa
 
 test("a broker config of the whole cluster is no assumption", async () => {
   await using cluster = await startCluster({
+    profile: "durable",
     nodes: 1,
     config: FSYNC,
     topics: { bare: {} },

@@ -24,6 +24,7 @@ describe("a group with group.protocol=consumer", () => {
 
   beforeAll(async () => {
     cluster = await startCluster({
+      profile: "durable",
       // The heartbeat interval keeps its default, because librdkafka also uses it as the request's timeout.
       config: { "offsets.topic.num.partitions": 1, "group.consumer.assignment.interval.ms": 0 },
       topics: { [TOPIC]: { partitions: PARTITIONS.length } },

@@ -43,7 +43,7 @@ test("the kafka profile promises no flush interval without the scheduler", async
 
 test("the audit warns of a topic's flush.ms under the profile's fsync of every write", async () => {
   const topics = { bare: {}, timed: { config: { "flush.ms": 1000 } } };
-  await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics, ...WAIT });
   for (const topic of Object.keys(topics)) await send(cluster, topic, "a");
   expect(flushWarningsOf(await cluster.audit(WAIT))).toEqual([
     expect.stringContaining("For timed, flush.ms=1000 has no effect, because flush.messages=1"),

@@ -24,7 +24,12 @@ const MAX_RSS_MIB = 512;
 const SAMPLE_INTERVAL_MS = 10;
 
 test(`an audit of ${RECORDS} records, 2% of them duplicated, stays under ${MAX_RSS_MIB} MiB`, async () => {
-  await using cluster = await startCluster({ nodes: 1, topics: { [TOPIC]: {} }, ...WAIT });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    topics: { [TOPIC]: {} },
+    ...WAIT,
+  });
   await cluster.injectRequestFault({
     api: "Produce",
     action: "error-after-effect",

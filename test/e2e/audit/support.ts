@@ -20,6 +20,7 @@ export const WAIT = { timeoutMs: START_TIMEOUT_MS };
 /** Starts three nodes with the durable configuration and the application's topic. */
 export function startDurableCluster(topicConfig: Config = {}): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     config: {
       "auto.create.topics.enable": false,
       "offsets.topic.num.partitions": 1,
@@ -38,6 +39,7 @@ export function startDurableCluster(topicConfig: Config = {}): Promise<Cluster> 
  */
 export function startLossyCluster(topicConfig: Config = {}): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     nodes: [{ roles: ["controller"] }, { roles: ["broker"] }, { roles: ["broker"] }],
     // On a slow machine, neither a writeback nor an ISR shrink may prevent a loss.
     config: { "holdfast.disk.page.cache.age.ms": 3_600_000, "replica.lag.time.max.ms": 3_600_000 },

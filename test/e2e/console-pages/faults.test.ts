@@ -37,6 +37,7 @@ async function restore(user: User): Promise<void> {
 describe.skipIf(!hasBrowser)("the Faults page", () => {
   beforeAll(async () => {
     cluster = await startCluster({
+      profile: "durable",
       control: { token: TOKEN },
       config: { "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0 },
       topics: { orders: {} },

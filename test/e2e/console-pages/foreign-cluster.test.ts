@@ -7,7 +7,12 @@ import { User } from "./user.ts";
 test.skipIf(!hasBrowser)(
   "without the control API, there are no faults and no fsynced offsets",
   async () => {
-    const cluster = await startCluster({ nodes: 1, topics: { orders: {} }, timeoutMs: WAIT_MS });
+    const cluster = await startCluster({
+      profile: "durable",
+      nodes: 1,
+      topics: { orders: {} },
+      timeoutMs: WAIT_MS,
+    });
     onTestFinished(() => cluster.close());
     const { hostname, port } = new URL(`kafka://${cluster.bootstrapServers}`);
     const bootstrapServers = [{ host: hostname, port: Number(port) }];

@@ -11,6 +11,7 @@ const MAX_RESPONSE_BYTES = 100_000;
 
 test.skipIf(!hasBrowser)("the pages stay small with 10,000 partitions", async () => {
   const cluster = await startCluster({
+    profile: "durable",
     nodes: 1,
     topics: { other: { partitions: 5000 }, wide: { partitions: 5000 } },
     timeoutMs: 600_000,

@@ -11,7 +11,12 @@ test.skipIf(!hasBrowser)(
   "browses a topic page by page, from an offset and from a time",
   async () => {
     const orders = { config: { "message.timestamp.after.max.ms": "9223372036854775807" } };
-    const cluster = await startCluster({ nodes: 1, topics: { orders }, timeoutMs: WAIT_MS });
+    const cluster = await startCluster({
+      profile: "durable",
+      nodes: 1,
+      topics: { orders },
+      timeoutMs: WAIT_MS,
+    });
     onTestFinished(() => cluster.close());
     const producer = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING }).producer({
       idempotent: true,

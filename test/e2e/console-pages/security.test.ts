@@ -5,6 +5,7 @@ import { User } from "./user.ts";
 
 test.skipIf(!hasBrowser)("the Faults page injects the faults of a secured cluster", async () => {
   await using cluster = await startCluster({
+    profile: "durable",
     nodes: 1,
     security: { tls: true, sasl: "plain" },
     timeoutMs: WAIT_MS,

@@ -51,6 +51,7 @@ async function produce(topic: string, count: number): Promise<void> {
 describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
   beforeAll(async () => {
     cluster = await startCluster({
+      profile: "durable",
       nodes: 3,
       config: {
         "offsets.topic.num.partitions": 1,

@@ -17,7 +17,11 @@ interface ConnectorStatus {
 }
 
 test("two distributed workers lose no record when their coordinator, a leader and then a worker are killed", async () => {
-  await using cluster = await startCluster({ topics: { [TOPIC]: {} }, ...WAIT });
+  await using cluster = await startCluster({
+    profile: "durable",
+    topics: { [TOPIC]: {} },
+    ...WAIT,
+  });
   const input = join(cluster.dataDir, "input");
   const output = join(cluster.dataDir, "output");
   const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);

@@ -24,7 +24,7 @@ interface Flow {
 }
 
 test("copies 100,000 records, topic configs and group offsets to and from Kafka while a node is killed", async () => {
-  await using cluster = await startCluster(WAIT);
+  await using cluster = await startCluster({ profile: "durable", ...WAIT });
   await using kafkaNode = await startKafka(cluster);
   const holdfast = new MirroredCluster("holdfast", cluster.bootstrapServers);
   const kafka = new MirroredCluster("kafka", kafkaNode.bootstrap);
@@ -80,7 +80,7 @@ test("copies 100,000 records, topic configs and group offsets to and from Kafka 
 });
 
 test("moves a topic and its group to Kafka under the same names", async () => {
-  await using cluster = await startCluster(WAIT);
+  await using cluster = await startCluster({ profile: "durable", ...WAIT });
   await using kafkaNode = await startKafka(cluster);
   const config = singleNodeConfig("secondary", "primary");
   const secondary = await failOver(cluster, kafkaNode.bootstrap, config);
@@ -91,8 +91,8 @@ test("moves a topic and its group to Kafka under the same names", async () => {
 });
 
 test("keeps a standby Holdfast cluster on which a group resumes after the primary loses power", async () => {
-  await using primary = await startCluster(WAIT);
-  await using standby = await startCluster(WAIT);
+  await using primary = await startCluster({ profile: "durable", ...WAIT });
+  await using standby = await startCluster({ profile: "durable", ...WAIT });
   await failOver(primary, standby.bootstrapServers);
   await verified(standby, "mirror-maker");
 });

@@ -21,7 +21,11 @@ beforeAll(async () => {
   const printPath = ["scripts/with-node.sh", "26", "node", "-p", "process.execPath"];
   newestNode = (await outputOf("bash", printPath)).trim();
   // `storedCodecs` reads segment files, which lag behind under the emulated page cache.
-  cluster = await startCluster({ ...WAIT, config: { "holdfast.disk.page.cache": "os" } });
+  cluster = await startCluster({
+    profile: "durable",
+    ...WAIT,
+    config: { "holdfast.disk.page.cache": "os" },
+  });
 });
 
 afterAll(() => cluster.close());

@@ -66,6 +66,7 @@ function run(scenario: Scenario) {
 async function runOn(disks: readonly LoopDisk[], { partitions, config, rounds }: Scenario) {
   const wait = { timeoutMs: START_TIMEOUT_MS };
   await using cluster = await startCluster({
+    profile: "durable",
     nodes: disks.map(({ mountPoint }) => ({ config: { "log.dirs": join(mountPoint, "data") } })),
     config: {
       ...BROKER_DEFAULTS,

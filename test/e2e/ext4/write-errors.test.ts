@@ -53,6 +53,7 @@ async function run(disk: LoopDisk, folder: string, nodeCount: number, end: "kill
     "metadata.log.dir": join(folder, "metadata"),
   };
   await using cluster = await startCluster({
+    profile: "durable",
     nodes: [{ config: onDisk }, {}, {}].slice(0, nodeCount),
     config: {
       ...BROKER_DEFAULTS,

@@ -16,6 +16,7 @@ const PRODUCE_TIMEOUT_MS = 2_000;
 
 test("kill -9 of the leader during a write loses and duplicates no acknowledged record", async () => {
   await using cluster = await startCluster({
+    profile: "durable",
     nodes: 3,
     config: BROKER_DEFAULTS,
     timeoutMs: START_TIMEOUT_MS,

@@ -8,6 +8,7 @@ import { serversOf } from "./servers.ts";
 /** Starts three nodes with the durable configuration and the OS page cache. */
 function startThreeNodes(): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     config: { "holdfast.disk.page.cache": "os" },
     timeoutMs: START_TIMEOUT_MS,
   });

@@ -129,6 +129,7 @@ describe("kill -9 of the coordinator under committing librdkafka consumers", () 
 
   test("fails over to another of three brokers without loss, also for a kafkajs consumer", async () => {
     await using cluster = await startCluster({
+      profile: "durable",
       config: { ...BROKER_DEFAULTS, ...BUSY_GROUPS, "offsets.topic.num.partitions": 1 },
       timeoutMs: START_TIMEOUT_MS,
     });

@@ -50,6 +50,7 @@ test("reports what a power loss took, but nothing while the leader is down", asy
 
 test("finds no loss while traffic continues, a node is down, or records are uncommitted", async () => {
   await using cluster = await startCluster({
+    profile: "durable",
     // With a controller of its own, the last broker keeps its partitions.
     nodes: [{ roles: ["controller"] }, { roles: ["broker"] }, { roles: ["broker"] }],
     topics: { ...topics, strict: { config: { "min.insync.replicas": 2 } } },
@@ -84,7 +85,7 @@ test("finds no loss while traffic continues, a node is down, or records are unco
 });
 
 test("is inconclusive if the ledger of a node is removed before the node is killed", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
   rmSync(join(cluster.dataDir, "audit-timeline", "node-1.1.events"));
   await cluster.node(1).kill();
@@ -97,7 +98,7 @@ test("is inconclusive if the ledger of a node is removed before the node is kill
 });
 
 test("is inconclusive until a client has used the cluster", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics, ...WAIT });
   expect(await cluster.audit(WAIT)).toMatchObject({
     verdict: "inconclusive",
     doubts: [{ reason: "No client has produced or consumed a record." }],
@@ -107,7 +108,7 @@ test("is inconclusive until a client has used the cluster", async () => {
 });
 
 test("is inconclusive if the ledger is truncated", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics, ...WAIT });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics, ...WAIT });
   await send(cluster, "orders", "value");
   const path = join(cluster.dataDir, "audit-timeline", "node-1.1.events");
   truncateSync(path, statSync(path).size - 1);
@@ -119,7 +120,12 @@ test("is inconclusive if the ledger is truncated", async () => {
 });
 
 test("is inconclusive if the ledger is full, which fails no request", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics, ledger: { maxBytes: 1 } });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    topics,
+    ledger: { maxBytes: 1 },
+  });
   await send(cluster, "orders", "value");
   expect(await valuesIn(cluster, "orders")).toEqual(["value"]);
   expect(await cluster.audit(WAIT)).toMatchObject({
@@ -130,7 +136,7 @@ test("is inconclusive if the ledger is full, which fails no request", async () =
 });
 
 test("is rejected if the ledger is off", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics, ledger: false });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics, ledger: false });
   await send(cluster, "orders", "value");
   expect(existsSync(join(cluster.dataDir, "audit-timeline"))).toBe(false);
   await expect(cluster.audit()).rejects.toMatchObject({ code: "INVALID_STATE" });

@@ -23,7 +23,12 @@ async function valuesOf(cluster: Cluster, topic: string) {
 test("a read waits for uncommitted records, and below min ISR rejects with a remedy that works", async () => {
   const strict = { replicas: [1, 2], config: { "min.insync.replicas": 2 } };
   const topics = { orders: { replicas: [1, 2] }, strict };
-  await using cluster = await startCluster({ nodes: TWO_BROKERS, config: FAST_FAILOVER, topics });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: TWO_BROKERS,
+    config: FAST_FAILOVER,
+    topics,
+  });
   const producer = kafkaClient(cluster.node(1).address).producer();
   await producer.connect();
   await cluster.node(2).kill();
@@ -47,7 +52,11 @@ test("a read waits for uncommitted records, and below min ISR rejects with a rem
 });
 
 test("calls reject without the only controller, unless it is being started, and after its wipe", async () => {
-  await using cluster = await startCluster({ nodes: TWO_BROKERS, config: FAST_FAILOVER });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: TWO_BROKERS,
+    config: FAST_FAILOVER,
+  });
   const controller = cluster.node(3);
   await controller.kill();
   await expect(cluster.createTopic("a", FOREVER)).rejects.toMatchObject(blocked(/quorum is lost/));
@@ -65,7 +74,11 @@ test("calls reject without the only controller, unless it is being started, and 
 });
 
 test("one of two controllers cannot return after a wipe, and the wipe of both is an audited loss", async () => {
-  await using cluster = await startCluster({ nodes: 2, topics: { orders: {} } });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 2,
+    topics: { orders: {} },
+  });
   await send(cluster, "orders", "a");
   await cluster.node(2).wipeDisk();
   await expect(cluster.node(2).start(FOREVER)).rejects.toMatchObject(

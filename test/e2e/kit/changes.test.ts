@@ -7,7 +7,11 @@ import { FAST_FAILOVER, send, sendOnce, valuesIn } from "./kafkajs.ts";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ config: FAST_FAILOVER, topics: { orders: { partitions: 1 } } });
+  cluster = await startCluster({
+    profile: "durable",
+    config: FAST_FAILOVER,
+    topics: { orders: { partitions: 1 } },
+  });
   await send(cluster, "orders", "a");
 });
 afterAll(() => cluster.close());

@@ -12,6 +12,7 @@ let cluster: Cluster;
 
 beforeAll(async () => {
   cluster = await startCluster({
+    profile: "durable",
     config: { "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0 },
     topics: { orders: {} },
   });

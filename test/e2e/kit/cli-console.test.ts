@@ -17,7 +17,12 @@ const WAIT = { timeoutMs: START_TIMEOUT_MS };
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ config: FAST_FAILOVER, topics: { orders: {} }, ...WAIT });
+  cluster = await startCluster({
+    profile: "durable",
+    config: FAST_FAILOVER,
+    topics: { orders: {} },
+    ...WAIT,
+  });
 });
 
 afterAll(() => cluster.close());

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
-import { mkdir, readdir, readFile, symlink, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { basename, join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -45,7 +45,8 @@ describe("holdfast cluster up --temporary", () => {
     await withTemporaryFolder(async (folder) => {
       const cli = new CliProcess(TEMPORARY, { folder, env: { TMPDIR: folder } });
       const [line] = await cli.waitFor(/.*\n/);
-      const { nodes, dataDir } = JSON.parse(line) as ClusterInfo;
+      const { nodes, dataDir, profile } = JSON.parse(line) as ClusterInfo;
+      expect(profile).toBe("kafka");
       expect(await readdir(folder)).toEqual([basename(dataDir)]);
       cli.child.stdin.end();
       expect(await cli.exited).toMatchObject({ code: 0 });
@@ -89,6 +90,7 @@ describe("holdfast cluster up", () => {
   test("outlives the end of stdin, stops cleanly on Ctrl-C, and resumes with its nodes and data", async () => {
     await withTemporaryFolder(async (folder) => {
       const first = await up(folder, "--nodes 1 --config holdfast.log.level=error");
+      expect(first.startOutput).toMatch(/^Profile: +durable$/m);
       first.cli.child.stdin.end("status\n");
       await first.cli.waitFor(/running, active controller/);
       await write(first.kafka, "t", ["1", "2"]);
@@ -186,9 +188,13 @@ describe("holdfast cluster up", () => {
 
   test("keeps running when a node's log file is on a full disk", async () => {
     await withTemporaryFolder(async (folder) => {
-      await mkdir(join(folder, "data"));
+      const first = await up(folder, "--nodes 1 --profile kafka");
+      first.cli.child.stdin.write("down\n");
+      await first.cli.exited;
+      await rm(join(folder, "data", "node-1.log"));
       await symlink("/dev/full", join(folder, "data", "node-1.log"));
-      const { cli } = await up(folder, "--nodes 1");
+      const { cli, startOutput } = await up(folder);
+      expect(startOutput).toMatch(/^Profile: +kafka$/m);
       cli.child.stdin.write("restart 1\ndown\n");
       expect(await cli.exited).toMatchObject({
         code: 0,

@@ -22,7 +22,7 @@ beforeAll(async () => {
     // Only an fsync makes a write durable, however long a test takes.
     "holdfast.disk.page.cache.age.ms": 3_600_000,
   };
-  cluster = await startCluster({ nodes: 3, config, ...WAIT });
+  cluster = await startCluster({ profile: "durable", nodes: 3, config, ...WAIT });
   api = new ConsoleClient(cluster.controlUrl);
 });
 

@@ -11,7 +11,7 @@ import { closeSharedCluster, startSharedCluster } from "../../../src/runners/sha
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1, topics: { orders: {} } });
+  cluster = await startCluster({ profile: "durable", nodes: 1, topics: { orders: {} } });
 });
 
 afterAll(() => cluster.close());
@@ -50,7 +50,9 @@ test.each<[OperationName, object]>([
 });
 
 test("off loopback, it does not start without a token", async () => {
-  await expect(startCluster({ control: { host: "0.0.0.0" } })).rejects.toMatchObject({
+  await expect(
+    startCluster({ profile: "durable", control: { host: "0.0.0.0" } }),
+  ).rejects.toMatchObject({
     code: "INVALID_ARGUMENT",
     message: expect.stringContaining("needs a token") as string,
   });
@@ -58,7 +60,11 @@ test("off loopback, it does not start without a token", async () => {
 
 test("off loopback, it requires the token, and responds to close before it exits", async () => {
   const token = crypto.randomUUID();
-  await using exposed = await startCluster({ nodes: 1, control: { host: "0.0.0.0", token } });
+  await using exposed = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    control: { host: "0.0.0.0", token },
+  });
   const url = `${exposed.controlUrl}/v1/close`;
   expect((await fetch(url, { method: "POST" })).status).toBe(403);
   await expect(connectCluster(exposed.controlUrl, { token: "wrong" })).rejects.toMatchObject({

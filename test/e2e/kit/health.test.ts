@@ -16,7 +16,11 @@ async function healthOf({ adminUrl }: ClusterNode) {
 }
 
 test("a node with a full disk stays ready, and reports it until there is space again", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics: { orders: { partitions: 1 } } });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    topics: { orders: { partitions: 1 } },
+  });
   const node = cluster.node(1);
   expect(await healthOf(node)).toEqual({ code: 200, status: "ready", full: "0" });
 
@@ -40,7 +44,11 @@ test("a node with a full disk stays ready, and reports it until there is space a
 
 test("the status does not count a dead leader's partitions as online when no controller can replace it", async () => {
   const topics = { small: { partitions: 3 }, large: { partitions: 30 } };
-  await using cluster = await startCluster({ topics, timeoutMs: START_TIMEOUT_MS });
+  await using cluster = await startCluster({
+    profile: "durable",
+    topics,
+    timeoutMs: START_TIMEOUT_MS,
+  });
   const controller = await cluster.controller();
   await Promise.all(cluster.nodes.filter((node) => node !== controller).map((node) => node.kill()));
   const text = statusText(await cluster.status());

@@ -9,7 +9,7 @@ import { send, sendOnce } from "./kafkajs.ts";
 
 let cluster: Cluster;
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 1 });
+  cluster = await startCluster({ profile: "durable", nodes: 1 });
 });
 afterAll(() => cluster.close());
 

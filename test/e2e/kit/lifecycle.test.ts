@@ -1,9 +1,18 @@
 import { spawn } from "node:child_process";
 import { getEventListeners, once } from "node:events";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
@@ -37,7 +46,7 @@ beforeEach(() => {
 });
 
 async function start(options: ClusterOptions): Promise<Cluster> {
-  const cluster = await startCluster(options);
+  const cluster = await startCluster({ profile: "durable", ...options });
   onTestFinished(() => cluster.close());
   return cluster;
 }
@@ -153,7 +162,8 @@ describe("shapes", () => {
     const squatter = createServer().listen(portOf(first.node(1).address), "127.0.0.1");
     squatter.on("error", () => undefined);
     onTestFinished(() => void squatter.close());
-    const second = await start({ dataDir, topics: { orders: {} } });
+    const second = await start({ dataDir, profile: undefined, topics: { orders: {} } });
+    expect(second.profile).toBe("durable");
     expect(second.node(1).address).not.toBe(first.node(1).address);
     expect(await valuesIn(second, "orders")).toEqual(["a"]);
     await second.close();
@@ -203,6 +213,21 @@ describe("a failed start leaves nothing behind", () => {
     });
     expect(leftovers()).toEqual([]);
   });
+
+  test.each(["schemas.jsonl", "security/ca.pem", "control-url", "client.properties", "node-1.log"])(
+    "a new data directory with the user's own %s",
+    async (name) => {
+      const path = join(folder, name);
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(path, "the user's text");
+      const [entry] = name.split("/");
+      await expect(startCluster({ dataDir: folder, security: { tls: true } })).rejects.toThrow(
+        `the cluster would overwrite ${entry}, which no cluster has written`,
+      );
+      expect(leftovers()).toEqual([entry]);
+      expect(readFileSync(path, "utf8")).toBe("the user's text");
+    },
+  );
 
   test("a port in use, with a data directory that did not exist", async () => {
     const server = createServer().listen(0, "127.0.0.1");
@@ -303,6 +328,7 @@ describe("no process or directory survives", () => {
       const cycle = async (): Promise<void> => {
         while ((remainingCount -= 1) >= 0) {
           const cluster = await startCluster();
+          expect(cluster.profile).toBe("kafka");
           const addresses = addressesOf(cluster);
           const own = listeningSockets().filter(({ address }) => addresses.includes(address));
           expect(new Set(own.map(({ address }) => address))).toEqual(new Set(addresses));

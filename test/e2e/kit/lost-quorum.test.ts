@@ -11,7 +11,7 @@ describe("after two of three nodes are killed", () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
-    cluster = await startCluster({ topics });
+    cluster = await startCluster({ profile: "durable", topics });
     await cluster.node(2).kill();
     await cluster.node(3).kill();
     return () => cluster.close();
@@ -45,7 +45,7 @@ describe("after two of three nodes are killed", () => {
     const message = await waits.waitForIsr().then(() => "", String);
     // The options in the message are also a YAML flow mapping.
     const spec = parse(/startCluster\((.*)\)/.exec(message)![1]!) as ClusterSpec;
-    const separate = await startCluster({ ...spec, topics });
+    const separate = await startCluster({ profile: "durable", ...spec, topics });
     onTestFinished(() => separate.close());
     await separate.node(2).kill();
     await separate.node(3).kill();

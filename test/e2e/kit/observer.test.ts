@@ -34,6 +34,7 @@ test("does not believe an isolated leader, even if it is the only bootstrap serv
 
 test("reads while a follower is dead, and from brokers that are slow", async () => {
   await using cluster = await startCluster({
+    profile: "durable",
     config: FAST_FAILOVER,
     topics: { orders: { replicas: [1, 2, 3] } },
   });
@@ -45,7 +46,7 @@ test("reads while a follower is dead, and from brokers that are slow", async () 
 });
 
 test("reads everything while all brokers are still starting", async () => {
-  await using cluster = await startCluster({ topics: { orders: {} } });
+  await using cluster = await startCluster({ profile: "durable", topics: { orders: {} } });
   await sendOnce(await cluster.leaderOf("orders"), "orders", "a");
   const observed = await observe({ brokers: cluster.brokers });
   await cluster.kill();
@@ -57,7 +58,11 @@ test("reads everything while all brokers are still starting", async () => {
 });
 
 test("names what is wrong with a topic or an address, and creates no topic", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics: { orders: {} } });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    topics: { orders: {} },
+  });
   const { brokers } = cluster;
   const observed = await observe({ brokers });
   await expect(observed.readTopic("odrers")).rejects.toMatchObject(
@@ -81,7 +86,7 @@ test("names what is wrong with a topic or an address, and creates no topic", asy
 });
 
 test("names the advertised addresses if only those cannot be reached", async () => {
-  await using cluster = await startCluster({ nodes: 1, topics: {} });
+  await using cluster = await startCluster({ profile: "durable", nodes: 1, topics: {} });
   await cluster.advertise({ 1: "127.0.0.1:1" });
   await expect(
     observeCluster({ brokers: [cluster.node(1).address], timeoutMs: 3000 }),
@@ -92,7 +97,12 @@ test("names the advertised addresses if only those cannot be reached", async () 
 
 test("connects with TLS and SASL, and says why it cannot", async () => {
   const security = { tls: true, sasl: "scram-sha-256", users: { app: "secret" } } as const;
-  await using cluster = await startCluster({ nodes: 1, security, topics: { orders: {} } });
+  await using cluster = await startCluster({
+    profile: "durable",
+    nodes: 1,
+    security,
+    topics: { orders: {} },
+  });
   const options = { brokers: cluster.brokers, tls: { ca: cluster.credentials.ca! } };
   const sasl = { mechanism: "scram-sha-256", username: "app", password: "secret" } as const;
   expect(await (await observe({ sasl, ...options })).readTopic("orders")).toEqual([]);

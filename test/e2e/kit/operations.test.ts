@@ -28,7 +28,11 @@ let cluster: Cluster;
 const faults: Fault[] = [];
 
 beforeAll(async () => {
-  cluster = await startCluster({ config: FAST_FAILOVER, topics: { orders: { partitions: 2 } } });
+  cluster = await startCluster({
+    profile: "durable",
+    config: FAST_FAILOVER,
+    topics: { orders: { partitions: 2 } },
+  });
 });
 afterEach(async () => {
   for (const fault of faults.splice(0)) await fault.remove();
@@ -196,7 +200,10 @@ describe("processes", () => {
 
   test("an unreplicated partition starts empty after a wipe, and the audit reports the loss", async () => {
     const topic = "unreplicated";
-    await using own = await startCluster({ topics: { [topic]: { replicationFactor: 1 } } });
+    await using own = await startCluster({
+      profile: "durable",
+      topics: { [topic]: { replicationFactor: 1 } },
+    });
     await send(own, topic, "lost");
     const leader = own.node((await partitionAt(own.node(1), topic)).leader);
     await leader.wipeDisk();

@@ -12,6 +12,7 @@ let topicCount = 0;
 
 beforeAll(async () => {
   cluster = await startCluster({
+    profile: "durable",
     nodes: 3,
     config: {
       "offsets.topic.num.partitions": 1,

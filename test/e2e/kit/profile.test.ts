@@ -89,8 +89,8 @@ test.for([
   },
 );
 
-test("by default each broker names itself as the controller, so that kafkajs avoids a killed one", async () => {
-  await using cluster = await startCluster();
+test("with the durable profile, each broker names itself as the controller, so that kafkajs avoids a killed one", async () => {
+  await using cluster = await startCluster({ profile: "durable" });
   for (const node of cluster.nodes) expect(await controllersAt(node)).toEqual(new Set([node.id]));
 });
 

@@ -7,7 +7,7 @@ import { FAST_FAILOVER, send, sendOnce, withAdmin } from "./kafkajs.ts";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ config: FAST_FAILOVER });
+  cluster = await startCluster({ profile: "durable", config: FAST_FAILOVER });
 });
 afterAll(() => cluster.close());
 

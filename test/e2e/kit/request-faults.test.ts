@@ -10,7 +10,7 @@ let cluster: Cluster;
 let topicCount = 0;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ profile: "durable", nodes: 3 });
 });
 
 afterAll(() => cluster.close());

@@ -20,6 +20,7 @@ let topicCount = 0;
 
 beforeAll(async () => {
   cluster = await startCluster({
+    profile: "durable",
     timeoutMs: START_TIMEOUT_MS,
     config: {
       "broker.session.timeout.ms": 5_000,

@@ -335,6 +335,7 @@ test.each<[ClusterOptions, string]>([
 
 function start(options: ClusterOptions): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     nodes: 1,
     topics: { orders: {} },
     timeoutMs: START_TIMEOUT_MS,

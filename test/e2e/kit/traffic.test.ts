@@ -15,7 +15,7 @@ async function start(
   client: Partial<KafkaConfig> = {},
   { idempotent = false } = {},
 ) {
-  const cluster = await startCluster({ topics: { orders: {} }, ...options });
+  const cluster = await startCluster({ profile: "durable", topics: { orders: {} }, ...options });
   const config = { brokers: cluster.brokers, logLevel: kafkajs.logLevel.NOTHING, ...client };
   const producer = new kafkajs.Kafka(config).producer({
     allowAutoTopicCreation: false,

@@ -5,7 +5,7 @@ import { kafkaClient } from "../../support/kafkajs-log.ts";
 let cluster: Cluster;
 
 beforeAll(async () => {
-  cluster = await startCluster({ nodes: 3 });
+  cluster = await startCluster({ profile: "durable", nodes: 3 });
 });
 
 afterAll(() => cluster.close());

@@ -47,7 +47,11 @@ const HEALTHY = [
 
 describe.skipIf(inject("prometheusDirectory") === null)("Prometheus", () => {
   test("scrapes a cluster, feeds the dashboard, and alerts while a node is down", async () => {
-    await using cluster = await startCluster({ nodes: 3, timeoutMs: START_TIMEOUT_MS });
+    await using cluster = await startCluster({
+      profile: "durable",
+      nodes: 3,
+      timeoutMs: START_TIMEOUT_MS,
+    });
     await withTemporaryFolder(async (folder) => {
       const prometheus = await Prometheus.start(folder, cluster);
       await prometheus.waitFor("sum(up) == 3");

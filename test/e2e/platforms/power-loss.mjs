@@ -4,7 +4,7 @@ import kafkajs from "kafkajs";
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1";
 const topics = { durable: {}, unsynced: { config: { "flush.messages": 1_000_000 } } };
-const cluster = await startCluster({ nodes: 1, topics });
+const cluster = await startCluster({ profile: "durable", nodes: 1, topics });
 const kafka = new kafkajs.Kafka({ brokers: cluster.brokers, logLevel: kafkajs.logLevel.NOTHING });
 
 const [node] = cluster.nodes;

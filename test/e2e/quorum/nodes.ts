@@ -18,6 +18,7 @@ export function startQuorum(
   nodes: ClusterOptions["nodes"] = 3,
 ): Promise<Cluster> {
   return startCluster({
+    profile: "durable",
     nodes,
     timeoutMs: START_TIMEOUT_MS,
     config: {

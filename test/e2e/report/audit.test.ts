@@ -40,6 +40,7 @@ async function consume(topic: string): Promise<void> {
 
 beforeAll(async () => {
   cluster = await startCluster({
+    profile: "durable",
     nodes: 1,
     config: { "offsets.topic.num.partitions": 1, "group.initial.rebalance.delay.ms": 0 },
     topics: { orders: { config: { "flush.messages": "9223372036854775807" } }, payments: {} },

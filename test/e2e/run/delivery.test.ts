@@ -16,7 +16,7 @@ let cluster: Cluster;
 beforeAll(async () => {
   // These are unsafe, as Kafka's defaults are.
   const config = { "min.insync.replicas": 1, "log.flush.interval.messages": 1_000_000 };
-  cluster = await startCluster({ nodes: 3, config });
+  cluster = await startCluster({ profile: "durable", nodes: 3, config });
 });
 
 afterAll(() => cluster.close());

@@ -18,6 +18,7 @@ let owned: OwnedCluster;
 beforeAll(async () => {
   const config = { "group.initial.rebalance.delay.ms": 0 };
   owned = await startTarget({
+    profile: "durable",
     nodes: 1,
     config,
     topics: { orders: {} },

@@ -116,6 +116,7 @@ async function runBatch(
   };
   return await withKeptFolder(async (folder) => {
     await using cluster = await startCluster({
+      profile: "durable",
       dataDir: folder,
       config: { "holdfast.disk.page.cache": crashKind === "kill" ? "os" : "file" },
       timeoutMs: START_TIMEOUT_MS,

@@ -50,6 +50,7 @@ function expectFreed(
     );
     const disks = mounted.filter((disk) => disk !== null);
     const cluster = await startCluster({
+      profile: "durable",
       nodes: mounted.map((disk) => ({ config: { "log.dirs": disk?.path ?? "." } })),
       timeoutMs: START_TIMEOUT_MS,
       ledger: false,

@@ -64,7 +64,7 @@ export interface ClusterSpec {
    * nodes of the cluster in `dataDir`, or else 3.
    */
   readonly nodes?: number | readonly NodeOptions[] | undefined;
-  /** Default: `"durable"`. The target `"kafka"` has only the profile `"kafka"`. */
+  /** Default: the profile of the cluster in `dataDir`, or else `"kafka"`. The target `"kafka"` has only the profile `"kafka"`. */
   readonly profile?: ClusterProfile | undefined;
   /**
    * Broker configs for all nodes. They override those of the profile: three replicas and,
@@ -77,7 +77,7 @@ export interface ClusterSpec {
    * needs. Default: the security of the cluster in `dataDir`, or else none. The target `"kafka"` rejects it.
    */
   readonly security?: SecurityOptions | undefined;
-  /** Topics to create, by name. Topics that already exist in `dataDir` are left as they are. */
+  /** Topics to create, by name. The start fails if `dataDir` has one of them, but with other values. */
   readonly topics?: Readonly<Record<string, TopicOptions>> | undefined;
   /**
    * The directory for the nodes' data and logs. It is kept, and a later cluster can start from it.

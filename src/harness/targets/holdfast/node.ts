@@ -18,7 +18,8 @@ import { PAGE_CACHE_PREFIX } from "../../../storage/disk/page-cache-records.ts";
 import type { CertificateKind } from "../../control/api/security.ts";
 import type { ClusterSpec, NodeInfo } from "../../control/api/types.ts";
 import type { Backend, BackendContext } from "../nodes/backend.ts";
-import { checkHasNoForeignFiles, removeEntries } from "../nodes/data-directory.ts";
+import { removeEntries } from "../nodes/data-directory.ts";
+import { checkHasNoForeignFiles } from "../nodes/data-files.ts";
 import { type ClusterLayout, planCluster } from "../nodes/layout.ts";
 import { checkConfigKeys, overridesOf, resolveOverrides } from "../nodes/node-config.ts";
 import { exitReasonIn, parseLogLine } from "../nodes/node-log.ts";
@@ -50,11 +51,7 @@ const PROGRAM: BrokerProgram = {
 
 /** Plans a cluster of Holdfast brokers. Rejects with ClusterError. */
 export async function openHoldfast(context: BackendContext, spec: ClusterSpec): Promise<Backend> {
-  const cluster = await planCluster(context, {
-    ...spec,
-    target: "holdfast",
-    profile: spec.profile ?? "durable",
-  });
+  const cluster = await planCluster(context, { ...spec, target: "holdfast" });
   return {
     info: { kind: "holdfast", name: "Holdfast" },
     profile: cluster.profile,

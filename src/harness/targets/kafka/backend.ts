@@ -8,7 +8,7 @@ import { formatStorage } from "./format.ts";
 import { Relays } from "./relays.ts";
 import type { KafkaNodeLayout } from "./server-config.ts";
 import type { Backend, BackendContext } from "../nodes/backend.ts";
-import { checkHasNoForeignFiles } from "../nodes/data-directory.ts";
+import { checkHasNoForeignFiles } from "../nodes/data-files.ts";
 import { checkKafkaConfig, KafkaNode } from "./node.ts";
 import { type ClusterLayout, type NodeLayout, planCluster } from "../nodes/layout.ts";
 import { loggerOf } from "../nodes/node-log.ts";

@@ -16,14 +16,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { lockDirectory } from "../directory-lock.ts";
 import { ClusterError } from "../../../client/errors.ts";
-
-const MANIFEST_FILE = "cluster.json";
-/** Matches the names that a cluster creates in its directory. */
-const CLUSTER_ENTRY =
-  /^(cluster\.json(\.new)?|audit-timeline|security|schemas\.jsonl|node-\d+(\.log|\.jvm|\.requests\.jsonl(\.1)?)?)$/;
-/** Matches the names that a log directory may hold before a broker has formatted it. */
-const UNFORMATTED_ENTRY =
-  /^(\.lock|\.page-cache|\.unlinked|\.DS_Store$|meta\.properties|lost\+found$)/;
+import { CLUSTER_ENTRY, MANIFEST_FILE } from "./data-files.ts";
 
 const manifestSchema = z.object({
   target: z.enum(["holdfast", "kafka"]).default("holdfast"),
@@ -132,27 +125,6 @@ export class DataDirectory {
       await rmdir(path).catch(ignore);
     }
   }
-}
-
-/**
- * Throws START_FAILED if a node's directory holds files but is not a log directory. They are not
- * the cluster's, and `wipeDisk` would delete them.
- */
-export function checkHasNoForeignFiles(directory: string): void {
-  let names: readonly string[];
-  try {
-    names = readdirSync(directory);
-  } catch {
-    // The broker creates a missing directory, and reports an unusable one.
-    return;
-  }
-  const foreign = names.find((name) => !UNFORMATTED_ENTRY.test(name));
-  if (foreign === undefined || names.includes("meta.properties")) return;
-  throw new ClusterError(
-    "START_FAILED",
-    `Cannot use ${directory} as a log directory: it holds ${JSON.stringify(foreign)}, but no ` +
-      "meta.properties. Move its files, or choose another directory.",
-  );
 }
 
 /**

@@ -27,11 +27,6 @@ export function safeMinIsrOf(brokerCount: number): number {
   return brokerCount < 3 ? 1 : 2;
 }
 
-/** Returns the profile of a cluster. Apache Kafka has only its own. */
-export function profileOf({ target, profile = "durable" }: ClusterSpec): ClusterProfile {
-  return target === "kafka" ? "kafka" : profile;
-}
-
 export function brokerCountOf({ nodes = DEFAULT_NODE_COUNT }: Pick<ClusterSpec, "nodes">): number {
   return typeof nodes === "number"
     ? nodes

@@ -11,6 +11,7 @@ import type {
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import { securityFilesOf } from "../security/files.ts";
 import type { DataDirectory, Manifest } from "./data-directory.ts";
+import { checkNamesAreFree } from "./data-files.ts";
 import type { NodePorts, PortReservations } from "./ports.ts";
 
 const ROLES: readonly NodeRole[] = ["broker", "controller"];
@@ -41,8 +42,8 @@ type NodeShape = Pick<NodeLayout, "id" | "roles">;
 
 /**
  * Decides the ids, roles and ports of the nodes, and records them in the data directory. A directory
- * that already holds a cluster supplies the cluster id, the defaults for `nodes` and `security`, and the
- * ports if they are free. Rejects with ClusterError.
+ * that already holds a cluster supplies the cluster id, the defaults for `profile`, `nodes` and `security`,
+ * and the ports if they are free. Rejects with ClusterError.
  */
 export async function planCluster(
   {
@@ -54,11 +55,13 @@ export async function planCluster(
     readonly ports: PortReservations;
     readonly host: string;
   },
-  spec: ClusterSpec & Pick<Manifest, "target" | "profile">,
+  spec: ClusterSpec & Pick<Manifest, "target">,
 ): Promise<ClusterLayout> {
   const earlier = directory.readManifest();
-  const shapes = shapesOf(spec.nodes ?? earlier?.nodes ?? DEFAULT_NODE_COUNT);
-  if (earlier !== null) checkIsSameCluster(directory, earlier, spec, shapes);
+  if (earlier === null) checkNamesAreFree(directory.path);
+  const { profile, shapes } = requestedOrEarlier(spec, earlier);
+  const { target } = spec;
+  if (earlier !== null) checkIsSameCluster(directory, earlier, { target, profile }, shapes);
   const nodes: NodeLayout[] = [];
   for (const [index, { id, roles }] of shapes.entries()) {
     const reserving =
@@ -69,18 +72,29 @@ export async function planCluster(
   }
   const clusterId = earlier?.clusterId ?? randomUuid(new SystemRandom());
   directory.writeManifest({
-    target: spec.target,
-    profile: spec.profile,
+    target,
+    profile,
     clusterId,
     nodes: nodes.map((node) => ({ id: node.id, roles: [...node.roles], port: node.ports.client })),
   });
   return {
     clusterId,
     dataDir: directory.path,
-    profile: spec.profile,
+    profile,
     host,
     nodes,
     security: await openSecurity(directory.path, spec),
+  };
+}
+
+/** Returns the profile and the nodes of the spec. Each defaults to that of the earlier cluster. */
+function requestedOrEarlier(
+  { profile, nodes }: ClusterSpec,
+  earlier: Manifest | null,
+): { profile: ClusterProfile; shapes: readonly NodeShape[] } {
+  return {
+    profile: profile ?? earlier?.profile ?? "kafka",
+    shapes: shapesOf(nodes ?? earlier?.nodes ?? DEFAULT_NODE_COUNT),
   };
 }
 

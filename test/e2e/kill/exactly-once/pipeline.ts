@@ -42,6 +42,7 @@ export class Pipeline implements AsyncDisposable {
 
   static async start(): Promise<Pipeline> {
     const cluster = await startCluster({
+      profile: "durable",
       config: {
         // With one partition each, all clients share the coordinator that a fault strikes.
         "offsets.topic.num.partitions": 1,

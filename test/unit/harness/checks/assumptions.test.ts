@@ -94,7 +94,8 @@ test.for([
   [{ config: { "log.flush.interval.ms": 1000, "log.flush.scheduler.interval.ms": 100 } }, 1, []],
   [{ config: { "min.insync.replicas": 2, "log.flush.interval.messages": 1 } }, 3, ["failover"]],
   [{ profile: "kafka" }, 3, []],
-  [{ target: "kafka" }, 3, []],
 ] as const)("the banner of %j with %i brokers assumes %j", ([spec, brokerCount, codes]) => {
-  expect(assumptionsOf(spec, brokerCount).map(({ code }) => code)).toEqual(codes);
+  expect(
+    assumptionsOf({ profile: "durable", ...spec }, brokerCount).map(({ code }) => code),
+  ).toEqual(codes);
 });

@@ -2,10 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import {
-  checkHasNoForeignFiles,
-  DataDirectory,
-} from "../../../../../src/harness/targets/nodes/data-directory.ts";
+import { DataDirectory } from "../../../../../src/harness/targets/nodes/data-directory.ts";
+import { checkHasNoForeignFiles } from "../../../../../src/harness/targets/nodes/data-files.ts";
 
 let folder: string;
 
