@@ -76,7 +76,7 @@ const FORMATTERS: Formatters = {
 };
 
 function stepsText({ steps }: OutputOf<"scenario">): string {
-  return steps.join("\n") || "No request to aim at arrived; nothing was injected";
+  return steps.join("\n") || "The scenario was cancelled; nothing was injected";
 }
 
 /** Formats an operation's output. */

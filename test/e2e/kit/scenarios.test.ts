@@ -193,10 +193,21 @@ describe("cluster.scenario", () => {
     expect(await command(`wait-for-scenario ${id + 1}`)).toMatchObject({
       stdout: textWith("NOT_FOUND"),
     });
-    expect((await command("start-scenario application-crash")).stdout).toContain("must kill");
+    expect((await command("start-scenario application-crash")).stdout).toContain("needs a run");
   });
 
-  test("injects nothing without traffic, after a timeout or a cancellation", async () => {
+  test("rejects a scenario that has nothing to test, and says why", async () => {
+    await cluster.createTopic("single", { replicationFactor: 1 });
+    const { finished } = await begin(["leader-move"], { topic: "single" });
+    const rejection = expect(finished).rejects.toMatchObject({
+      code: "INVALID_STATE",
+      message: expect.stringMatching(/had nothing to test\. .*has no other replica/) as string,
+    });
+    await produce("single", { acks: [-1] });
+    await rejection;
+  });
+
+  test("without traffic, injects nothing, and rejects unless it is cancelled", async () => {
     const topic = await newTopic();
     const { finished } = await begin(["power-loss-all", "leader-crash"], { topic });
     await cluster.cancelScenarios();
@@ -205,9 +216,15 @@ describe("cluster.scenario", () => {
       { name: "leader-crash", metTraffic: false, steps: [] },
     ]);
     const url = `--url ${cluster.controlUrl}`;
-    expect(await holdfast(`cluster scenario full-disk --timeout-ms 1 ${url}`)).toMatchObject({
-      code: 0,
-      stdout: "No request to aim at arrived; nothing was injected",
+    await expect(cluster.scenario("full-disk", { topic, timeoutMs: 1 })).rejects.toMatchObject({
+      code: "INVALID_STATE",
+      message: textWith(`It waited 1 ms for Produce requests for topic ${topic}.`),
+    });
+    const started = await holdfast(`cluster start-scenario full-disk --timeout-ms 1 --json ${url}`);
+    const { id } = JSON.parse(started.stdout) as { id: number };
+    expect(await holdfast(`cluster wait-for-scenario ${id} ${url}`)).toMatchObject({
+      code: 1,
+      stderr: textWith("The scenario full-disk met no request"),
     });
     expect(await holdfast(`cluster scenario fire ${url}`)).toMatchObject({
       code: 2,

@@ -6,8 +6,14 @@
 import * as z from "zod";
 import { FINDING_KINDS, GUARANTEES } from "../../checks/types.ts";
 import { input, oneOf } from "../../../base/schema-builders.ts";
+import { unknownName } from "../../../base/unknown-name.ts";
 import { parse } from "../../../client/validate.ts";
-import { SCENARIO_NAMES } from "../../faults/scenarios/table.ts";
+import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
+import {
+  isCrashScenario,
+  SCENARIO_NAMES,
+  type ScenarioName,
+} from "../../faults/scenarios/table.ts";
 import { selector } from "../../faults/fault-schemas.ts";
 import { schemaOf } from "../../faults/table.ts";
 import { auditReport } from "./audit-schemas.ts";
@@ -72,21 +78,16 @@ const startWait = {
     .describe("Time limit in milliseconds; default 60000, or 300000 for Apache Kafka"),
 };
 const startInput = input({ ...schemaOf("start"), config: config.optional(), ...startWait });
-const scenarioInput = input({
-  name: oneOf("scenario", SCENARIO_NAMES).describe("The scenario"),
+const scenarioAim = {
   topic: name.optional().describe("Aim only at this topic"),
   group: name.optional().describe("Aim only at this consumer group"),
   seed: z.int().optional().describe("Chooses the details; default 1"),
   timeoutMs: count.optional().describe("How long to wait for a request; default 30000"),
   outageMs: count.optional().describe("How long an outage lasts; default 35000"),
-});
+};
 const scenarioResult = z.object({
   name: z.string(),
-  metTraffic: z.boolean(),
-  isSkipped: z
-    .literal(true)
-    .optional()
-    .describe("Present if the scenario met a request but could not act; the last step says why"),
+  metTraffic: z.boolean().describe("False only if the scenario was cancelled before it could act"),
   steps: z.array(z.string()),
 });
 
@@ -339,7 +340,7 @@ const TABLE = {
     group: "Scenarios",
     kind: "mutation",
     summary: "Aim a named sequence of faults at the clients' traffic, then restore the cluster",
-    input: scenarioInput,
+    input: scenarioInput(SCENARIO_NAMES),
     output: scenarioResult,
     arguments: ["name"],
     example: { name: "unreplicated-tail", topic: "orders" },
@@ -348,7 +349,8 @@ const TABLE = {
     group: "Scenarios",
     kind: "mutation",
     summary: "Start a scenario, and respond as soon as no request of a client can miss it",
-    input: scenarioInput,
+    // A crash scenario ends at the moment for the kill, which only a caller that waits for it can meet.
+    input: scenarioInput(SCENARIO_NAMES.filter((each) => !isCrashScenario(each))),
     output: z.object({ id: z.int().describe("The id to pass to wait-for-scenario") }),
     arguments: ["name"],
     example: { name: "lost-ack", topic: "orders" },
@@ -635,4 +637,13 @@ function onNodes(summary: string, shape: { nodes: typeof nodes }) {
     arguments: ["nodes"],
     example: { nodes: [1, 2] },
   } satisfies Operation;
+}
+
+/** Defines the input of an operation that plays one of the scenarios in `names`. */
+function scenarioInput(names: readonly ScenarioName[]) {
+  const error = ({ input: value }: { input: unknown }): string =>
+    typeof value === "string" && BUILT_IN_SCENARIOS.has(value)
+      ? `${value} needs a run, which controls the application's processes and its input. Use it with "holdfast run".`
+      : unknownName("scenario", value, names);
+  return input({ name: z.enum(names, { error }).describe("The scenario"), ...scenarioAim });
 }

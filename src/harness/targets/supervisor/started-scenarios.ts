@@ -1,12 +1,14 @@
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
+import { DEFAULT_TIMEOUT_MS } from "../../../client/wait.ts";
 import { playCombination } from "../../faults/play-combination.ts";
 import { playScenario } from "../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
 import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { AnyScenario } from "../../faults/selection.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
+import type { ScenarioAim } from "../../faults/types.ts";
 import type { InputOf, OutputOf } from "../../control/api/operations.ts";
 
 type ScenarioResult = OutputOf<"scenario">;
@@ -39,24 +41,38 @@ export class StartedScenarios {
   }
 }
 
+/** Plays a scenario. Rejects with `INVALID_STATE` if it has tested nothing, unless it was cancelled. */
 async function play(
   session: TargetSession,
   scenario: AnyScenario,
   { name, ...aim }: InputOf<"scenario">,
 ): Promise<ScenarioResult> {
   const steps: string[] = [];
-  const skip: { isSkipped?: true } = {};
+  const skipReasons: string[] = [];
   const log = (sentence: string, isSkipped?: boolean): void => {
-    steps.push(sentence);
-    if (isSkipped === true) skip.isSkipped = true;
+    (isSkipped === true ? skipReasons : steps).push(sentence);
   };
   try {
     const context = { session, application: null, log };
     const metTraffic = await ("state" in scenario
       ? playCombination(scenario, { scenario: name, ...aim }, context)
       : playScenario(scenario, aim, context));
-    return { name, metTraffic, steps, ...skip };
+    if (metTraffic && skipReasons.length === 0) return { name, metTraffic, steps };
+    if (await session.isCancelled()) return { name, metTraffic: false, steps };
+    const problem = metTraffic
+      ? `had nothing to test. ${[...steps, ...skipReasons].join(" ")}`
+      : describeMiss(scenario, aim);
+    throw new ClusterError("INVALID_STATE", `The scenario ${name} ${problem}`);
   } finally {
     await session.close();
   }
+}
+
+function describeMiss({ apis }: AnyScenario, aim: ScenarioAim): string {
+  const { topic, group, timeoutMs = DEFAULT_TIMEOUT_MS } = aim;
+  const scope = `${topic === undefined ? "" : ` for topic ${topic}`}${group === undefined ? "" : ` of group ${group}`}`;
+  return (
+    `met no request to aim at, so it has tested nothing. It waited ${timeoutMs} ms for ${apis.join(" or ")} requests${scope}. ` +
+    "Keep a client of this cluster running during the scenario, check the topic and the group, or raise the timeout."
+  );
 }

@@ -58,7 +58,7 @@ export function ScenarioCard() {
 
 function Result({ metTraffic, steps }: ScenarioResult) {
   if (!metTraffic) {
-    return <Notice tone="warning">No request to aim at arrived, so nothing was injected.</Notice>;
+    return <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>;
   }
   return (
     <ol>
