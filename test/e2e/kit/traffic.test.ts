@@ -177,7 +177,7 @@ test("a wait's error says that the client is stuck on a paused leader that has b
   );
 });
 
-test("a wait's error gives the response that a retrying client hides", async () => {
+test("a wait's error gives the response that a retrying client hides, and stop() the faults that never hit", async () => {
   const { cluster, write } = await start(
     { nodes: 1 },
     { retry: { retries: 1000, maxRetryTime: 50 } },
@@ -193,4 +193,13 @@ test("a wait's error gives the response that a retrying client hides", async () 
     );
   await fault.remove();
   await traffic.stop();
+
+  // The hits of an earlier fault are no evidence for the next traffic.
+  const next = cluster.keepSending("orders", write);
+  await (await cluster.injectRequestFault({ api: "EndTxn", action: "blackhole" })).remove();
+  await cluster.node(1).injectDiskFault({ fault: { kind: "error" }, path: "invoices-0/*.log" });
+  await next.waitForAcks(1);
+  await expect(next.stop()).rejects.toMatchObject(
+    failure("INVALID_STATE", /nothing was tested: request fault 2, .*; disk fault 3, /),
+  );
 });

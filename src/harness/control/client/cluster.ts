@@ -77,13 +77,17 @@ export class Cluster {
   readonly #nodes: readonly ClusterNode[];
   readonly #connection: Connection;
   readonly #credentials: Credentials;
+  /** The request faults and disk faults that were injected through this object. Other tests may share the cluster. */
+  readonly #faults: Fault[] = [];
   readonly #closed = new AbortController();
   #closing: Promise<void> | null = null;
 
   private constructor(connection: Connection, credentials: Credentials) {
     this.#credentials = credentials;
     this.#connection = connection;
-    this.#nodes = connection.info.nodes.map(({ id }) => new ClusterNode(connection, id));
+    this.#nodes = connection.info.nodes.map(
+      ({ id }) => new ClusterNode(connection, id, this.#faults),
+    );
   }
 
   /** @internal */
@@ -265,13 +269,14 @@ export class Cluster {
    * const send = (id) => producer.send({ topic: "orders", messages: [{ value: JSON.stringify({ id }) }] });
    * const traffic = cluster.keepSending("orders", send);
    * await traffic.waitForAcks(100);
-   * expect((await cluster.scenario("unreplicated-tail", { topic: "orders" })).metTraffic).toBe(true);
+   * await cluster.scenario("unreplicated-tail", { topic: "orders" });
    * await traffic.waitForAcks(100);
    * expect((await traffic.stop()).lost).toEqual([]);
    */
   keepSending(topic: string, send: SendFunction, options: TrafficOptions = {}): Traffic {
     const cluster: TrafficCluster = {
       closed: this.#closed.signal,
+      faults: this.#faults,
       readTopic: (...args) => this.readTopic(...args),
       partitionsOf: (name) => this.#partitionsOf(name),
       diagnose: (name, { durationMs }) =>
@@ -460,14 +465,19 @@ export class Cluster {
    */
   async injectRequestFault(rule: RequestFaultRule): Promise<Fault> {
     const { id } = await this.#connection.call("injectRequestFault", rule);
-    return new Fault(this.#connection, id);
+    const fault = new Fault(this.#connection, id);
+    this.#faults.push(fault);
+    return fault;
   }
 
   /**
    * Waits for a request of the application, aims a sequence of faults at the partition or coordinator
    * that it uses, and restores the cluster. Scenarios run one at a time, in the order of the calls.
    *
-   * @example expect((await cluster.scenario("unreplicated-tail", { topic: "orders" })).metTraffic).toBe(true);
+   * Rejects with `INVALID_STATE` if it has tested nothing: no request came within `timeoutMs`, or the scenario does not
+   * apply, as when a leader cannot move because its partition has one replica.
+   *
+   * @example await cluster.scenario("unreplicated-tail", { topic: "orders" });
    */
   async scenario(name: ScenarioName, options: ScenarioOptions = {}): Promise<ScenarioResult> {
     const { crash, ...aim } = checked(options);

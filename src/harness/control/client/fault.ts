@@ -1,4 +1,4 @@
-import type { WaitOptions } from "../api/types.ts";
+import type { FaultInfo, WaitOptions } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 
@@ -20,7 +20,12 @@ export class Fault {
 
   /** Returns how many requests or disk calls have got this fault so far. Works after `remove()` too. */
   async hits(): Promise<number> {
-    return (await this.#connection.call("fault", { id: this.id })).hits;
+    return (await this.info()).hits;
+  }
+
+  /** @internal */
+  info(): Promise<FaultInfo> {
+    return this.#connection.call("fault", { id: this.id });
   }
 
   /** Resolves when the fault has hit `count` times in total. The default is once. */

@@ -19,10 +19,13 @@ export class ClusterNode {
   /** The node's `node.id`. */
   readonly id: number;
   readonly #connection: Connection;
+  /** The list of its `Cluster`. */
+  readonly #faults: Fault[];
 
   /** @internal */
-  constructor(connection: Connection, id: number) {
+  constructor(connection: Connection, id: number, faults: Fault[]) {
     this.#connection = connection;
+    this.#faults = faults;
     this.id = id;
   }
 
@@ -133,7 +136,9 @@ export class ClusterNode {
   /** Fails, delays or corrupts the node's file system calls that match the rule. */
   async injectDiskFault(rule: DiskFaultRule): Promise<Fault> {
     const { id } = await this.#connection.call("injectDiskFault", { ...rule, node: this.id });
-    return new Fault(this.#connection, id);
+    const fault = new Fault(this.#connection, id);
+    this.#faults.push(fault);
+    return fault;
   }
 
   /**

@@ -68,6 +68,7 @@ export class ObservedCluster {
   keepSending(topic: string, send: SendFunction, options: TrafficOptions = {}): Traffic {
     const cluster: TrafficCluster = {
       closed: this.#observer.closed,
+      faults: [],
       readTopic: (...args) => this.readTopic(...args),
       partitionsOf: (name) => this.#observer.partitionsOf(name),
       diagnose: (name, { start }) => this.#observer.diagnose(name, start),

@@ -3,8 +3,9 @@ import { groupBy } from "../../../base/group-by.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import { Deadline, Pending } from "../../../client/wait.ts";
-import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
+import type { FaultInfo, ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
+import type { Fault } from "./fault.ts";
 import { describeRecord, distinctRecords, idsIn, newId } from "./record-ids.ts";
 
 /**
@@ -49,6 +50,8 @@ export interface TrafficResult {
 export interface TrafficCluster {
   /** Aborts when the cluster closes. */
   readonly closed: AbortSignal;
+  /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
+  readonly faults: readonly Pick<Fault, "info">[];
   readonly readTopic: (topic: string, options: ReadTopicOptions) => Promise<readonly TopicRecord[]>;
   /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
   readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;
@@ -79,6 +82,10 @@ export class Traffic {
   readonly #topic: string;
   readonly #sendFunction: SendFunction;
   readonly #recordsPerSend: TrafficOptions["recordsPerSend"];
+  /** The number of the cluster's faults that were injected before this traffic. */
+  readonly #earlierFaultCount: number;
+  /** The faults that were injected during this traffic. Null until it stops. */
+  #faults: TrafficCluster["faults"] | null = null;
   /** The outcome of each send by its id, in the order in which the sends began. */
   readonly #outcomes = new Map<string, Outcome>();
   readonly #acknowledged: string[] = [];
@@ -111,6 +118,7 @@ export class Traffic {
       checkCount("keepSending: recordsPerSend", recordsPerSend, 1);
     this.#throwIfMisused();
     this.#cluster = cluster;
+    this.#earlierFaultCount = cluster.faults.length;
     this.#topic = topic;
     this.#sendFunction = send;
     this.#recordsPerSend = recordsPerSend;
@@ -144,11 +152,13 @@ export class Traffic {
    * A topic that has existed and is gone, as after the loss of all disks, has lost every id.
    *
    * Rejects with `TIMEOUT` if a send does not settle, with `INVALID_STATE` if none was acknowledged, and as `readTopic` does.
+   * Rejects with `INVALID_STATE` if the test has injected request faults or disk faults during the traffic, and none has hit.
    * Rejects with `INVALID_ARGUMENT` if the ids cannot be seen: the topic has none of them, but has new records without any id.
    * It also does so if an id is in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
   async stop(options: WaitOptions = {}): Promise<TrafficResult> {
     this.#isStopped = true;
+    const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
     const topic = this.#topic;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
       this.#throwIfMisused();
@@ -159,6 +169,7 @@ export class Traffic {
       const message = `${problem} Call waitForAcks() before stop(). ${this.#describe()}`;
       throw new ClusterError("INVALID_STATE", message);
     }
+    checkAnyHit(await Promise.all(faults.map((fault) => fault.info())));
     return this.#compare(await this.#read(options));
   }
 
@@ -385,6 +396,17 @@ export class Traffic {
     const error = describeError(last.error).replace(/\.$/, "");
     return `Sends so far: ${counts}. The last failed send had the id "${last.id}", and the error: ${error}.`;
   }
+}
+
+/** Throws if there are faults and none has hit, because an empty `lost` would then prove nothing. */
+function checkAnyHit(faults: readonly FaultInfo[]): void {
+  if (faults.length === 0 || faults.some(({ hits }) => hits > 0)) return;
+  const rules = faults.map(({ id, kind, rule }) => `${kind} fault ${id}, ${JSON.stringify(rule)}`);
+  throw new ClusterError(
+    "INVALID_STATE",
+    `No fault that was injected during the traffic has hit, so nothing was tested: ${rules.join("; ")}. ` +
+      "Check that the rule matches what the client and the broker do, and call the fault's waitForHit() before stop().",
+  );
 }
 
 function maxAcksInARow(outcomes: readonly Outcome[]): number {

@@ -26,6 +26,7 @@ function start(
   onTestFinished(close);
   const cluster: TrafficCluster = {
     closed: closed.signal,
+    faults: [],
     readTopic: () => Promise.resolve(stored.map(recordOf)),
     partitionsOf: () => Promise.resolve([{ leader: 1, logEndOffset: stored.length }]),
     diagnose: () => Promise.resolve({ sentences: ["Node 1 is paused."], oldLeaders: [1, 1] }),
@@ -443,6 +444,31 @@ test("keeps to the concurrency, and stop() rejects if a send does not settle", a
     ),
   );
 });
+
+test.for([
+  { before: [], during: [0], after: [], rejects: true },
+  { before: [1], during: [0, 0], after: [1], rejects: true },
+  { before: [], during: [0, 1], after: [], rejects: false },
+  { before: [0], during: [], after: [0], rejects: false },
+])(
+  "with the hit counts $before before the traffic, $during during it and $after after it, stop() rejects: $rejects",
+  async ({ before, during, after, rejects }) => {
+    const rule = { api: "Fetch", action: "blackhole" } as const;
+    const faultWith = (hits: number) => ({
+      info: () => Promise.resolve({ id: 7, kind: "request", hits, rule } as const),
+    });
+    const faults = before.map(faultWith);
+    const stored: string[] = [];
+    const { traffic } = start((id) => Promise.resolve(stored.push(id)), stored, {}, { faults });
+    faults.push(...during.map(faultWith));
+    await traffic.waitForAcks(1);
+    const stop = () => traffic.stop().then(() => "passed", String);
+    const expected = rejects ? /has hit, .*request fault 7, \{"api":"Fetch"/ : /^passed$/;
+    expect(await stop()).toMatch(expected);
+    faults.push(...after.map(faultWith));
+    expect(await stop()).toMatch(expected);
+  },
+);
 
 test("keeps to the rate", async () => {
   useHiddenFakeTimers();
