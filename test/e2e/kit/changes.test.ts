@@ -35,6 +35,28 @@ test("reassign rejects a replica that is no broker", async () => {
   );
 });
 
+test("the timeline has no operation that was rejected or has changed nothing", async () => {
+  const faults = async () => (await cluster.audit()).timeline.faults.map(({ kind }) => kind);
+  const before = await faults();
+  const results = await Promise.allSettled([
+    cluster.moveLeader("orders", 7),
+    cluster.moveLeader("orders", 0, { to: 1 }),
+    cluster.rebalance("nobody"),
+    cluster.addPartitions("typo"),
+    cluster.reassign("orders", 0, [9]),
+    cluster.configureTopic("orders", { "flush.ms": "soon" }),
+    cluster.electUnclean("typo"),
+  ]);
+  expect(results.filter(({ status }) => status === "fulfilled")).toEqual([]);
+  await cluster.moveLeader("orders", 0, { to: await cluster.electUnclean("orders") });
+  expect(await faults()).toEqual(before);
+
+  await cluster.moveLeader("orders");
+  await cluster.moveCoordinator({ group: "nobody" });
+  await cluster.configureTopic("orders", { "flush.ms": null });
+  expect(await faults()).toEqual([...before, "move-leader", "move-coordinator", "configure-topic"]);
+});
+
 test("configureTopic returns the configs that undo it", async () => {
   const set = (value: string | null) => cluster.configureTopic("orders", { "flush.ms": value });
   expect(await set("5")).toEqual({ "flush.ms": null });

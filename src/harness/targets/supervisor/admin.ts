@@ -1,4 +1,5 @@
 import { groupBy } from "../../../base/group-by.ts";
+import { ignore } from "../../../base/ignore.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { type Api, APIS } from "../../../protocol/apis.ts";
 import type { Encodable, Infer, Message } from "../../../protocol/codec/schema.ts";
@@ -39,10 +40,17 @@ export interface Coordinator {
 
 /** One admin operation, carried out with Kafka requests and retried until its deadline. */
 export class Admin {
+  /** The operation calls this when a broker has accepted its change. The change stands even if a later wait rejects. */
+  readonly onAccepted: () => void;
   readonly #takeSnapshot: () => Promise<Snapshot>;
   readonly #deadline: Deadline;
 
-  constructor(takeSnapshot: () => Promise<Snapshot>, deadline: Deadline) {
+  constructor(
+    takeSnapshot: () => Promise<Snapshot>,
+    deadline: Deadline,
+    onAccepted: () => void = ignore,
+  ) {
+    this.onAccepted = onAccepted;
     this.#takeSnapshot = takeSnapshot;
     this.#deadline = deadline;
   }
@@ -236,6 +244,7 @@ export class Admin {
     if (response instanceof Pending) return response;
     const [result] = response.replicaElectionResults;
     const failure = errorIn(response) ?? errorIn(result?.partitionResult[0]);
+    if (failure === null) this.onAccepted();
     return new Pending(failure?.message ?? "The preferred replica has not been elected yet.");
   }
 

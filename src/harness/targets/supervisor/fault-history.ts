@@ -46,22 +46,22 @@ export class FaultHistory {
 
   /** Records a fault without duration. */
   add(kind: FaultKind, description: string, nodes: Nodes = []): void {
-    const startMs = this.#dependencies.nowMs();
-    this.#add(
-      { kind, description, nodeIds: nodes.map(({ id }) => id) },
-      { startMs, endMs: startMs },
-    );
+    this.prepare(kind, description, { nodeIds: nodes.map(({ id }) => id) })();
   }
 
-  /** Records a change of a topic's configs, which has no duration either. */
-  onConfigChange({ topic, config }: NonNullable<RecordedFault["change"]>): void {
-    const kind = "configure-topic";
-    const change = { topic, config };
+  /**
+   * Returns the function that records a fault without duration, once, when the cluster has accepted it. The fault has the
+   * time of this call, because its effects may precede the response.
+   */
+  prepare(
+    kind: FaultKind,
+    description: string,
+    details: Partial<Pick<RecordedFault, "nodeIds" | "change">> = {},
+  ): () => void {
     const startMs = this.#dependencies.nowMs();
-    this.#add(
-      { kind, description: sentenceOf(kind, change), nodeIds: [] },
-      { startMs, endMs: startMs, change },
-    );
+    const known = { startMs, endMs: startMs, scenario: this.#dependencies.scenario(), ...details };
+    let beginning: Beginning | undefined;
+    return () => void (beginning ??= this.#add({ kind, description, nodeIds: [] }, known));
   }
 
   /** Records a network fault, which lasts until `onHeal`. */

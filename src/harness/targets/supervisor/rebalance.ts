@@ -79,6 +79,7 @@ async function visitClassicGroup(
   if (first instanceof Pending) return first;
   if (errorName(first.errorCode) !== "MEMBER_ID_REQUIRED") return pendingIfFailed(first);
   const { memberId } = first;
+  admin.onAccepted();
   // The response comes only when the member has left, or when the rebalance is complete.
   const joining = send(APIS.joinGroup, 5, { ...join, memberId });
   let hasResponse = false;
@@ -117,8 +118,10 @@ async function visitConsumerGroup(
     await withGroup(admin, groupId, async ({ send }, group) => {
       if (group.groupState === "Stable" && hasMember(group, member.memberId)) return null;
       const response = await send(APIS.consumerGroupHeartbeat, 1, join);
+      const failure = pendingIfFailed(response);
+      if (failure === null) admin.onAccepted();
       onJoined();
-      return pendingIfFailed(response) ?? stateOf(group);
+      return failure ?? stateOf(group);
     });
   } finally {
     // After a timeout too: the member's partitions would go unread until its session expired.

@@ -58,11 +58,12 @@ export class SecurityOperations {
   async grantAcl(admin: Admin, acl: Acl): Promise<void> {
     this.#checkUser("grant an ACL", acl.user);
     const bindings = bindingsOf(acl);
-    this.#history.add(
+    const record = this.#history.prepare(
       acl.deny === true ? "deny-acl" : "grant-acl",
       `Added ACL: ${bindings.map(textOf).join("; ")}`,
     );
     await createAcls(admin, bindings);
+    record();
     await admin.waitForMetadata();
   }
 
@@ -81,8 +82,12 @@ export class SecurityOperations {
           "To take away a part of a broader ACL, grant one with the option deny.",
       );
     }
-    this.#history.add("revoke-acl", `Removed ACL: ${bindings.map(textOf).join("; ")}`);
+    const record = this.#history.prepare(
+      "revoke-acl",
+      `Removed ACL: ${bindings.map(textOf).join("; ")}`,
+    );
     await deleteAcls(admin, bindings);
+    record();
     await admin.waitForMetadata();
   }
 
@@ -108,10 +113,16 @@ export class SecurityOperations {
     if (this.#security?.hasTls !== true) throw notSecured("rotate a certificate", "TLS", "tls");
     await Promise.all(brokers.map((broker) => asHoldfastNode(broker).renewCertificate(kind)));
     const subject = `${brokers.length === 1 ? "Node" : "Nodes"} ${idsOf(brokers)}`;
-    this.#history.add("rotate-certificate", `${subject} got ${CERTIFICATES[kind]}`, brokers);
+    const nodeIds = brokers.map(({ id }) => id);
+    const record = this.#history.prepare(
+      "rotate-certificate",
+      `${subject} got ${CERTIFICATES[kind]}`,
+      { nodeIds },
+    );
     const failures = await Promise.all(
       brokers.map((broker) => broker.call("reloadCertificates", null)),
     );
+    if (failures.some((each) => typeof each !== "string")) record();
     const failure = failures.find((each) => typeof each === "string");
     if (failure !== undefined)
       throw new ClusterError("INVALID_STATE", `Cannot rotate a certificate: ${failure}`);

@@ -3,12 +3,10 @@ import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import type { RecordedFault } from "../../timeline/source.ts";
-import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import { type ClusterFaultKind, type Injected, sentenceOf } from "../../faults/table.ts";
 import { clientConfigOf } from "../../control/api/client-config.ts";
 import { coordinatorKeyOf } from "../../control/api/coordinator-key.ts";
-import { ClusterError } from "../../../client/errors.ts";
 import type { AffectedNodes, InputOf, Operations, OutputOf } from "../../control/api/operations.ts";
 import type {
   ClusterInfo,
@@ -459,12 +457,9 @@ export class Supervisor implements Operations {
   }
 
   async configureTopic(input: InputOf<"configureTopic">): Promise<OutputOf<"configureTopic">> {
-    this.#capabilities.checkFault("configure-topic");
-    const config = topicChanges.overridesOf(input.config);
-    return this.#administer({ timeoutMs: input.timeoutMs }, async (admin) => {
-      this.#history.onConfigChange({ topic: input.topic, config });
-      return { previous: await topicChanges.configureTopic(admin, input.topic, config) };
-    });
+    const change = { topic: input.topic, config: topicChanges.overridesOf(input.config) };
+    const apply = (admin: Admin) => topicChanges.configureTopic(admin, change.topic, change.config);
+    return { previous: await this.#injectByAdmin("configure-topic", input, apply, { change }) };
   }
 
   reassign(input: InputOf<"reassign">): Promise<OutputOf<"reassign">> {
@@ -503,13 +498,13 @@ export class Supervisor implements Operations {
 
   async moveLeader({ to, ...input }: InputOf<"moveLeader">): Promise<NodeInfo> {
     const move = (admin: Admin, node?: SupervisedNode) => admin.moveLeader(input, node);
-    return (await this.#injectByAdmin("move-leader", input, move, to)).info;
+    return (await this.#injectByAdmin("move-leader", input, move, { to })).info;
   }
 
   async moveCoordinator({ to, ...input }: InputOf<"moveCoordinator">): Promise<NodeInfo> {
     const key = coordinatorKeyOf("moveCoordinator", input);
     const move = (admin: Admin, node?: SupervisedNode) => admin.moveCoordinator(key, node);
-    return (await this.#injectByAdmin("move-coordinator", input, move, to)).info;
+    return (await this.#injectByAdmin("move-coordinator", input, move, { to })).info;
   }
 
   async rebalance(input: InputOf<"rebalance">): Promise<OutputOf<"rebalance">> {
@@ -616,11 +611,6 @@ export class Supervisor implements Operations {
   }
 
   async startScenario(input: InputOf<"startScenario">): Promise<OutputOf<"startScenario">> {
-    // These scenarios end at the moment for the kill, which only a caller that waits for them can meet.
-    if (isCrashScenario(input.name)) {
-      const message = `start-scenario: ${input.name} must kill the application. Use it with "holdfast run".`;
-      throw new ClusterError("INVALID_ARGUMENT", message);
-    }
     return { id: await this.#scenarios.start(this.target, input) };
   }
 
@@ -711,18 +701,16 @@ export class Supervisor implements Operations {
     for (const node of nodes) node.spawn();
   }
 
-  /** Injects a fault with Kafka requests. */
+  /** Injects a fault with Kafka requests, and records it if a broker accepts it. */
   async #injectByAdmin<Kind extends ClusterFaultKind, T>(
     kind: Kind,
     input: Injected<Kind> & WaitOptions,
     apply: (admin: Admin, to: SupervisedNode | undefined) => Promise<T>,
-    to?: NodeSelector,
+    { to, ...details }: Pick<RecordedFault, "change"> & { to?: NodeSelector | undefined } = {},
   ): Promise<T> {
     this.#capabilities.checkFault(kind);
-    return this.#administer({ timeoutMs: input.timeoutMs, to }, (admin, successor) => {
-      this.#record(kind, input);
-      return apply(admin, successor);
-    });
+    const prepareRecord = () => this.#history.prepare(kind, sentenceOf(kind, input), details);
+    return this.#administer({ timeoutMs: input.timeoutMs, to }, apply, prepareRecord);
   }
 
   /** Records a fault without duration. */
@@ -748,10 +736,11 @@ export class Supervisor implements Operations {
   async #administer<T>(
     { to, ...options }: WaitOptions & { readonly to?: NodeSelector | undefined },
     operation: (admin: Admin, to: SupervisedNode | undefined) => Promise<T>,
+    prepareRecord?: () => () => void,
   ): Promise<T> {
     const deadline = this.deadline(options);
     const begin = async (selection: Selection) => {
-      const admin = new Admin(() => this.#snapshot(), deadline);
+      const admin = new Admin(() => this.#snapshot(), deadline, prepareRecord?.());
       const result = operation(admin, to === undefined ? undefined : selection.one(to));
       await within(ADMIN_HOLD_MS, result.catch(ignore));
       return { result };

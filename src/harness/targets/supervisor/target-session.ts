@@ -200,8 +200,13 @@ export class ClusterSession implements TargetSession {
 
   async moveLeaders(leaders: readonly PartitionLeader[]): Promise<void> {
     const { history, takeSnapshot, signal } = this.#dependencies;
-    history.add("move-leader", `The leaders of ${leaders.length} partitions were moved at once`);
-    await new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal)).moveLeaders(leaders);
+    const record = history.prepare(
+      "move-leader",
+      `The leaders of ${leaders.length} partitions were moved at once`,
+    );
+    await new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal), record).moveLeaders(
+      leaders,
+    );
   }
 
   async lagMetadata(nodeIds: readonly number[]): Promise<void> {
@@ -401,8 +406,8 @@ export class ClusterSession implements TargetSession {
   /** After a cancellation, the rebalance goes on in the background, so that its temporary member leaves. */
   async #rebalance(group: string, options: InjectOptions): Promise<void> {
     const { gate, history, takeSnapshot, signal } = this.#dependencies;
-    history.add("rebalance", sentenceOf("rebalance", { group }));
-    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal));
+    const record = history.prepare("rebalance", sentenceOf("rebalance", { group }));
+    const admin = new Admin(takeSnapshot, clusterDeadline(takeSnapshot, signal), record);
     // A scenario that is waiting for a request of the rebalance must not miss it.
     const keepsHolding = options.keepsHolding ?? this.#requests.isWaiting;
     const releaseRequests = (): void => {

@@ -37,6 +37,7 @@ export async function addPartitions(admin: Admin, topic: string, added: number):
       ({ results }) =>
         results.filter(({ errorCode }) => errorName(errorCode) !== "INVALID_PARTITIONS"),
     );
+    admin.onAccepted();
     return new Pending("The brokers do not have them yet.");
   });
 }
@@ -56,6 +57,7 @@ export async function reassign(
     { timeoutMs: TIMEOUT_MS, allowReplicationFactorChange: true, topics },
     (response) => [response, ...response.responses.flatMap(({ partitions }) => partitions)],
   );
+  admin.onAccepted();
   await admin.until(goal, (snapshot) => {
     const now = snapshot.findPartition(id);
     if (now instanceof Pending) return now;
@@ -100,6 +102,7 @@ export async function configureTopic(
     { resources, validateOnly: false },
     ({ responses }) => responses,
   );
+  admin.onAccepted();
   await admin.waitForMetadata();
   return Object.fromEntries(
     configs.map(({ name }) => [name, own.find((each) => each.name === name)?.value ?? null]),
@@ -136,9 +139,11 @@ export function electUnclean(admin: Admin, id: PartitionId): Promise<SupervisedN
     const leader = snapshot.findLeader(id);
     if (!(leader instanceof Pending)) return leader;
     const response = await admin.call(APIS.electLeaders, 2, request, (all) => [all]);
-    return (
-      pendingIfFailed(response.replicaElectionResults[0]?.partitionResult[0] ?? leader) ?? leader
+    const failure = pendingIfFailed(
+      response.replicaElectionResults[0]?.partitionResult[0] ?? leader,
     );
+    if (failure === null) admin.onAccepted();
+    return failure ?? leader;
   });
 }
 

@@ -36,6 +36,16 @@ test.each<[NodeState[], unknown[]]>([
   expect(spans()).toEqual(expected);
 });
 
+test("a prepared fault is recorded only if it is accepted, once, and with the time of its request", () => {
+  const { now, history, spans } = setUp();
+  history.prepare("rebalance", "Rejected");
+  const record = history.prepare("move-leader", "Accepted");
+  now.ms = 5;
+  record();
+  record();
+  expect(spans()).toEqual([["move-leader", 0, 0]]);
+});
+
 test("a shutdown starts with its signal", () => {
   const { now, history, spans } = setUp();
   history.onNodeState(1, "running");
