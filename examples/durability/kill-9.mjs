@@ -10,7 +10,7 @@ const {
   KAFKA_BOOTSTRAP_SERVERS = "127.0.0.1:9092,127.0.0.1:9192,127.0.0.1:9292",
 } = process.env;
 
-// With Holdfast's default profile, an isolated leader soon stops acknowledging. Kafka's does not.
+// With the durable profile, an isolated leader soon stops acknowledging. Kafka's does not.
 assert(
   docker("inspect", `${COMPOSE_PROJECT_NAME}-node-1-1`).includes("KAFKA_HOLDFAST_PROFILE=kafka"),
   "Start the cluster with KAFKA_HOLDFAST_PROFILE=kafka",

@@ -5,7 +5,9 @@ import { Kafka, logLevel } from "kafkajs";
 import { runBilling } from "./billing.js";
 
 await test("each order gets exactly one invoice", { timeout: 120_000 }, async (t) => {
-  const cluster = await startCluster({ topics: { orders: {}, invoices: {} } });
+  // Without an fsync of every write, the power loss below would take committed transactions.
+  const config = { "log.flush.interval.messages": 1 };
+  const cluster = await startCluster({ config, topics: { orders: {}, invoices: {} } });
   t.after(() => cluster.close());
   const kafka = new Kafka({ brokers: cluster.brokers, logLevel: logLevel.NOTHING });
   const producer = kafka.producer();

@@ -114,7 +114,7 @@ async function measure({ name, topic, writer, onKafka, unless }) {
   return { name, onKafka, acknowledged: writer.acknowledged.length, lost, assumed };
 }
 
-/** Whether the audit of a topic reports an assumption. Only the default profile makes any. */
+/** Whether the audit of a topic reports an assumption. Only the durable profile makes any. */
 async function isAssumed(code, topic) {
   if (cluster.profile === "kafka") return false;
   const { assumptions } = await cluster.audit({ topics: [topic], ...WAIT });

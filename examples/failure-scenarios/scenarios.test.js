@@ -2,7 +2,7 @@
 // to a topic each. Node 1 leads all these topics, nodes 2 and 3 follow, and node 4 is the controller.
 //
 // `onKafka` is what Kafka does with a writer's acknowledged records: it "keeps" them all, it "loses"
-// some, or a "race" decides. Holdfast's default profile is safer than Kafka. `unless` names the
+// some, or a "race" decides. Holdfast's durable profile is safer than Kafka. `unless` names the
 // assumption that can prevent the loss there, and that its audit must then report.
 import { describe } from "vitest";
 import { cluster, isApacheKafka, test } from "./experiment.js";
@@ -130,7 +130,7 @@ describe("the leader is the last in-sync replica", () => {
     await shrinkIsrToLeader(experiment);
     await leader.wipeDisk();
     await experiment.waitUntilDeposed(leader);
-    // Kafka elects the empty replica. The default profile leaves that partition offline instead.
+    // Kafka elects the empty replica. The durable profile leaves that partition offline instead.
     await experiment.recoverAndCheck({ forceElections: cluster.profile !== "kafka" });
   });
 });

@@ -11,7 +11,7 @@ export const TWO_BROKERS = [
 
 /** Starts a cluster that closes when the test ends. */
 export async function startTestCluster(options) {
-  const { PROFILE = "kafka", TARGET } = process.env;
+  const { PROFILE, TARGET } = process.env;
   const cluster = await startCluster({ profile: PROFILE, target: TARGET, ...options });
   onTestFinished(() => cluster.close());
   return cluster;

@@ -3,7 +3,7 @@ import { Kafka } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 
 test("acknowledged orders survive kill -9 of the leader", { timeout: 120_000 }, async () => {
-  const cluster = await startCluster({ profile: "kafka", topics: { orders: { partitions: 1 } } });
+  const cluster = await startCluster({ topics: { orders: { partitions: 1 } } });
   onTestFinished(() => cluster.close());
   const kafka = new Kafka({ brokers: cluster.brokers, retry: { retries: 60, maxRetryTime: 1000 } });
   const producer = kafka.producer({ idempotent: true });

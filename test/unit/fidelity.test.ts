@@ -20,27 +20,27 @@ const SKIPS = runOf("skipped");
 
 test.each([
   ["losses of different sizes", LOSES, runOf({ lost: 50 }), LOSES],
-  ["a default profile that reports its assumption", LOSES, LOSES, ASSUMES],
+  ["a durable profile that reports its assumption", LOSES, LOSES, ASSUMES],
   ["different outcomes of a race", runOf({ onKafka: "race", lost: 1 }), KEEPS, ASSUMES],
   ["a case that Kafka cannot run", SKIPS, LOSES, ASSUMES],
 ])("the comparison accepts %s", (_, apache, profile, safe) => {
-  expect(problemsOf({ apache, profile, default: safe })).toEqual([]);
+  expect(problemsOf({ apache, profile, durable: safe })).toEqual([]);
 });
 
 test.each([
   ["Apache Kafka lost 5, but the kafka profile 0", LOSES, KEEPS, LOSES],
   ["Apache Kafka lost 0, but the kafka profile 5", KEEPS, LOSES, KEEPS],
   ["its audit does not say why", LOSES, LOSES, KEEPS],
-  ["the default profile lost nothing", SKIPS, LOSES, KEEPS],
+  ["the durable profile lost nothing", SKIPS, LOSES, KEEPS],
   ["Apache Kafka: the example failed", { ...KEEPS, hasPassed: false, scenarios: [] }, LOSES, LOSES],
 ])("the comparison and its page report: %s", (problem, apache, profile, safe) => {
-  const runs = { apache, profile, default: safe };
+  const runs = { apache, profile, durable: safe };
   expect(problemsOf(runs)).toEqual([expect.stringContaining(problem)]);
   expect(pageOf(runs)).toContain(problem);
 });
 
 test("the page leaves a case that Kafka has skipped out of the agreement", () => {
-  const page = pageOf({ apache: SKIPS, profile: LOSES, default: ASSUMES });
+  const page = pageOf({ apache: SKIPS, profile: LOSES, durable: ASSUMES });
   expect(page).toContain("| not measured | **5 of 100** | 0 of 100, assumed `failover` |");
   expect(page).toContain("in 0 of the 0 measured cases");
 });

@@ -41,7 +41,8 @@ afterAll(() => user.remove());
 test("the plugin catches the example's lossy producer and passes its twin, under pytest-xdist", async () => {
   const output = await user.outputOf("pytest", ["-n", "2"], { env, folder: EXAMPLE });
   expect(output).toContain("2 passed");
-  expect(output).toContain("holdfast: Assumed for orders: min.insync.replicas=2");
+  // The kafka profile assumes nothing.
+  expect(output).not.toContain("holdfast: Assumed");
 });
 
 // The rehearsal follows the page, and so runs this test unchanged.

@@ -1,11 +1,11 @@
-/** Apache Kafka, Holdfast's `kafka` profile, and its default profile. */
-export const CLUSTERS = ["apache", "profile", "default"] as const;
+/** Apache Kafka, Holdfast's `kafka` profile, and its `durable` profile. */
+export const CLUSTERS = ["apache", "profile", "durable"] as const;
 export type ClusterName = (typeof CLUSTERS)[number];
 
 export const LABELS = {
   apache: "Apache Kafka",
   profile: "`kafka` profile",
-  default: "Default profile",
+  durable: "`durable` profile",
 } as const;
 
 /** The outcome of one writer in one scenario. */
@@ -41,7 +41,7 @@ export interface Row {
   readonly scenario: Scenario;
   readonly apache: CaseResult | undefined;
   readonly profile: CaseResult;
-  readonly default: CaseResult | undefined;
+  readonly durable: CaseResult | undefined;
 }
 
 export function rowsOf(runs: Runs): Row[] {
@@ -49,7 +49,7 @@ export function rowsOf(runs: Runs): Row[] {
     scenario.results.map((profile) => {
       const resultIn = (run: Run) =>
         run.scenarios[index]?.results.find(({ name }) => name === profile.name);
-      return { scenario, profile, apache: resultIn(runs.apache), default: resultIn(runs.default) };
+      return { scenario, profile, apache: resultIn(runs.apache), durable: resultIn(runs.durable) };
     }),
   );
 }
@@ -75,8 +75,8 @@ export function problemsOf(runs: Runs): string[] {
         `${name}: Apache Kafka lost ${apache?.lost}, but the kafka profile ${profile.lost}.`,
       );
     }
-    if (hasLoss(apache ?? profile) && row.default?.lost === 0 && row.default.assumed === null) {
-      problems.push(`${name}: the default profile lost nothing, and its audit does not say why.`);
+    if (hasLoss(apache ?? profile) && row.durable?.lost === 0 && row.durable.assumed === null) {
+      problems.push(`${name}: the durable profile lost nothing, and its audit does not say why.`);
     }
   }
   return problems;

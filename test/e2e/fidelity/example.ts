@@ -9,8 +9,8 @@ import type { CaseResult, ClusterName, Run, Scenario } from "./comparison.ts";
 
 const ENVIRONMENTS = {
   apache: { TARGET: "kafka", PROFILE: undefined },
-  profile: { TARGET: undefined, PROFILE: "kafka" },
-  default: { TARGET: undefined, PROFILE: undefined },
+  profile: { TARGET: undefined, PROFILE: undefined },
+  durable: { TARGET: undefined, PROFILE: "durable" },
 } as const;
 
 const PACKAGES = {

@@ -39,7 +39,7 @@ async function compareLoss(): Promise<void> {
   const runs = {
     apache: await runOn("apache"),
     profile: await runOn("profile"),
-    default: await runOn("default"),
+    durable: await runOn("durable"),
   };
   await updatePage({ loss: `${pageOf(runs)}\n` });
   report(problemsOf(runs));

@@ -38,18 +38,18 @@ depend on timing, so compare only whether any record was lost.
 - **Race:** a record is lost only if the crash comes just before its replication. Either outcome is right.
 - **Not measured:** Holdfast cannot inject a power loss into Apache Kafka, because a killed JVM keeps its page cache. These rows
   show only Holdfast's emulation, and are not in the counts above.
-- **Assumed:** the default profile has kept the records, and \`audit()\` reports the reason. \`min-isr\` is its
+- **Assumed:** the \`durable\` profile has kept the records, and \`audit()\` reports the reason. \`min-isr\` is its
   \`min.insync.replicas=2\`, \`fsync\` is its fsync of every write, and \`failover\` is its quicker replication and failover.
 
 ${groups.map((group) => sectionOf(group, rows)).join("\n\n")}
 
-When the only copy's disk is lost, Kafka and the \`kafka\` profile elect the empty replica. The default profile leaves the partition
+When the only copy's disk is lost, Kafka and the \`kafka\` profile elect the empty replica. The \`durable\` profile leaves the partition
 offline, so the example forces an unclean election there.
 
 ## Repeat the comparison
 
 \`npm run test:weekly -- fidelity\` runs all three and rewrites this page. It runs every week, and fails if the \`kafka\` profile
-disagrees with Apache Kafka on a case that is not a race, or if the default profile avoids a loss without reporting the assumption.
+disagrees with Apache Kafka on a case that is not a race, or if the \`durable\` profile avoids a loss without reporting the assumption.
 `;
 }
 
@@ -57,11 +57,11 @@ function summaryOf(runs: Runs): string {
   const rows = rowsOf(runs).filter(isComparable);
   const agreeing = rows.filter((row) => hasLoss(row.apache) === hasLoss(row.profile));
   const lossy = rows.filter((row) => hasLoss(row.apache));
-  const lost = lossy.filter((row) => hasLoss(row.default));
-  const assumed = lossy.filter((row) => typeof row.default?.assumed === "string");
+  const lost = lossy.filter((row) => hasLoss(row.durable));
+  const assumed = lossy.filter((row) => typeof row.durable?.assumed === "string");
   return [
     `**The \`kafka\` profile agrees with Apache Kafka in ${agreeing.length} of the ${rows.length} measured cases that are not a race.**`,
-    `Kafka loses records in ${lossy.length} of them. The default profile loses records in ${lost.length} of those, and reports an assumption in ${assumed.length}.`,
+    `Kafka loses records in ${lossy.length} of them. The \`durable\` profile loses records in ${lost.length} of those, and reports an assumption in ${assumed.length}.`,
     ...problemsOf(runs).map((problem) => `\n**Failed:** ${problem}`),
   ].join("\n");
 }

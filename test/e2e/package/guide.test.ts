@@ -28,7 +28,7 @@ test.for([
     const folder = await project.copyExample("kill-tests");
     // The README's test does without helpers.js, which reads the variables.
     await project.edit(`${folder}/kill-leader.test.js`, {
-      'profile: "kafka"': `profile: "${profile}", target: "${target}"`,
+      "startCluster({": `startCluster({ profile: "${profile}", target: "${target}",`,
     });
 
     const args = ["test", "--", "--maxWorkers=1", "--reporter=verbose"];
