@@ -107,8 +107,8 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
 }
 
-function isQuickIn(scenario: AnyScenario, situation: Situation): boolean {
-  return scenario.isQuick === true && isDefaultIn(scenario, situation);
+function isQuickIn({ isQuick, isDefault = true }: AnyScenario, situation: Situation): boolean {
+  return isQuick === true && (typeof isDefault === "boolean" ? isDefault : isDefault(situation));
 }
 
 /** Whether the names in `--faults` have the set `quick`, and no larger set. */

@@ -54,6 +54,7 @@ const SCENARIO_TITLES: Readonly<Record<keyof typeof SCENARIOS, string>> = {
   "rebalance-storm": "Rebalanced twice in a row",
   "rolling-restart": "The brokers restart one by one",
   "short-outage": "All brokers are down briefly",
+  "failover-outage": "All brokers are down for 9 seconds",
   "long-outage": "All brokers are down for long",
   reassignment: "A partition moves to other brokers",
   "added-input-partition": "The input gets another partition",

@@ -87,6 +87,7 @@ ScenarioName = Literal[
     "rebalance-storm",
     "rolling-restart",
     "short-outage",
+    "failover-outage",
     "long-outage",
     "reassignment",
     "added-input-partition",

@@ -56,6 +56,7 @@ export const LEADER_CRASH: Scenario = {
   needs: ["processes"],
   // A service gets the scenarios in which the leader stays down instead.
   isDefault: ({ isService }) => !isService,
+  isQuick: true,
   async play(run, request) {
     await run.allowTraffic(run.choose(20));
     await killLeader(run, request);

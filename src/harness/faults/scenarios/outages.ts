@@ -13,6 +13,8 @@ import type { Scenario, ScenarioRun } from "../types.ts";
 
 /** With the restart, this outlasts the default retries of most clients that limit them by count. */
 const SHORT_OUTAGE_MS = 3_000;
+/** Kafka's `broker.session.timeout.ms`. The partitions of a killed broker have no leader for that long, and somewhat longer. */
+const KAFKA_FAILOVER_MS = 9_000;
 /** The typical time in which the nodes restart and the clients reconnect. */
 const RESTART_MS = 5_000;
 
@@ -23,6 +25,7 @@ export const LEADER_STAYS_DOWN: Scenario = {
   apis: [...WRITES, ...FETCHES],
   needs: ["processes"],
   isDefault: forServices,
+  isQuick: true,
   async play(run, first) {
     const request = await writeOrFetch(run, first);
     if (request !== null) await keepLeaderDown(run, request);
@@ -59,6 +62,18 @@ export const SHORT_OUTAGE: Scenario = {
   isDefault: true,
   fallbackFor: "power-loss-all",
   play: (run) => keepAllDown(run, SHORT_OUTAGE_MS),
+};
+
+// The durable profile replaces a killed leader much sooner than Kafka does, and the quick set has no time for a long outage.
+export const FAILOVER_OUTAGE: Scenario = {
+  description: "All nodes crash, and stay down for as long as Kafka takes to replace a leader.",
+  estimatedMs: KAFKA_FAILOVER_MS + RESTART_MS,
+  apis: [...WRITES, ...FETCHES],
+  needs: ["processes"],
+  isQuick: true,
+  // An exploration has long-outage.
+  isExplored: false,
+  play: (run) => keepAllDown(run, KAFKA_FAILOVER_MS),
 };
 
 export const LONG_OUTAGE: Scenario = {

@@ -44,6 +44,7 @@ export const SCENARIOS = {
   "rebalance-storm": groups.REBALANCE_STORM,
   "rolling-restart": brokers.ROLLING_RESTART,
   "short-outage": outages.SHORT_OUTAGE,
+  "failover-outage": outages.FAILOVER_OUTAGE,
   "long-outage": outages.LONG_OUTAGE,
   reassignment: changes.REASSIGNMENT,
   "added-input-partition": changes.ADDED_INPUT_PARTITION,

@@ -86,3 +86,10 @@ test.for([
     `[] for ${expected} ms`,
   ]);
 });
+
+test("failover-outage lasts for the session timeout of Kafka's brokers, whatever outageMs is", async () => {
+  expect(await callsOf("failover-outage", { outageMs: 700 })).toEqual([
+    '{"kind":"kill","nodes":["all"]}',
+    "[] for 9000 ms",
+  ]);
+});

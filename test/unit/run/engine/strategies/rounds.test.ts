@@ -304,6 +304,18 @@ test("the option skip leaves a scenario out of a set", () => {
   expect(setUp("default", { skip: ["lost-ack"] }).rounds.fromSets).not.toContain("lost-ack");
 });
 
+test.for([
+  [true, "leader-stays-down"],
+  [false, "leader-crash"],
+] as const)(
+  "the quick set kills a broker and has an outage under a consumer that writes no topic (service: %s)",
+  ([isService, kill]) => {
+    const { send, finishRound } = setUp("quick", { service: isService });
+    send("Fetch");
+    expect(finishRound()).toEqual(expect.arrayContaining([kill, "failover-outage"]));
+  },
+);
+
 test.for(["default", "quick,default", "all,quick", "lost-ack"])("%s is no quick run", (faults) => {
   expect(setUp(faults).rounds.leftOutByQuick()).toBeNull();
 });
@@ -472,7 +484,8 @@ describe("a dependency", () => {
       const leftOut = rounds.leftOutByQuick()!;
       expect(leftOut).toContain("dependency-down at db");
       const names = [...rounds.upcoming, ...leftOut.map((id) => id.split(" ")[0]!)];
-      expect(names.toSorted()).toEqual(withOutputs("default").rounds.upcoming.toSorted());
+      const whole = [...withOutputs("default").rounds.upcoming, "failover-outage"];
+      expect(names.toSorted()).toEqual(whole.toSorted());
     },
   );
 
