@@ -27,13 +27,9 @@ export interface BootstrapCredential {
  * A value may contain a bracket, so a credential ends only before the next one or at the end of the text. It never
  * contains the start of another, or a wrong separator would give one user the password of the next.
  */
-const CREDENTIAL = /([\w-]+)=\[((?:(?!SCRAM-SHA-\d+=\[).)*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
-/** A value in quotes. It may contain any character, but no comma that begins another field. */
-const QUOTED = String.raw`"(?:(?!,\s*\w+=).)*"`;
-const FIELD = new RegExp(
-  String.raw`\s*(name|password|iterations|salt|saltedpassword)=(${QUOTED}|[^,]*)(?:,|$)`,
-  "gsy",
-);
+const CREDENTIAL = /([\w-]+)=\[((?:(?!SCRAM-SHA-\d+=\[|\]\W*\[\w+=).)*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
+/** As in Kafka, each comma ends a field, even between quotes. */
+const FIELD = /\s*(name|password|iterations|salt|saltedpassword)=([^,]*)(?:,|$)/gy;
 
 /**
  * Parses `holdfast.bootstrap.scram.credentials`: a list of the arguments that `kafka-storage format
@@ -54,7 +50,7 @@ export function parseBootstrapCredentials(text: string | null): readonly Bootstr
       throw invalid(`iterations must be between ${min} and ${max}`);
     }
     const saltText = fields.get("salt");
-    const salt = saltText === undefined ? null : Buffer.from(saltText, "base64");
+    const salt = saltText === undefined ? null : bytesOf(saltText);
     return { mechanism, name, iterations, salt, secret: secretOf(fields, mechanism) };
   });
 }
@@ -63,15 +59,23 @@ function secretOf(
   fields: ReadonlyMap<string, string>,
   { keyBytes }: ScramMechanism,
 ): BootstrapCredential["secret"] {
+  if (fields.has("password") && fields.has("saltedpassword"))
+    throw invalid("a credential has both a password and a saltedpassword");
   const password = fields.get("password") ?? "";
   if (password !== "") return { kind: "password", password };
-  const saltedPassword = Buffer.from(fields.get("saltedpassword") ?? "", "base64");
+  const saltedPassword = bytesOf(fields.get("saltedpassword") ?? "");
   if (fields.has("salt") && saltedPassword.length === keyBytes) {
     return { kind: "salted", saltedPassword };
   }
   throw invalid(
     `a credential needs a password, or a salt and a saltedpassword of ${keyBytes} bytes in base64`,
   );
+}
+
+/** Node's decoder skips what is not base64, which could be the start of another credential. */
+function bytesOf(text: string): Buffer {
+  if (/^[A-Za-z\d+/]*={0,2}$/.test(text)) return Buffer.from(text, "base64");
+  throw invalid("a salt or a saltedpassword is not base64");
 }
 
 /** Returns the two groups of each match of `pattern`. The matches must cover the whole text. */
@@ -88,6 +92,6 @@ function unquote(value: string): string {
 function invalid(problem: string): ConfigError {
   return new ConfigError(
     `holdfast.bootstrap.scram.credentials is invalid: ${problem}. ` +
-      'The format is: SCRAM-SHA-512=[name=<user>,password="<password>"],...',
+      'The format is: SCRAM-SHA-512=[name=<user>,password="<password>"],... No value can contain a comma.',
   );
 }

@@ -70,10 +70,10 @@ test.each([
     "syntax error",
     { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET}];SCRAM-SHA-256=[name=b,password=b]` },
   ],
-  [
-    "the same field twice",
-    { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET}];[name=b,password=b]` },
-  ],
+  ["the same field twice", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET},password=b]` }],
+  ["syntax error", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password="my,${SECRET}"]` }],
+  ["syntax error", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a];[name=b,password=${SECRET}]` }],
+  ["not base64", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password=${SECRET},salt=a!b]` }],
   ["unknown field", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,password="${SECRET}",rounds="1"]` }],
   ["a mechanism is not", { [BOOTSTRAP]: `SCRAM-SHA-1=[name=a,password=${SECRET}]` }],
   ["needs a password", { [BOOTSTRAP]: `SCRAM-SHA-256=[name=a,saltedpassword=${SECRET}]` }],
@@ -103,7 +103,7 @@ test("JAAS options may have quotes, escapes and comments", () => {
   });
 });
 
-// The passwords are those of Kafka 4.3.1's ScramParser, except for the last, which Kafka rejects.
+// The passwords are those of Kafka 4.3.1's ScramParser.
 test.for([
   [String.raw`"one\two"`, String.raw`one\two`],
   [String.raw`"a\"`, "a\\"],
@@ -115,7 +115,6 @@ test.for([
   [" a ", " a "],
   ["a]b", "a]b"],
   ["a=[b]", "a=[b]"],
-  ['"a,b"', "a,b"],
 ])(
   "the bootstrap password %s is taken literally, apart from its outer quotes",
   ([value, password]) => {
@@ -126,6 +125,32 @@ test.for([
     ]);
   },
 );
+
+test("two SCRAM credentials with a wrong separator are rejected, in any order of their fields", () => {
+  const orders = (fields: string[]): string[] =>
+    fields.length === 1
+      ? fields
+      : fields.flatMap((first) =>
+          orders(fields.filter((each) => each !== first)).map((rest) => `${first},${rest}`),
+        );
+  const bodiesOf = (name: string) =>
+    [
+      [`name=${name}`, `password=${name}`],
+      [`name="${name}"`, `password="${name}"`, "iterations=4096"],
+      [`name=${name}`, "salt=c2FsdA==", `saltedpassword=${"A".repeat(43)}=`],
+    ].flatMap(orders);
+  const separators = ["];[", "],[", "] [", "][", "];", ";", " ", "\n", "];SCRAM-SHA-256=["];
+  const accepted = bodiesOf("a")
+    .flatMap((a) => bodiesOf("b").flatMap((b) => separators.map((each) => a + each + b)))
+    .filter((body) => {
+      try {
+        return parseBootstrapCredentials(`SCRAM-SHA-256=[${body}]`).length > 0;
+      } catch {
+        return false;
+      }
+    });
+  expect(accepted).toEqual([]);
+});
 
 test("kafka-storage format salts the literal password, and keeps the user's name", async () => {
   const text = String.raw`SCRAM-SHA-512=[name="shop\ann",salt=c2FsdA==,password="one\two"]`;
