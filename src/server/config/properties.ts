@@ -36,11 +36,11 @@ export class PropertiesError extends Error {
  * \uXXXX are escapes.
  *
  * Trailing whitespace is trimmed from values. Java keeps it, but Kafka's config parsers then trim
- * it.
+ * it. A key or value with U+FFFD, which stands for bytes that did not decode, is an error.
  */
 export function parseProperties(text: string): readonly Property[] {
   const properties = tryParse(text);
-  if (properties !== null) return properties;
+  if (properties !== null) return properties.map(propertyOf);
   // The library's error has no line number, and quotes the value, which may be a password.
   const lines = text.split(/\r\n|\n|\r/);
   const validCount = lines.findLastIndex(
@@ -49,14 +49,20 @@ export function parseProperties(text: string): readonly Property[] {
   throw new PropertiesError(validCount + 1, "\\u must be followed by four hexadecimal digits");
 }
 
+type Entry = ReturnType<Properties["getProperties"]>[number];
+
+function propertyOf({ key, value, rawLines, startingLineNumber: line }: Entry): Property {
+  if (!rawLines.join("").includes("\uFFFD")) return { key, value: value.trimEnd(), line };
+  throw new PropertiesError(
+    line,
+    "the key or value is not valid UTF-8. Write each character beyond ASCII as \\uXXXX, or save the file as UTF-8",
+  );
+}
+
 /** Returns null if the text has a malformed \u escape, which is the format's only syntax error. */
-function tryParse(text: string): Property[] | null {
+function tryParse(text: string): Entry[] | null {
   try {
-    return new Properties(text).getProperties().map(({ key, value, startingLineNumber }) => ({
-      key,
-      value: value.trimEnd(),
-      line: startingLineNumber,
-    }));
+    return new Properties(text).getProperties();
   } catch {
     return null;
   }

@@ -86,6 +86,23 @@ describe("parseProperties", () => {
     expect(() => parseProperties("a=1\nb=\\u12")).toThrow(PropertiesError);
     expect(messageOf(() => fromFile("a=1\nb=\\u12"))).toMatch(/x\.properties:2: .*hexadecimal/);
   });
+
+  test.for(["log.dirs=données", "é=1", "log.dirs=a\\\n  données"])(
+    "rejects %j in Latin-1 with its line, and quotes nothing",
+    (entry) => {
+      const message = messageOf(() => fromFile(Buffer.from(`# é\na=1\n${entry}`, "latin1")));
+      expect(message).toMatch(/x\.properties:3: .*not valid UTF-8.*\\uXXXX/);
+      expect(message).not.toContain("donn");
+    },
+  );
+
+  test("reads UTF-8, a BOM and escapes, and a comment in any encoding", () => {
+    const bytes = [Buffer.from("\uFEFFa=é\nb=\\u00e9\\uFFFD\n"), Buffer.from("# é", "latin1")];
+    expect(fromFile(Buffer.concat(bytes))).toMatchObject([
+      { key: "a", value: "é" },
+      { key: "b", value: "é\uFFFD" },
+    ]);
+  });
 });
 
 describe("resolveConfig", () => {
@@ -559,7 +576,7 @@ function helpOf(args: readonly string[]): string {
 }
 
 /** Writes `text` to a properties file and reads it back. */
-function fromFile(text: string): readonly Setting[] {
+function fromFile(text: string | Buffer): readonly Setting[] {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-"));
   try {
     writeFileSync(join(folder, "x.properties"), text);
