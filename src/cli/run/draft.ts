@@ -1,10 +1,11 @@
 // Writes the result of `holdfast init` into the text of holdfast.yaml, between the user's own keys and comments.
 import { isDeepStrictEqual } from "node:util";
-import { type Document, isCollection, isMap, isNode, isSeq, parseDocument } from "yaml";
+import { type Document, isCollection, isMap, isNode, isSeq } from "yaml";
 import { SHELL } from "../../run/application/execution/process-tree.ts";
 import type { RunOptions } from "../../run/engine/options.ts";
 import { printable } from "../../harness/report/text.ts";
 import { KEYS, UNFILLED } from "./run-file.ts";
+import { parseYaml } from "./yaml.ts";
 
 /** Begins each line of the notes at the end of the file, which the next `holdfast init` replaces. */
 const NOTE = "#> ";
@@ -33,7 +34,7 @@ export interface Revision {
 /** Returns the new text of the file. Only the values that differ are written. */
 export function revised(text: string, { before, after, unfilled, notes }: Revision): string {
   const ownLines = text.split("\n").filter((line) => !line.startsWith(NOTE.trim()));
-  const document: Document = parseDocument(ownLines.join("\n"), { merge: true });
+  const document = parseYaml(ownLines.join("\n"));
   const old = valuesOf(before, document);
   const wanted = valuesOf(after, document);
   for (const { key, name } of KEYS) {

@@ -1,12 +1,12 @@
 // holdfast.yaml: its schema and its reader. docs/testing/run.md describes it.
 import { existsSync, readFileSync } from "node:fs";
-import { LineCounter, parseDocument } from "yaml";
 import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { SCHEMA_KIT } from "../../run/engine/option-table/schema-kit.ts";
 import { RUN_FLAGS, type RunFlags } from "./flags.ts";
+import { parseYaml } from "./yaml.ts";
 
 export const DEFAULT_FILE = "holdfast.yaml";
 /** The value that `holdfast init` gives a key which the user must fill in. */
@@ -59,13 +59,7 @@ function flagsOf(path: string, document: unknown): RunFlags {
 
 function readYaml(path: string): unknown {
   try {
-    const lineCounter = new LineCounter();
-    // A pretty error quotes the file, which may hold passwords.
-    const options = { lineCounter, prettyErrors: false, merge: true, logLevel: "error" } as const;
-    const document = parseDocument(readFileSync(path, "utf8"), options);
-    const [error] = document.errors;
-    if (error === undefined) return document.toJS();
-    throw new SyntaxError(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
+    return parseYaml(readFileSync(path, "utf8")).toJS();
   } catch (cause) {
     const message = `Cannot read ${path} (${messageOf(cause)}). Correct it, or pass another file with --file.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause });

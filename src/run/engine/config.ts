@@ -199,7 +199,7 @@ export function checkSkip(
 /** Reads a JSON file. Throws INVALID_ARGUMENT with a message that ends in `remedy`. */
 export function readJsonFile(file: string, remedy: string): unknown {
   try {
-    return JSON.parse(readFileSync(file, "utf8"));
+    return JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(readFileSync(file)));
   } catch (cause) {
     const problem =
       cause instanceof SyntaxError ? `${file} is not valid JSON` : `Cannot read ${file}`;

@@ -3,11 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { runCommand } from "../../../src/cli/run/command.ts";
+import { revised } from "../../../src/cli/run/draft.ts";
 import { mergeFlags, optionsOf } from "../../../src/cli/run/flags.ts";
 import { readRunFile, runFileJsonSchema } from "../../../src/cli/run/run-file.ts";
 import { configOf } from "../../../src/run/engine/config.ts";
 
-function read(text: string) {
+function read(text: string | Buffer) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-yaml-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, "holdfast.yaml"), text);
@@ -36,6 +37,45 @@ describe("holdfast.yaml", () => {
       maxEvidenceBytes: 1024,
       security: { tls: "mutual" },
     });
+  });
+
+  test.for(["1.10", "01234", "12345678901234567890", "1e3", "0x1F", "+1", "-0", ".inf", "True"])(
+    "gives the application %s as it is written",
+    (word) => {
+      const text = `
+        command: [app, &word ${word}]
+        env: { A: *word, ${word}: ${word} }
+        header: { A: ${word} }
+        config: { a: ${word} }
+        processes: { env: { command: [app, ${word}], env: { A: ${word} }, instances: 02, driver: True } }
+        setup: [{ url: "http://a", header: { A: ${word} } }]
+        rate: &rate 2.50
+        feed: [{ url: "http://a", header: { A: *rate } }]`;
+      expect(read(text)).toEqual({
+        command: ["app", word],
+        env: { A: word, [word]: word },
+        headers: { A: word },
+        config: { a: word },
+        processes: {
+          env: { command: ["app", word], env: { A: word }, instances: 2, driver: true },
+        },
+        setup: [{ url: "http://a", header: { A: word } }],
+        rate: 2.5,
+        feed: [{ url: "http://a", header: { A: "2.50" } }],
+      });
+    },
+  );
+
+  test("may have Latin-1 only in a comment", () => {
+    expect(read(Buffer.from("# é\nrate: 1", "latin1"))).toEqual({ rate: 1 });
+    expect(() => read(Buffer.from("# é\nenv: { A: é }", "latin1"))).toThrow(/line 2: .*UTF-8/);
+  });
+
+  test("keeps its numbers when init writes it again", () => {
+    const text = "env:\n  A: 01234\n  B: 12345678901234567890\n";
+    const options = read(text);
+    const revision = { before: options, after: options, unfilled: [], notes: [] };
+    expect(read(revised(text, revision)).env).toEqual({ A: "01234", B: "12345678901234567890" });
   });
 
   test.for<[string, RegExp]>([

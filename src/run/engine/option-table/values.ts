@@ -400,7 +400,7 @@ function parseTopic(argument: string): [string, TopicOptions] {
 function readJsonObject(path: string): object {
   let value: unknown;
   try {
-    value = JSON.parse(readFileSync(path, "utf8"));
+    value = JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(readFileSync(path)));
   } catch (error) {
     // The message of a syntax error quotes the file, which may hold passwords.
     if (!(error instanceof SyntaxError)) fail(`Cannot read it (${String(error)}).`);

@@ -1,7 +1,10 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { configOf } from "../../../../src/run/engine/config.ts";
 import type { RunOptions } from "../../../../src/run/engine/options.ts";
 import type { Scenario } from "../../../../src/harness/faults/types.ts";
+import { emptyDirectory } from "../../harness/timeline/support.ts";
 
 const command = ["true"];
 const plan = { version: 1, steps: [] } as const;
@@ -105,4 +108,12 @@ test("the control API of a run has the given token, or else a random one", () =>
 test.for([true, false])("a plan catches up only with a service: %s", (service) => {
   const plan = { version: 1, catchUp: true, steps: [] } as const;
   expect(configOf({ command: ["app"], service, plan }).catchUp).toBe(service);
+});
+
+test("the file of a plan may begin with a BOM, and must be UTF-8", () => {
+  const path = join(emptyDirectory(), "plan.json");
+  writeFileSync(path, `\uFEFF${JSON.stringify(plan)}`);
+  expect(() => configOf({ command, plan: path })).not.toThrow();
+  writeFileSync(path, JSON.stringify({ ...plan, steps: [{ scenario: "é" }] }), "latin1");
+  expect(() => configOf({ command, plan: path })).toThrow(/Cannot read .*utf-8/);
 });

@@ -41,7 +41,7 @@ export function readSchema(
   referrers: readonly string[] = [],
 ): Schema {
   if (referrers.includes(path)) throw new Error(`${path} refers to itself through its references`);
-  const text = readFileSync(path, "utf8");
+  const text = new TextDecoder().decode(readFileSync(path));
   const pattern = REFERENCE[format];
   const names = [...(pattern ? text.matchAll(pattern) : [])].flatMap(([, name]) => name ?? []);
   const references = [...new Set(names)]
