@@ -213,9 +213,9 @@ export interface ScenarioAim {
 export interface ScenarioResult {
   /** The scenario's name or, for the faults of a plan, their kinds. */
   readonly name: string;
-  /** False if no request to aim at arrived in time. Nothing was injected then. */
+  /** False if nothing was injected: the scenario was cancelled or, in a run, no request to aim at arrived in time. */
   readonly metTraffic: boolean;
-  /** True if the scenario had nothing to test. Its last step says why. */
+  /** True if a scenario of a run had nothing to test. Its last step says why. In a test, the call rejects instead. */
   readonly isSkipped?: true | undefined;
   /** The steps that ran, as sentences. */
   readonly steps: readonly string[];

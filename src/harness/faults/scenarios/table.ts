@@ -69,14 +69,32 @@ export const SCENARIOS = {
   "invalid-input": irregular.INVALID_INPUT,
 } as const satisfies Record<string, Scenario>;
 
-/** The name of a built-in scenario: a sequence of faults that is known to lose or duplicate records. */
-export type ScenarioName = keyof typeof SCENARIOS | "application-crash";
+/** The scenarios that need a run, because they control the application's processes or supply its input. */
+export const RUN_ONLY_NAMES = [
+  "truncation",
+  "retention",
+  "recreated-topic",
+  "record-too-large",
+  "revocation",
+  "application-crash-after-early-commit",
+  "aborted-input",
+  "repeated-input",
+  "repeated-input-restart",
+  "unusual-input",
+  "invalid-input",
+] as const satisfies readonly (keyof typeof SCENARIOS)[];
 
-// The keys of an object literal are the ones that its type lists.
-export const SCENARIO_NAMES = [
-  ...Object.keys(SCENARIOS),
-  "application-crash",
-] as readonly ScenarioName[];
+/**
+ * The name of a scenario that a test can play: a sequence of faults that is known to lose or duplicate records. It lacks
+ * the names that need `holdfast run`, which "Scenarios in a test" in the reference of scenarios lists.
+ */
+export type ScenarioName =
+  | Exclude<keyof typeof SCENARIOS, (typeof RUN_ONLY_NAMES)[number]>
+  | "application-crash";
+
+export const SCENARIO_NAMES = [...Object.keys(SCENARIOS), "application-crash"].filter(
+  (name): name is ScenarioName => RUN_ONLY_NAMES.every((each) => each !== name),
+);
 
 /** Whether a scenario ends with a kill of the application, which a caller can therefore do itself. */
 export function isCrashScenario(name: ScenarioName): boolean {

@@ -5,7 +5,6 @@ import { DEFAULT_TIMEOUT_MS } from "../../../client/wait.ts";
 import { playCombination } from "../../faults/play-combination.ts";
 import { playScenario } from "../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
-import { isCrashScenario } from "../../faults/scenarios/table.ts";
 import type { AnyScenario } from "../../faults/selection.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
 import type { ScenarioAim } from "../../faults/types.ts";
@@ -21,13 +20,7 @@ export class StartedScenarios {
   async start(target: Target, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
-    const { needs, apis } = scenario;
-    if (needs.includes("application") && !isCrashScenario(name)) {
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `scenario: ${name} must control the application's processes or its input. Use it with "holdfast run".`,
-      );
-    }
+    const { apis } = scenario;
     const result = play(await target.open({ scenario: name, apis }), scenario, input);
     // The caller may never ask for the result.
     result.catch(ignore);

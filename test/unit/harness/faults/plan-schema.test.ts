@@ -1,11 +1,18 @@
 import { readFileSync } from "node:fs";
-import { describe, expect, test } from "vitest";
+import { describe, expect, expectTypeOf, test } from "vitest";
 import {
   COMBINATIONS,
   FAULT_NAMES,
   STATE_NAMES,
 } from "../../../../src/harness/faults/combinations/table.ts";
-import { SCENARIO_NAMES } from "../../../../src/harness/faults/scenarios/table.ts";
+import { parseInput } from "../../../../src/harness/control/api/operations.ts";
+import {
+  isCrashScenario,
+  RUN_ONLY_NAMES,
+  SCENARIO_NAMES,
+  type ScenarioName,
+  SCENARIOS,
+} from "../../../../src/harness/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../../src/harness/faults/table.ts";
 import { parsePlan } from "../../../../src/harness/faults/plan-schema.ts";
 
@@ -112,7 +119,25 @@ test("the reference lists every fault and every scenario", () => {
   const missingIn = (page: string, names: readonly string[]) =>
     names.filter((name) => !readFileSync(page, "utf8").includes(`\`${name}\``));
   expect(missingIn("docs/reference/faults.md", Object.keys(CLUSTER_FAULTS))).toEqual([]);
-  const names = [...SCENARIO_NAMES, ...STATE_NAMES, ...FAULT_NAMES, ...COMBINATIONS.keys()];
+  const names = [...Object.keys(SCENARIOS), ...STATE_NAMES, ...FAULT_NAMES, ...COMBINATIONS.keys()];
   const withoutPairs = names.filter((name) => !name.includes("/"));
   expect(missingIn("docs/reference/scenarios.md", withoutPairs)).toEqual([]);
+});
+
+test("a test cannot name a scenario that controls the application or its input, and the reference says which", () => {
+  const needingRun = Object.entries(SCENARIOS)
+    .filter(([, { needs, isOnInput }]) => needs.includes("application") || isOnInput === true)
+    .map(([name]) => name);
+  const crashes = SCENARIO_NAMES.filter(isCrashScenario);
+  expect(new Set([...RUN_ONLY_NAMES, ...crashes])).toEqual(
+    new Set([...needingRun, "application-crash"]),
+  );
+  expectTypeOf<"truncation">().not.toExtend<ScenarioName>();
+
+  const page = readFileSync("docs/reference/scenarios.md", "utf8");
+  const section = page.slice(page.indexOf("## Scenarios in a test"));
+  for (const name of RUN_ONLY_NAMES) {
+    expect(section).toContain(`\`${name}\``);
+    expect(() => parseInput("scenario", { name })).toThrow(`${name} needs a run`);
+  }
 });

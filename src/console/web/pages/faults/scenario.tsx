@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { SCENARIO_NAMES, SCENARIOS } from "../../../../harness/faults/scenarios/table.ts";
+import { isCrashScenario, SCENARIO_NAMES } from "../../../../harness/faults/scenarios/table.ts";
 import type { ScenarioResult } from "../../../../harness/faults/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
@@ -10,9 +10,7 @@ import { useAction } from "../../data/use-action.ts";
 import { choiceOf, optionalTextOf } from "../../text/form.ts";
 
 /** Only the process that runs the application can crash it. */
-const NAMES = SCENARIO_NAMES.filter(
-  (name) => name !== "application-crash" && !SCENARIOS[name].needs.includes("application"),
-);
+const NAMES = SCENARIO_NAMES.filter((name) => !isCrashScenario(name));
 
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
 export function ScenarioCard() {
