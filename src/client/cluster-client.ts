@@ -22,6 +22,8 @@ export interface ClusterClientOptions extends Omit<ConnectionOptions, "signal"> 
   readonly bootstrapServers?: readonly Address[];
   /** Addresses by node id that replace the advertised ones, which may be valid only outside a container. */
   readonly directAddresses?: Pick<ReadonlyMap<number, Address>, "get">;
+  /** Whether the broker at an address is known to have no power. A request to it fails at once, instead of timing out. */
+  readonly isPoweredOff?: (address: Address) => boolean;
 }
 
 /** An attempt with a broker. Return Pending to have the broker looked up again and the attempt repeated. */
@@ -78,6 +80,9 @@ export class ClusterClient {
     return async (api, versions, body) => {
       const { signal } = this.#closed;
       const name = addressText(address);
+      signal.throwIfAborted();
+      if (this.#options.isPoweredOff?.(address) === true)
+        throw new ClusterError("TIMEOUT", `The broker at ${name} is powered off.`);
       let connection = this.#idleTo(name).pop();
       try {
         connection ??= await Connection.open(address, { ...this.#options, signal });

@@ -38,6 +38,8 @@ export class Attachment {
     const { bootstrapServers, security, supervisor } = target;
     this.clock = clock;
     this.target = target;
+    const isPoweredOff = ({ port }: Address): boolean =>
+      supervisor?.nodes.find(({ address }) => address.port === port)?.state === "powered-off";
     this.#clients = {
       // In a test cluster, reading must not use up a request fault or count as the application's in an audit.
       read: new ClusterClient({
@@ -46,6 +48,7 @@ export class Attachment {
         security,
         timeoutMs: READ_TIMEOUT_MS,
         bootstrapServers,
+        isPoweredOff,
         directAddresses: {
           get: (nodeId) => supervisor?.nodes.find(({ id }) => id === nodeId)?.address,
         },
@@ -55,6 +58,7 @@ export class Attachment {
         clientId: CONSOLE_CLIENT_ID,
         security,
         timeoutMs: CHANGE_TIMEOUT_MS + READ_TIMEOUT_MS,
+        isPoweredOff,
       }),
     };
     this.reader = new ClusterReader(clock, this.#clients.read);

@@ -18,10 +18,15 @@ export interface AuditMessage extends Omit<AuditJob, "findObstacles"> {
   readonly evidence?: EvidenceDestination | undefined;
 }
 
-/** A message to the supervisor. It responds to `waiting` with `{ obstacles }`. */
+/** A message to the supervisor. It responds to `waiting` with an AuditUpdate. */
 export type AuditOutput =
   | { readonly kind: "waiting"; readonly partitions: Parameters<FindObstacles>[0] }
   | { readonly kind: "report"; readonly report: AuditReport };
+
+/** The state of the cluster while the audit waits. A broker may have lost power or started meanwhile. */
+export interface AuditUpdate extends Pick<AuditJob, "brokers"> {
+  readonly obstacles: readonly string[] | null;
+}
 
 process.on("disconnect", () => process.exit(0));
 // The supervisor is our own program, so its message needs no validation. If the audit fails, the
@@ -29,7 +34,14 @@ process.on("disconnect", () => process.exit(0));
 process.once("message", (job) => void run(job as AuditMessage));
 
 async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
-  const copied = await copyLogs({ topics: request.topics, findObstacles, ...job });
+  const findObstacles: FindObstacles = async (partitions) => {
+    process.send?.({ kind: "waiting", partitions } satisfies AuditOutput);
+    const [update] = (await once(process, "message")) as [AuditUpdate];
+    copyJob.brokers = update.brokers;
+    return update.obstacles;
+  };
+  const copyJob = { topics: request.topics, findObstacles, ...job };
+  const copied = await copyLogs(copyJob);
   const timeline = new TimelineReader(job.timeline);
   const source = sourceOf(timeline, copied);
   const report = await auditCluster(source, request);
@@ -41,10 +53,4 @@ async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
     report: withRunWarnings(report, reason ? [problem] : []),
   };
   process.send?.(output, () => process.exit(0));
-}
-
-async function findObstacles(partitions: Parameters<FindObstacles>[0]): ReturnType<FindObstacles> {
-  process.send?.({ kind: "waiting", partitions } satisfies AuditOutput);
-  const [response] = (await once(process, "message")) as [{ obstacles: string[] | null }];
-  return response.obstacles;
 }

@@ -172,7 +172,8 @@ export class Copier {
   #connect(nodeId: number, subject: string): Promise<Connection> {
     const broker = this.#job.brokers.find((each) => each.nodeId === nodeId);
     if (broker === undefined) throw new NotFinalError(`${subject} has no known address`);
-    const { security, ...address } = broker;
+    const { security, isPoweredOff, ...address } = broker;
+    if (isPoweredOff === true) throw new NotFinalError(`${subject} is powered off`);
     const timeoutMs = Math.max(MIN_REQUEST_MS, Math.min(this.#job.timeoutMs, MAX_REQUEST_MS));
     return Connection.open(address, { clientId: SUPERVISOR_CLIENT_ID, security, timeoutMs });
   }

@@ -8,6 +8,8 @@ export interface BrokerAddress {
   readonly host: string;
   readonly port: number;
   readonly security: ConnectionSecurity;
+  /** True if the broker has no power, so that a request to it could only time out. */
+  readonly isPoweredOff?: boolean;
 }
 
 /** Resolves with the sentences that say why no wait can make these partitions' logs final, or with null if one may. */
@@ -19,7 +21,7 @@ export type FindObstacles = (
 export interface AuditJob {
   readonly target: TargetInfo;
   readonly timeline: TimelineRange;
-  /** The brokers' own addresses, never those of the proxy. */
+  /** The brokers' own addresses, never those of the proxy. `findObstacles` may replace the list. */
   readonly brokers: readonly BrokerAddress[];
   /** The topics whose logs to copy. Default: all. */
   readonly topics?: readonly string[] | undefined;

@@ -1,5 +1,6 @@
 import { assert } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
+import { ignore } from "../../base/ignore.ts";
 import type { MemoryBudget } from "../../base/memory-budget.ts";
 import type { Api } from "../../protocol/apis.ts";
 import { errorName, type ErrorName } from "../../protocol/errors/kafka-error.ts";
@@ -76,7 +77,7 @@ export class FaultInjector {
   /** The functions that end the delays in progress. */
   readonly #delays = new Set<() => void>();
   /** The request after whose response the node crashes. No other response may follow it. */
-  #lastCall: Call | null = null;
+  #last: { readonly call: Call; readonly rule: RequestRule } | null = null;
   #isClosed = false;
 
   constructor(dependencies: FaultInjectorDependencies) {
@@ -137,7 +138,7 @@ export class FaultInjector {
     const { rule, serve } = this.#planOf(claimed, exchange);
     if (rule !== null) this.#faultIds.set(call.context, rule.id);
     const logResponse = host.log(request.record(rule));
-    const result = this.#unlessCrashing(
+    const result = await this.#unlessCrashing(
       call,
       await (this.#isClosed ? this.#handle(exchange) : serve()),
     );
@@ -206,13 +207,15 @@ export class FaultInjector {
     } finally {
       // Responses leave in order, so the connection's earlier requests must get theirs first.
       await Promise.allSettled(earlierThan(call, connection));
-      this.#lastCall ??= call;
-      if (this.#lastCall === call) call.context.onSent(() => this.#dependencies.host.crash(rule));
+      this.#last ??= { call, rule };
+      if (this.#last.call === call) call.context.onSent(() => this.#dependencies.host.crash(rule));
     }
   }
 
-  #unlessCrashing(call: Call, result: CallResult): CallResult {
-    return this.#lastCall === null || this.#lastCall === call ? result : CLOSE_CONNECTION;
+  #unlessCrashing(call: Call, result: CallResult): CallResult | Promise<CallResult> {
+    if (this.#last === null || this.#last.call === call) return result;
+    // A node that loses power closes no connection.
+    return this.#last.rule.action === "power-off" ? new Promise(ignore) : CLOSE_CONNECTION;
   }
 
   /** Delays a response. Its records count against the memory budget, like any unsent response. */

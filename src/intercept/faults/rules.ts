@@ -79,7 +79,7 @@ export interface RequestFaultHost {
   claim(rules: readonly RequestRule[]): Promise<RequestRule | null>;
   /** Reports that a claimed fault is in force. It is not called for a fault that ends in `crash`. */
   confirm(rule: RequestRule): void;
-  /** Ends the process for a `kill` or `power-off` rule. */
+  /** Kills the process for a `kill` rule, or freezes it for a `power-off` rule. */
   crash(rule: RequestRule): void;
   /**
    * Adds a request to the request log. Returns the function that adds the errors of its response,

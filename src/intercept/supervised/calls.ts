@@ -35,13 +35,13 @@ export type InterceptorMessage =
     }
   /** The node has applied a request fault that it claimed. */
   | { readonly kind: "request-fault-applied"; readonly faultId: number }
-  /** The node is killed now, for a request fault with the action `kill` or `power-off`. */
+  /** The node is killed or frozen now, for a request fault with the action `kill` or `power-off`. */
   | { readonly kind: "request-fault-crash"; readonly faultId: number };
 
 /** The host's end of the channel to the supervisor. */
 export interface SupervisorChannel {
   /** Sends a message, and then calls `onSent`. The supervisor's next call may arrive before it returns. */
   readonly notify: (message: InterceptorMessage, onSent?: () => void) => void;
-  /** Sends SIGKILL to the broker. */
-  readonly kill: () => void;
+  /** Sends SIGKILL to the broker, or freezes it for good if the action is `power-off`. */
+  readonly crash: (action: RequestRule["action"]) => void;
 }

@@ -87,7 +87,7 @@ export class RequestFaults implements RequestFaultHost {
   }
 
   /**
-   * The broker is killed at once, so that it cannot replicate or fsync while a message is on its way. For
+   * The broker is killed or frozen at once, so that it cannot replicate or fsync while a message is on its way. For
    * a power loss, the supervisor then discards the page cache.
    */
   crash({ id, action }: RequestRule): void {
@@ -96,7 +96,9 @@ export class RequestFaults implements RequestFaultHost {
       { faultId: id, action },
       "Crashing on purpose after a response, as a request fault demands",
     );
-    this.#channel.notify({ kind: "request-fault-crash", faultId: id }, this.#channel.kill);
+    this.#channel.notify({ kind: "request-fault-crash", faultId: id }, () =>
+      this.#channel.crash(action),
+    );
   }
 
   log(request: RequestRecord): (errors: readonly string[]) => void {

@@ -72,6 +72,10 @@ export function clientOf({ owned }: TrialCluster, clientId: string): ClusterClie
     clientId,
     bootstrapServers: brokers,
     directAddresses: { get: addressOf },
+    isPoweredOff: ({ port }) =>
+      cluster.nodes.some(
+        ({ id, state }) => state === "powered-off" && addressOf(id)?.port === port,
+      ),
     security,
     timeoutMs: TIMES.ownRequestTimeoutMs,
   });

@@ -48,7 +48,10 @@ export class Supervision {
     this.peerFaults = new PeerFaults({ clock: this.clock, logger });
     this.interception = new Interception(logger, {
       notify: notifyParent,
-      kill: () => process.kill(process.pid, "SIGKILL"),
+      crash: (action) => {
+        // The supervisor may send SIGCONT before it has learned of the power loss.
+        for (;;) process.kill(process.pid, action === "power-off" ? "SIGSTOP" : "SIGKILL");
+      },
     });
   }
 

@@ -30,7 +30,7 @@ test("reports what a power loss took, but nothing while the leader is down", asy
   const whileDown = await cluster.audit({ timeoutMs: 0 });
   expect(whileDown).toMatchObject({ ok: false, findings: [] });
   expect(whileDown.doubts[0]!.reason).toBe(
-    "Partition orders-0 was not audited: its leader, node 1, does not respond.",
+    "Partition orders-0 was not audited: its leader, node 1, is powered off.",
   );
 
   const ofOtherTopic = await cluster.audit({ topics: ["invoices"], timeoutMs: 0 });

@@ -106,7 +106,7 @@ describe("the console of a test cluster", () => {
 
     await cluster.powerOff();
     await api.until("overview", {}, ({ connection, topicCount }) => {
-      expect(connection.problem).toMatch(/^Cannot reach a broker\. .*ECONNREFUSED/);
+      expect(connection.problem).toMatch(/^Cannot reach a broker\. .*is powered off/);
       expect(topicCount).toBeGreaterThan(0);
     });
     await expect(api.call("createTopic", { topic: "t" })).rejects.toMatchObject({ status: 503 });

@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { Connection } from "../../../src/client/connection.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
+import { APIS } from "../../../src/protocol/apis.ts";
+import { portOf } from "../../support/clusters.ts";
 import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 
@@ -54,6 +57,33 @@ test.each([
     await cluster.powerOff();
     await restart();
     expect(await read()).toEqual({ neverFlushed: [], alwaysFlushed: VALUES });
+  },
+);
+
+test.each(["start", "wipeDisk"] as const)(
+  "a node without power keeps its connections open and silent until %s",
+  async (operation) => {
+    const node = cluster.node(1);
+    const address = { host: "127.0.0.1", port: portOf(node) };
+    const connect = () => Connection.open(address, { clientId: "test", timeoutMs: 600_000 });
+    const earlier = await connect();
+    await earlier.request(APIS.apiVersions, 0, {});
+    await node.powerOff();
+    const connections = [earlier, await connect()];
+    const results = Promise.allSettled(
+      connections.map((each) => each.request(APIS.apiVersions, 0, {})),
+    );
+
+    for (const call of ["resume", "pause", "stop", "kill"] as const)
+      await expect(node[call]()).rejects.toThrow("its state is powered-off. Start it first.");
+    await node.powerOff();
+    expect((await cluster.status()).nodes[0]).toMatchObject({ state: "powered-off", pid: null });
+    expect(connections.map(({ isClosed }) => isClosed)).toEqual([false, false]);
+
+    await node[operation]();
+    const closed = { status: "rejected", reason: { failure: { kind: "closed" } } };
+    expect(await results).toMatchObject([closed, closed]);
+    await restart();
   },
 );
 

@@ -1,6 +1,9 @@
+import { once } from "node:events";
+import { createConnection } from "node:net";
 import kafkajs, { type KafkaConfig, type ProducerConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { type Cluster, type RequestFaultRule, startCluster } from "../../../src/index.ts";
+import { portOf } from "../../support/clusters.ts";
 import { kafkaClient, readTopic } from "../../support/kafkajs-log.ts";
 import { until } from "../../support/until.ts";
 
@@ -143,6 +146,11 @@ describe("actions", () => {
     for (const value of ["a", "b"]) await send(value);
     await fault.waitForHit();
     expect(leader.state).toBe(state);
+    // Only a killed node tells a client that it is down.
+    const socket = createConnection(portOf(leader), "127.0.0.1");
+    const [connecting] = await Promise.allSettled([once(socket, "connect")]);
+    socket.destroy();
+    expect(connecting.status).toBe(action === "kill" ? "rejected" : "fulfilled");
     expect(await cluster.requests({ api: "Produce", topic })).toMatchObject([
       { node: leader.id, errors: [], fault: null },
       { node: leader.id, errors: [], fault: { id: fault.id, action } },

@@ -76,6 +76,8 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   #config: BrokerConfig;
   #clockSkewMs = 0;
   #certificateKind: CertificateKind = "valid";
+  /** The process that has lost power. It never runs again, and exists only to keep its connections open. */
+  #frozen: NodeProcess | null = null;
 
   /** Creates the node without a process. Throws INVALID_CONFIG or START_FAILED. */
   constructor(listeners: NodeListeners, plan: NodePlan) {
@@ -92,6 +94,10 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   /** The static config of the node's current or next process. */
   get config(): BrokerConfig {
     return this.#config;
+  }
+
+  override get ownedPid(): number | null {
+    return super.ownedPid ?? this.#frozen?.pid ?? null;
   }
 
   get emulatesPageCache(): boolean {
@@ -179,19 +185,34 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
     return (await within(timeoutMs, this.process.call("replicas", { ids }))) ?? null;
   }
 
-  /** Discards the writes that were not fsynced. The process must have exited. */
-  dropPageCache(): void {
-    this.#removeFiles((name) => name.startsWith(PAGE_CACHE_PREFIX));
+  /**
+   * Freezes the process before it returns, and then discards the writes that were not fsynced. A killed process would
+   * close its connections, and so tell clients and other nodes what a machine without power cannot.
+   */
+  async powerOff(): Promise<void> {
+    const { process } = this;
+    if (process !== null) {
+      this.listeners.onEnding(this);
+      this.#frozen = process;
+      process.freeze();
+      void process.closed.then(() => {
+        this.#frozen = null;
+        // A system call that was in progress at the freeze may have created a page cache file since.
+        this.onExit();
+      });
+    }
     this.exitState = "powered-off";
-    this.listeners.onChange(this);
+    // Nodes that lose power together are all frozen before the first deletes a file.
+    await process?.exited;
+    if (process === null) this.onExit();
   }
 
-  /** Turns the exit of a process that is about to kill itself into a power loss. */
-  dropPageCacheOnExit(): void {
-    this.exitState = "powered-off";
+  override async killFrozenProcess(): Promise<void> {
+    await this.#frozen?.kill();
   }
 
-  wipe(): void {
+  async wipe(): Promise<void> {
+    await this.killFrozenProcess();
     this.#removeFiles(() => true);
   }
 
@@ -208,8 +229,9 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   }
 
   protected override onExit(): void {
-    if (this.exitState === "powered-off") this.dropPageCache();
-    else super.onExit();
+    if (this.exitState === "powered-off")
+      this.#removeFiles((name) => name.startsWith(PAGE_CACHE_PREFIX));
+    super.onExit();
   }
 
   /** Returns the config that a change would give. Throws INVALID_CONFIG. */

@@ -36,8 +36,10 @@ const HIDDEN_VARIABLES = /^KAFKA_/;
 /** One `bin/broker` child process. It shuts down when its IPC channel closes, unless it is paused. */
 export class NodeProcess {
   readonly child: ChildProcess;
-  /** Resolves with the exit code or the signal's name, after all output and messages have arrived. */
+  /** Resolves with the exit code or the signal's name, after all output and messages have arrived, or at `freeze()`. */
   readonly exited: Promise<number | string>;
+  /** Resolves when the operating system's process is gone, with its sockets and its locks. */
+  readonly closed: Promise<void>;
   readonly #options: NodeProcessOptions;
   readonly #events = new EventEmitter().setMaxListeners(0);
   /** The callbacks of the calls that wait for their result, by call id. */
@@ -64,12 +66,11 @@ export class NodeProcess {
     this.child.on("error", (error) => this.#onLine(error.message));
     // The node is our own program, so its messages need no validation.
     this.child.on("message", (message) => this.#onMessage(message as BrokerMessage));
-    this.exited = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => this.#events.once("exit", resolve));
+    this.closed = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
-        this.#exit = signal ?? code ?? "an unknown status";
-        this.#abandonCalls();
-        this.#events.emit("progress");
-        resolve(this.#exit);
+        this.#onExit(signal ?? code ?? "an unknown status");
+        resolve();
       });
     });
   }
@@ -129,7 +130,7 @@ export class NodeProcess {
   /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
     this.child.kill("SIGKILL");
-    await this.exited;
+    await this.closed;
   }
 
   /** Sends SIGTERM, and resolves like `exited`. A paused process is resumed, so that it can shut down. */
@@ -150,7 +151,20 @@ export class NodeProcess {
 
   resume(): void {
     this.#isPaused = false;
-    this.child.kill("SIGCONT");
+    if (this.#exit === null) this.child.kill("SIGCONT");
+  }
+
+  /** Freezes the process for good. It counts as exited, but its connections stay open until `kill()`. */
+  freeze(): void {
+    this.child.kill("SIGSTOP");
+    this.#onExit("SIGSTOP");
+  }
+
+  #onExit(status: number | string): void {
+    this.#exit ??= status;
+    this.#events.emit("exit", this.#exit);
+    this.#abandonCalls();
+    this.#events.emit("progress");
   }
 
   #onLine(line: string): void {

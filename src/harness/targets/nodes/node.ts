@@ -150,6 +150,11 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
     return this.process !== null;
   }
 
+  /** The id of the process that the node would leave behind. Unlike `info.pid`, it may be that of a frozen one. */
+  get ownedPid(): number | null {
+    return this.process?.pid ?? null;
+  }
+
   get state(): NodeState {
     if (this.process === null) return must(this.exitState, "a node without a process has exited");
     if (this.process.isPaused) return "paused";
@@ -271,6 +276,11 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
     while ((await within(this.#program.stopTimeoutMs, process.stop())) === undefined) {
       if (!(await this.watchesOwnShutdown()) && this.process === process) await this.kill();
     }
+  }
+
+  /** Kills the process that a power loss has frozen, if any. That closes its connections, and frees its ports and directories. */
+  killFrozenProcess(): Promise<void> {
+    return Promise.resolve();
   }
 
   pause(): void {

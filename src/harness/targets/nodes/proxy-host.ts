@@ -39,7 +39,7 @@ export class ProxyHost {
         listeners.onMessage(node, message);
         onSent?.();
       },
-      kill: options.kill,
+      crash: options.kill,
     });
     this.#handlers = {
       ...this.#interception.calls,

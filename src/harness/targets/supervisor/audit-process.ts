@@ -5,12 +5,13 @@ import { dirname, join } from "node:path";
 import { ignore } from "../../../base/ignore.ts";
 import type { AuditReport } from "../../report/types.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { FindObstacles } from "../../timeline/job.ts";
-import type { AuditMessage, AuditOutput } from "../audit-main.ts";
+import type { BrokerAddress, FindObstacles } from "../../timeline/job.ts";
+import type { AuditMessage, AuditOutput, AuditUpdate } from "../audit-main.ts";
 
 interface AuditHost {
   readonly dataDir: string;
   readonly signal: AbortSignal;
+  readonly brokers: () => readonly BrokerAddress[];
   readonly findObstacles: FindObstacles;
 }
 
@@ -19,13 +20,13 @@ interface AuditHost {
  * `dataDir` meanwhile, because the system's temporary directory may be in memory.
  */
 export async function runAudit(
-  job: Omit<AuditMessage, "copyDirectory">,
+  job: Omit<AuditMessage, "brokers" | "copyDirectory">,
   host: AuditHost,
 ): Promise<AuditReport> {
   host.signal.throwIfAborted();
   const copyDirectory = await mkdtemp(join(host.dataDir, "audit-copy-"));
   try {
-    return await runProcess({ ...job, copyDirectory }, host);
+    return await runProcess({ ...job, brokers: host.brokers(), copyDirectory }, host);
   } finally {
     await rm(copyDirectory, { recursive: true, force: true });
   }
@@ -33,7 +34,7 @@ export async function runAudit(
 
 async function runProcess(
   job: AuditMessage,
-  { signal, findObstacles }: AuditHost,
+  { signal, brokers, findObstacles }: AuditHost,
 ): Promise<AuditReport> {
   const child = spawn(process.execPath, [auditScript()], {
     stdio: ["ignore", "ignore", "pipe", "ipc"],
@@ -50,7 +51,9 @@ async function runProcess(
     // If the search fails, the audit goes on until its timeout.
     void findObstacles(message.partitions)
       .catch(() => null)
-      .then((obstacles) => child.send({ obstacles }, ignore));
+      .then((obstacles) =>
+        child.send({ obstacles, brokers: brokers() } satisfies AuditUpdate, ignore),
+      );
   });
   // A send fails only if the process is exiting.
   child.send(job, ignore);

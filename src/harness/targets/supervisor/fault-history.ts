@@ -127,7 +127,7 @@ export class FaultHistory {
     const description = kind === "crash" ? `Node ${id} crashed` : sentenceOf(kind, { nodes: [id] });
     const summary = { kind, description, nodeIds: [id] };
     const [open] = this.#open.get(key) ?? [];
-    // A power loss is a kill followed by the loss of the page cache.
+    // A kill that is followed by the loss of the page cache has the effect of a power loss.
     if (open !== undefined && previous === "killed")
       this.#dependencies.append({ ...open, fault: { ...open.fault, ...summary } });
     else {

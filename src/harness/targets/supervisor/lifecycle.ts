@@ -106,9 +106,8 @@ export class ClusterLifecycle {
 
   #onChange(): void {
     if (this.#supervisor === null) return;
-    const info = this.#supervisor.currentInfo;
-    this.#watchdog?.watch(info.nodes.flatMap(({ pid }) => pid ?? []));
-    if (this.#hasStarted) this.#host.onInfo(info);
+    this.#watchdog?.watch(this.#supervisor.nodes.flatMap(({ ownedPid }) => ownedPid ?? []));
+    if (this.#hasStarted) this.#host.onInfo(this.#supervisor.currentInfo);
   }
 
   #release(): Promise<void> {
@@ -121,6 +120,7 @@ export class ClusterLifecycle {
     const isDataKept = this.#directory?.isTemporary === false;
     const nodes = this.#supervisor?.nodes ?? [];
     await Promise.all(nodes.map((node) => (isDataKept ? node.stop() : node.kill())));
+    await Promise.all(nodes.map((node) => node.killFrozenProcess()));
     await this.#starting;
   }
 

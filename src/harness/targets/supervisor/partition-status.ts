@@ -60,7 +60,7 @@ async function reportOf(node: SupervisedNode, partitions: readonly PartitionView
 
 /** Returns a node's samples of `UNSYNCED_BYTES`, or an empty text if it does not respond. It may be killed at any time. */
 async function scrape(node: SupervisedNode): Promise<string> {
-  if (node.info.adminUrl === "") return "";
+  if (node.state !== "running" || node.info.adminUrl === "") return "";
   const options = { agent: false, signal: AbortSignal.timeout(TIMEOUT_MS) };
   const url = `${node.info.adminUrl}/metrics?prefix=${UNSYNCED_BYTES}`;
   const request = get(url, options).on("error", () => undefined);

@@ -77,7 +77,8 @@ export class RequestFaults {
   }
 
   onMessage(node: SupervisedNode, message: BrokerMessage): void {
-    if (message.kind === "request-fault-claim") {
+    // A claim may arrive after its node has lost power.
+    if (message.kind === "request-fault-claim" && node.hasProcess) {
       const faultId = message.faultIds.find((id) => this.#faults.get(id)?.maybeHit(node)) ?? null;
       if (faultId !== null) this.#dependencies.registry.recordHit(faultId, node);
       node.send("decideClaim", { claimId: message.claimId, faultId });
@@ -86,7 +87,7 @@ export class RequestFaults {
     } else if (message.kind === "request-fault-crash") {
       // This is not a mutation: a start that is already queued would reload the page cache first.
       if (this.#faults.get(message.faultId)?.rule.action === "power-off")
-        asHoldfastNode(node).dropPageCacheOnExit();
+        void asHoldfastNode(node).powerOff();
     }
   }
 

@@ -308,7 +308,6 @@ export class Supervisor implements Operations {
     const job = {
       target: this.currentInfo.target,
       timeline: { ...(await this.#timeline.range()), omitsRun: !endsRun && !presumedMissing },
-      brokers: this.nodes.map(({ id, endpoint }) => ({ nodeId: id, ...endpoint })),
       timeoutMs: deadline.remainingMs,
       quorumProblems,
       request: { ...options, presumedMissing },
@@ -318,6 +317,12 @@ export class Supervisor implements Operations {
     const report = await runAudit(job, {
       dataDir,
       signal,
+      brokers: () =>
+        this.nodes.map(({ id, endpoint, state }) => ({
+          nodeId: id,
+          isPoweredOff: state === "powered-off",
+          ...endpoint,
+        })),
       findObstacles: (ids) => findObstacles(() => this.#snapshot(), deadline, ids),
     });
     if (endsRun) this.#timeline.writer.append({ kind: "timeline-end" });
@@ -345,9 +350,7 @@ export class Supervisor implements Operations {
     return this.#mutate(selectors, async (selection) => {
       const nodes = selection.many(selectors).map(asHoldfastNode);
       this.#capabilities.checkPowerLoss(nodes);
-      // Kill all nodes first, so that none outlives another's power loss.
-      await Promise.all(nodes.map((node) => node.kill()));
-      for (const node of nodes) node.dropPageCache();
+      await Promise.all(nodes.map((node) => node.powerOff()));
       return infoOf(nodes);
     });
   }
@@ -697,6 +700,7 @@ export class Supervisor implements Operations {
 
   async #respawn(nodes: readonly SupervisedNode[]): Promise<void> {
     await Promise.all(nodes.map((node) => node.stop()));
+    await Promise.all(nodes.map((node) => node.killFrozenProcess()));
     this.#host.signal.throwIfAborted();
     for (const node of nodes) node.spawn();
   }

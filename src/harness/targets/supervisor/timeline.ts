@@ -38,6 +38,8 @@ export class ClusterTimeline {
   /** The size limit of each node's events, or null if the ledger is off. Nothing is written then. */
   readonly #maxBytes: number | null;
   readonly #running = new Map<SupervisedNode, ProcessId>();
+  /** The id of each node's latest process. Its last messages may arrive after it has lost power. */
+  readonly #latest = new Map<SupervisedNode, number>();
 
   /** Removes the timeline of an earlier cluster in the same directory. */
   constructor(
@@ -73,11 +75,12 @@ export class ClusterTimeline {
     if (this.#maxBytes === null || !node.isBroker) return null;
     const ledger = this.writer.addProcess(node.id, this.#maxBytes);
     this.#running.set(node, { nodeId: node.id, processId: ledger.processId });
+    this.#latest.set(node, ledger.processId);
     return ledger;
   }
 
   onMessage(node: SupervisedNode, message: BrokerMessage): void {
-    const { processId } = this.#running.get(node) ?? {};
+    const processId = this.#latest.get(node);
     if (processId === undefined || message.kind !== "ledger-failure") return;
     this.writer.append({ kind: "broker-failure", processId, reason: message.reason });
   }

@@ -313,19 +313,26 @@ test.each<Action>([
   expect([node.clock.pendingCount, node.budget.usedBytes]).toEqual([0, 0]);
 });
 
-test("the node crashes once the response has left, and sends no later response", async () => {
-  const node = setUp({ action: "kill" });
-  const client = node.connect();
-  const other = node.connect();
-  client.socket.isWritable = false;
-  await client.send(SLOW_PARTITION, 1, 2);
-  await node.clock.advance(1);
-  await other.send(SLOW_PARTITION, 3);
-  await node.clock.advance(SLOW_MS);
-  expect([client.ids(), other.ids(), node.events]).toEqual([[SLOW_PARTITION, 1], [], []]);
-  client.socket.drain();
-  expect(node.events).toEqual(["crash"]);
-});
+test.each([
+  { action: "kill", isEnded: true },
+  { action: "power-off", isEnded: false },
+] as const)(
+  "$action waits until the response has left, and no later one does",
+  async ({ action, isEnded }) => {
+    const node = setUp({ action });
+    const client = node.connect();
+    const other = node.connect();
+    client.socket.isWritable = false;
+    await client.send(SLOW_PARTITION, 1, 2);
+    await node.clock.advance(1);
+    await other.send(SLOW_PARTITION, 3);
+    await node.clock.advance(SLOW_MS);
+    expect([client.ids(), other.ids(), node.events]).toEqual([[SLOW_PARTITION, 1], [], []]);
+    expect(other.socket.isEnded).toBe(isEnded);
+    client.socket.drain();
+    expect(node.events).toEqual(["crash"]);
+  },
+);
 
 test("the exempt client gets no fault and is not logged", async () => {
   const node = setUp({ action: "drop-request" });
