@@ -169,6 +169,28 @@ describe("shapes", () => {
     await second.close();
   });
 
+  test("a start on existing data rejects the values that stored ones would override", async () => {
+    const config = { "cleanup.policy": "compact, delete", "min.cleanable.dirty.ratio": "0.50" };
+    const stored = {
+      dataDir: join(folder, "data"),
+      nodes: 2,
+      config: { "min.insync.replicas": 2 },
+      topics: { orders: { partitions: 1, replicas: [2, 1], config } },
+    };
+    await (await start(stored)).close();
+    await expect(
+      start({
+        ...stored,
+        config: { "min.insync.replicas": 1 },
+        topics: { orders: { partitions: 3, replicationFactor: 1, config: { "flush.ms": 5 } } },
+      }),
+    ).rejects.toThrow(
+      "the cluster has min.insync.replicas=2, not 1; the topic orders has partitions=1, not 3; " +
+        "the topic orders has replicationFactor=2, not 1; the topic orders has flush.ms=9223372036854775807, not 5.",
+    );
+    await start(stored);
+  });
+
   test("a data directory that has lost two of three controllers is rejected, and stays usable", async () => {
     const dataDir = join(folder, "data");
     await (await start({ dataDir })).close();

@@ -95,7 +95,7 @@ export class ClusterLifecycle {
       directory.schemasPath,
     );
     supervisor.schemaRegistryUrl = this.#schemaRegistry.url;
-    await supervisor.bootstrap(spec.topics, deadline);
+    await supervisor.bootstrap(spec, deadline);
     // Listen last, so that a client that finds the control API open finds the cluster ready.
     const control = (this.#control = await startServer(supervisor, spec.control ?? {}));
     supervisor.controlUrl = control.url;

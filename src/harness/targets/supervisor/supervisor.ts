@@ -51,6 +51,7 @@ import {
   withProcesses,
 } from "./selectors.ts";
 import { clusterDeadline, Snapshot } from "./snapshot.ts";
+import { checkStoredCluster } from "./stored-cluster.ts";
 import { StartedScenarios } from "./started-scenarios.ts";
 import { type Deadline, Pending, within } from "../../../client/wait.ts";
 import { ClusterTarget } from "./target.ts";
@@ -215,17 +216,18 @@ export class Supervisor implements Operations {
   }
 
   /** Waits for the nodes of a new cluster, creates its users and topics, and waits until it is healthy. */
-  async bootstrap(topics: ClusterSpec["topics"] = {}, deadline: Deadline): Promise<void> {
+  async bootstrap(spec: ClusterSpec, deadline: Deadline): Promise<void> {
     await this.#waitUntilServing(this.nodes, deadline);
     const { partitions } = await this.#snapshot();
     const admin = new Admin(() => this.#snapshotWhileUp(this.nodes), deadline);
     await Promise.all([
       admin.createInternalTopics(),
       this.#securityOperations.bootstrap(admin),
-      ...Object.entries(topics)
+      ...Object.entries(spec.topics ?? {})
         .filter(([name]) => partitions.every(({ topic }) => topic !== name))
         .map(([name, options]) => admin.createTopic(name, options)),
     ]);
+    await checkStoredCluster(admin, partitions, spec);
     await admin.until("a healthy cluster", (snapshot) => snapshot.checkStarted());
   }
 
