@@ -2,6 +2,7 @@ import type { AuditOptions } from "../harness/checks/types.ts";
 import type { AuditReport } from "../harness/report/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../harness/report/assumptions.ts";
 import { formatSummary } from "../harness/report/summary.ts";
+import { printableLines } from "../harness/report/text.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
 export interface HoldfastMatchers {
@@ -102,7 +103,7 @@ function caveatsOf({ assumptions, warnings }: AuditReport): string[] {
 /** A runner shows no message of a matcher that passes. Jest would add a stack trace to the output of `console`. */
 function printOnce(lines: readonly string[]): void {
   for (const line of lines) {
-    if (!printedLines.has(line)) process.stderr.write(`holdfast: ${line}\n`);
+    if (!printedLines.has(line)) process.stderr.write(`holdfast: ${printableLines(line)}\n`);
     printedLines.add(line);
   }
 }

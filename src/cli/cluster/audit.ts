@@ -9,7 +9,7 @@ import { RUN_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { integer, names } from "../../run/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import { addFlags, argumentParser } from "../common/flags.ts";
-import { hasColor, liveColumns, print, printResult, withProgress } from "../common/output.ts";
+import { hasColor, liveColumns, print, printReport, withProgress } from "../common/output.ts";
 import { addLocationOptions, type ClusterLocation, connect } from "./discovery.ts";
 
 interface Options extends ClusterLocation {
@@ -83,7 +83,7 @@ async function audit(options: Options): Promise<void> {
       options.report === undefined
         ? screen()
         : screen(["Report", await save(report, options.report)]);
-    printResult({ json: report, text }, options.json === true);
+    printReport({ json: report, text }, options.json === true);
   } catch (error) {
     // The verdict does not depend on the files. With --json, the error is the only document.
     if (options.json !== true) print(screen());

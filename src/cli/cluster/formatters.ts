@@ -6,6 +6,7 @@ import type {
   OutputOf,
 } from "../../harness/control/api/operations.ts";
 import type { FaultInfo, PartitionStatus } from "../../harness/control/api/types.ts";
+import { printable } from "../../harness/report/text.ts";
 import { sections, table } from "../common/output.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 
@@ -53,7 +54,7 @@ const FORMATTERS: Formatters = {
   readTopic: ({ records }) => records.map((record) => JSON.stringify(record)).join("\n"),
   diagnoseWrites: ({ sentences, oldLeaders }) =>
     [
-      ...sentences,
+      ...sentences.map(printable),
       ...oldLeaders.map((id) => `The last write went to an old leader, node ${id}.`),
     ].join("\n"),
   waitForIsr: partitionText,
@@ -76,7 +77,7 @@ const FORMATTERS: Formatters = {
 };
 
 function stepsText({ steps }: OutputOf<"scenario">): string {
-  return steps.join("\n") || "The scenario was cancelled; nothing was injected";
+  return steps.map(printable).join("\n") || "The scenario was cancelled; nothing was injected";
 }
 
 /** Formats an operation's output. */
@@ -95,7 +96,7 @@ export function defaultText(output: object): string {
   const tables: string[] = [];
   for (const [name, value] of Object.entries(output)) {
     if (isListOfObjects(value)) tables.push(tableOf(value));
-    else lines.push(`${name}: ${cellOf(value)}`);
+    else lines.push(`${name}: ${printable(cellOf(value))}`);
   }
   return sections(lines.join("\n"), ...tables) || "Done";
 }

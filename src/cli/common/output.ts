@@ -1,4 +1,5 @@
 import { createLogUpdate } from "log-update";
+import { printable, printableLines } from "../../harness/report/text.ts";
 
 /** Work that finishes within this time shows no progress. */
 const QUIET_MS = 1_000;
@@ -14,9 +15,14 @@ export interface Result {
   readonly text: string;
 }
 
-/** Prints a result on stdout: its text, or its JSON on one line. */
+/** Prints a result on stdout: its text, or its JSON on one line. Neither can control the terminal. */
 export function printResult({ json, text }: Result, isJson: boolean): void {
-  if (isJson) print(JSON.stringify(json));
+  printReport({ json, text: printableLines(text) }, isJson);
+}
+
+/** Like `printResult`, for a text that is already printable apart from its own colors. */
+export function printReport({ json, text }: Result, isJson: boolean): void {
+  if (isJson) print(printableLines(JSON.stringify(json)));
   else if (text !== "") print(text);
 }
 
@@ -88,7 +94,7 @@ export function table(
   rows: readonly (readonly (string | number)[])[],
 ): string {
   if (rows.length === 0) return "";
-  const cells = [headings, ...rows.map((row) => row.map(String))];
+  const cells = [headings, ...rows.map((row) => row.map((cell) => printable(String(cell))))];
   const widths = headings.map((_, column) =>
     cells.reduce((max, row) => Math.max(max, row[column]?.length ?? 0), 0),
   );

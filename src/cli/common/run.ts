@@ -1,7 +1,8 @@
 import { type Command, CommanderError, Help } from "commander";
 import { type ClusterErrorBody, errorBodyOf } from "../../client/errors.ts";
+import { printableLines } from "../../harness/report/text.ts";
 import { EXIT_CODES, exitCodeOf } from "./exit-codes.ts";
-import { print, printDiagnostic } from "./output.ts";
+import { printDiagnostic, printResult } from "./output.ts";
 
 /**
  * Parses the arguments and runs the command that they select. If it fails, prints the error and
@@ -26,8 +27,8 @@ export async function runCommandLine(program: Command, args: readonly string[]):
 }
 
 function reportError(error: ClusterErrorBody, isJson: boolean): void {
-  if (isJson) print(JSON.stringify({ error }));
-  else printDiagnostic(`error: ${error.message}`);
+  if (isJson) printResult({ json: { error }, text: "" }, isJson);
+  else printDiagnostic(`error: ${printableLines(error.message)}`);
   process.exitCode = exitCodeOf(error.code);
 }
 

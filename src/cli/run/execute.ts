@@ -25,7 +25,7 @@ import {
   hasColor,
   liveColumns,
   printDiagnostic,
-  printResult,
+  printReport,
   showActivity,
   showProgress,
 } from "../common/output.ts";
@@ -158,7 +158,7 @@ export function terminalOf(isJson: boolean, options: RunOptions = {}): Terminal 
   return {
     redact: (text) => (redactor ??= new Redactor([options], process.env)).redact(text),
     hasColor: hasColor(),
-    printResult: (result) => printResult(result, isJson),
+    printResult: (result) => printReport(result, isJson),
     printDiagnostic,
     showActivity,
     liveColumns,

@@ -19,6 +19,12 @@ export function printable(text: string): string {
     .replace(UNPRINTABLE, (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`);
 }
 
+/** Like `printable`, but keeps line breaks and tabs. Its escapes are those of JSON, so a line of JSON keeps its meaning. */
+export function printableLines(text: string): string {
+  const escape = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(UNPRINTABLE, (character) => character.replace(/[^\n\t]/g, escape));
+}
+
 /** Makes text safe as the content of an HTML or XML element, or as a quoted attribute value. */
 export function escapeMarkup(text: string): string {
   return printable(text).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
