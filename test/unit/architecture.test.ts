@@ -44,7 +44,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
   "src/run": "application < engine",
   "src/run/application":
-    "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts < delivery < . < processes < dependencies < compose",
+    "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts, shell-placeholders.ts < delivery < . < processes < dependencies < compose",
   "src/run/application/delivery": "common < feeds, sinks < .",
   "src/run/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
   "src/cli": "common < cluster, doctor, run, supervisor < console, explain, lab < .",

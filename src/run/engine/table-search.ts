@@ -1,6 +1,7 @@
 // Finds the tables of PostgreSQL that the input of `holdfast init` has reached. It uses psql, as the resulting sinks do.
 import { QUERY_TIMEOUT_MS } from "../application/delivery/sinks/sink.ts";
 import type { DependencySpec } from "../application/dependencies/spec.ts";
+import { SHELL } from "../application/execution/process-tree.ts";
 import { runShell } from "../application/execution/shell.ts";
 import type { ApplicationSpec, Environment, Routes } from "../application/processes/spec.ts";
 import { shellQuoted } from "../../harness/report/text.ts";
@@ -40,9 +41,12 @@ export async function searchTables(
       and relnamespace::regnamespace::text !~ '^(_|pg_|information_schema)'
     then query_to_xml(format('select 1 as found from %s t where (t.*)::text ~ %L limit 1',
       oid::regclass, '${id}|${Number(id).toString(16)}'), false, true, '')::text <> '' end order by relname`;
-  const { command, env } = routes.direct({ command: [commandOf(sql)], env: application.env });
+  const { command, env } = routes.direct({
+    command: [...SHELL, commandOf(sql)],
+    env: application.env,
+  });
   const options = { env, timeoutMs: QUERY_TIMEOUT_MS, signal };
-  const { stdout, failure } = await runShell(command.join(""), options);
+  const { stdout, failure } = await runShell(String(command.at(-1)), options);
   if (failure !== null) return { sinks: [], error: `The command ${psql} ${failure}.` };
   const tables = stdout.split("\n").filter((table) => table !== "" && !FAILURE.test(table));
   return { sinks: tables.map((table) => `exec:${commandOf(`select * from ${table}`)}`) };

@@ -4,6 +4,7 @@ import { isSerial } from "../../../harness/checks/evidence/id-matcher.ts";
 import type { Guarantee } from "../../../harness/checks/types.ts";
 import type { IdAt } from "../../../harness/timeline/run-events.ts";
 import { withAddresses } from "../address-placeholders.ts";
+import { filledScript } from "../shell-placeholders.ts";
 import type { DependencyOptions } from "../dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
 import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
@@ -120,9 +121,14 @@ export function deliverySpecOf(
   const { value = `{"id":${ID}}`, headers = {}, rate = null, accepted, guarantee } = options;
   // Inputs that each have their own key have no order.
   const key = options.key ?? (guarantee?.includes("ordered") ? null : ID);
+  const fill = (text: string): string => withAddresses(text, options.dependencies);
+  const fillSink = (sink: string): string =>
+    EXEC_SINK.prefix.test(sink)
+      ? sink.replace(/(?<=:).*/s, (command) => filledScript(command, fill))
+      : fill(sink);
   const sinksOf = (option: string, names: readonly string[] = [], isAlternative = false) =>
     names.map((name) => ({
-      ...endpointOf(option, name, SINKS, withAddresses(name, options.dependencies)),
+      ...endpointOf(option, name, SINKS, fillSink(name)),
       isAlternative,
       needsSetup: savedNamesOf(options.setup).some((each) => namesIn(name, [each]).includes(each)),
     }));
@@ -135,7 +141,7 @@ export function deliverySpecOf(
     rate,
     acceptedBody: acceptedBodyOf(feed, options),
     accepted: accepted === undefined ? null : endpointOf("--accepted", accepted, ACCEPTED),
-    check: options.check === undefined ? null : withAddresses(options.check, options.dependencies),
+    check: options.check === undefined ? null : filledScript(options.check, fill),
     sinks: [
       ...sinksOf("--expect", options.expect),
       ...sinksOf("--or-expect", options.orExpect, true),

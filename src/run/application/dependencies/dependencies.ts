@@ -14,6 +14,7 @@ import { isOwnClient } from "../execution/own-clients.ts";
 import type { Program, Routes } from "../processes/spec.ts";
 import { parseLocation } from "../location.ts";
 import { withAddresses } from "../address-placeholders.ts";
+import { filledArguments } from "../shell-placeholders.ts";
 import type { DependencySpec } from "./spec.ts";
 import { Webhook } from "./webhook.ts";
 
@@ -178,7 +179,7 @@ export function openRelay(
 export function withAddress({ command, env }: Program, name: string, address: string): Program {
   const replace = (text: string): string => withAddresses(text, [{ name, address }]);
   return {
-    command: command.map(replace),
+    command: filledArguments(command, replace),
     env: Object.fromEntries(Object.entries(env).map(([key, text]) => [key, text && replace(text)])),
   };
 }

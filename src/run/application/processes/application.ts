@@ -7,6 +7,8 @@ import { ClusterError } from "../../../client/errors.ts";
 import type { ApplicationControl, InstanceControl } from "../../../harness/faults/application.ts";
 import type { Target } from "../../../harness/faults/target.ts";
 import { withBrokers } from "../broker-placeholders.ts";
+import { filledScript } from "../shell-placeholders.ts";
+import { SHELL } from "../execution/process-tree.ts";
 import type { Stream } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import { Instance } from "./instance.ts";
@@ -132,9 +134,10 @@ export class Application {
     const { application, bootstrapServers, routes } = this.#dependencies;
     if (application.reset === null) return;
     const signal = AbortSignal.any([this.#stopped.signal, interrupted]);
-    const program = { command: [withBrokers(application.reset, bootstrapServers)], env: this.#env };
+    const script = filledScript(application.reset, (text) => withBrokers(text, bootstrapServers));
+    const program = { command: [...SHELL, script], env: this.#env };
     const { command, env } = routes?.direct(program) ?? program;
-    const { failure } = await runShell(command.join(" "), {
+    const { failure } = await runShell(String(command.at(-1)), {
       env,
       timeoutMs: this.#dependencies.startTimeoutMs,
       signal,

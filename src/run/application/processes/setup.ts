@@ -16,6 +16,7 @@ import { reasonOf } from "../delivery/common/text.ts";
 import { runShell } from "../execution/shell.ts";
 import type { SetupStep } from "../options.ts";
 import { withBrokers } from "../broker-placeholders.ts";
+import { filledScript } from "../shell-placeholders.ts";
 import type { Environment, Routes } from "./spec.ts";
 
 const RETRY_MS = 250;
@@ -114,7 +115,8 @@ export class Setup {
     }
     const span = { startMs: timeline.nowMs(), endMs: Infinity };
     this.#spans.push(span);
-    const command = commandWithSaved(this.#routed(step.command, "direct"), saved.values);
+    const routed = filledScript(step.command, (text) => this.#routed(text, "direct"));
+    const command = commandWithSaved(routed, saved.values);
     const isStdoutSecret = step.save !== undefined;
     const { stdout, failure, code } = await runShell(command, {
       env,

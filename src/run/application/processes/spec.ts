@@ -1,6 +1,7 @@
 // The application's programs: as the options describe them, and as instances that can be started.
 import { must } from "../../../base/assert.ts";
 import { brokerNumbersIn, withBrokers } from "../broker-placeholders.ts";
+import { filledArguments } from "../shell-placeholders.ts";
 import type { ApplicationOptions, ProcessOptions, SetupStep } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -194,7 +195,7 @@ export function instancesOf(
   return application.processes.flatMap(({ name, isDriver, instances }) =>
     instances.map(({ command, env, ready }, index): InstanceSpec => {
       const program = {
-        command: command.map((argument) => withBrokers(argument, brokers)),
+        command: filledArguments(command, (text) => withBrokers(text, brokers)),
         env: {
           ...sharedEnvironmentOf(application, brokers, own),
           ...valuesWithBrokers(env, brokers),

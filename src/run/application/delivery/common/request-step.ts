@@ -1,8 +1,9 @@
 // One HTTP request of `setup` or of `feed`, and the values that it saves for later templates.
 import { pointerSegments } from "@hyperjump/json-pointer";
 import { parseJson } from "../../../../harness/codecs/json.ts";
+import { filledScript } from "../../shell-placeholders.ts";
 import { httpRequest } from "./http-request.ts";
-import { PLACEHOLDER, SHELL_QUOTED } from "./templates.ts";
+import { PLACEHOLDER } from "./templates.ts";
 
 const JSON_STRING = /"(?:[^"\\]|\\.)*"/;
 
@@ -86,7 +87,7 @@ export function escapedInUrl(value: string): string {
 
 /** Fills a shell command. A token such as `1|a$b` must not run as code. */
 export function commandWithSaved(command: string, saved: SavedValues): string {
-  return filled(command, SHELL_QUOTED, saved, escapedIn);
+  return filledScript(command, (text) => replaced(text, saved, String));
 }
 
 /** Splits a template before and after each match of `pattern`, and escapes the values for each part. */
@@ -107,15 +108,6 @@ function replaced(text: string, saved: SavedValues, escape: (value: string) => s
   return text.replaceAll(PLACEHOLDER, (match, name: string) =>
     Object.hasOwn(saved, name) ? escape(String(saved[name])) : match,
   );
-}
-
-/** Escapes a value for a part of a command that is in double quotes, in single quotes or in none. */
-function escapedIn(part: string, value: string): string {
-  if (part.startsWith('"')) return value.replaceAll(/["$`\\]/g, "\\$&");
-  const inSingleQuotes = value.replaceAll("'", "'\\''");
-  return part.startsWith("'") || /^[\w%+,./:=@-]+$/.test(value)
-    ? inSingleQuotes
-    : `'${inSingleQuotes}'`;
 }
 
 /** Returns a string as it is, and any other value as JSON. */
