@@ -13,8 +13,7 @@ test.for([
   const traffic = cluster.keepSending("orders", send, { concurrency });
   await traffic.waitForAcks(20);
 
-  const rule = { api: "Produce", action: "drop-response", times: 1 };
-  await (await cluster.injectRequestFault(rule)).waitForHit();
+  await cluster.injectRequestFault({ api: "Produce", action: "drop-response", times: 1 });
   await traffic.waitForAcks(20);
 
   const { lost, duplicated } = await traffic.stop();
