@@ -21,6 +21,8 @@ export type CodedDoubt =
       "nothing-checked": { topics: readonly string[] };
       /** The first offset that was acknowledged for two writes, and lies below the log start offset. */
       "loss-removed": { topic: string; partition: number; offset: number };
+      /** `fault` describes a fault that can have lost acknowledged records of the topic before it was deleted. */
+      "deleted-after-fault": { topic: string; fault: string };
       "ended-by-known": object;
       "incomplete-evidence": { problem: string };
       /** `mayRetry` is whether their producers were still running at the audit. */

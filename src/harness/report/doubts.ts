@@ -91,6 +91,11 @@ const WORDS: WordsByCode<CodedDoubt, Doubt> = {
     remedy:
       "To see which records were lost, audit before you delete records, or raise the topic's retention.",
   }),
+  "deleted-after-fault": ({ topic, fault }) => ({
+    reason: `Topic ${topic} was deleted after a fault that can lose its acknowledged records (${fault}), so they could not be checked.`,
+    remedy:
+      "Audit before you delete the topic. If its records do not matter, audit only the others, with the option topics or holdfast audit --topic.",
+  }),
   "incomplete-evidence": ({ problem }) => ({
     reason: problem,
     remedy: "Remove that cause and try again: incomplete evidence cannot rule out data loss.",

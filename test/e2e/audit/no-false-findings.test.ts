@@ -119,7 +119,7 @@ describe("under faults, the audit has no false finding with", () => {
     expectNoFindings(await cluster.audit(WAIT));
     await deleteTopic();
     const report = await cluster.audit(WAIT);
-    expect(report).toMatchObject({ findings: [], doubts: [{ code: "nothing-checked" }] });
+    expect(report).toMatchObject({ findings: [], doubts: [{ code: "deleted-after-fault" }] });
     expect(report.warnings.map(({ code }) => code)).toContain("topic-deleted");
   });
 

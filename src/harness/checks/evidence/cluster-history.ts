@@ -36,6 +36,32 @@ export function destroysData({ kind }: RecordedFault): boolean {
   return kind === "power-off" || kind === "wipe-disk";
 }
 
+/** The kinds of fault after which even a record that all in-sync replicas had can be gone. */
+const HARD_FAULTS: ReadonlySet<string> = new Set<FaultKind>([
+  "kill",
+  "crash",
+  "power-off",
+  "wipe-disk",
+  "elect-unclean",
+]);
+
+/**
+ * Whether a fault can lose an acknowledged write: it came later, or was in force on the leader. A fault that only replaces the
+ * leader cannot if the write `isReplicated`, so that every possible successor has it.
+ */
+export function canLoseRecord(
+  { kind, nodeIds, startMs, endMs }: RecordedFault,
+  { nodeId, arrivalMs }: { readonly nodeId: number; readonly arrivalMs: number },
+  isReplicated: boolean,
+): boolean {
+  const mayReplaceLeader = NODE_FAULTS.has(kind) || kind === "reassign";
+  const isInForce = nodeIds.includes(nodeId) && arrivalMs <= (endMs ?? Infinity);
+  return (
+    (HARD_FAULTS.has(kind) || (mayReplaceLeader && !isReplicated)) &&
+    (arrivalMs <= startMs || isInForce)
+  );
+}
+
 /** Looks up the leaders, configs and faults that were in force at a given time. */
 export class ClusterHistory {
   readonly faults: readonly RecordedFault[];

@@ -4,6 +4,7 @@ import type { CodedFinding } from "./findings.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
+import { doubtDeletedTopics } from "./deleted-topics.ts";
 import { doubtOrder } from "./reordered.ts";
 import { doubtUnevenOutputs } from "./uneven-outputs.ts";
 import { stallsOf } from "../cause.ts";
@@ -51,6 +52,7 @@ export function findDoubts(
   const doubts = [
     ...(options.topics === undefined ? doubtTraffic(evidence, run, arrivals) : []),
     ...doubtRemoved(evidence),
+    ...doubtDeletedTopics(evidence, run),
     // Only an audit without a run has this doubt. After a run, no retry is to come: a failed write is `abandoned`, or its
     // process was stopped or has exited with an error.
     ...(run === undefined ? doubtUnresolved(results.unresolvedCount) : []),

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { Script } from "./support/script.ts";
+import type { Deliveries } from "../../../../src/harness/checks/deliveries.ts";
+import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
+import { doubtDeletedTopics } from "../../../../src/harness/checks/findings/deleted-topics.ts";
+import type { FaultKind } from "../../../../src/harness/faults/faults.ts";
+import { filterTopics } from "../../../../src/harness/timeline/topic-filter.ts";
+import { Script, type SendOptions } from "./support/script.ts";
 
 const record = (key: string | null, value: string | null) => ({
   key: key === null ? null : Buffer.from(key),
@@ -182,3 +187,105 @@ describe.each(["NOT_ENOUGH_REPLICAS", "no-response"] as const)(
     });
   },
 );
+
+describe("a deleted topic", () => {
+  /** Audits a topic that was deleted after the steps, and whose successor has a record. */
+  async function auditAfter(steps: Steps, script = new Script()) {
+    steps(script);
+    script.wait(1_000);
+    script.createTopic();
+    script.send(["later"]);
+    return script.audit();
+  }
+  const writeThen =
+    (kind: FaultKind, options: SendOptions = {}): Steps =>
+    (script) => {
+      script.send(["a"], options);
+      script.fault(kind, [1]);
+    };
+
+  test.each<[string, Steps]>([
+    ["a power loss", writeThen("power-off")],
+    ["a kill", writeThen("kill")],
+    ["an unclean election", writeThen("elect-unclean")],
+    ["a leader's move under acks=1", writeThen("move-leader", { acks: 1 })],
+    [
+      "a write with acks=1 to an isolated leader",
+      (script) => {
+        script.fault("isolate", [1]);
+        script.send(["a"], { acks: 1 });
+      },
+    ],
+    [
+      "a power loss, and DeleteRecords for only a part of its records",
+      (script) => {
+        script.send(["first"]);
+        writeThen("power-off")(script);
+        script.deleteRecords(1);
+      },
+    ],
+  ])("is a doubt after %s", async (_name, steps) => {
+    const { verdict, doubts } = await auditAfter(steps);
+    expect([verdict, ...doubts.map(({ code }) => code)]).toEqual([
+      "inconclusive",
+      "deleted-after-fault",
+    ]);
+    expect(doubts[0]?.reason).toContain("Topic orders was deleted after a fault");
+  });
+
+  test.each<[string, Steps]>([
+    ["no fault", (script) => script.send(["a"])],
+    ["a fault that loses no record", writeThen("rebalance", { acks: 1 })],
+    ["a leader's move under acks=all", writeThen("move-leader")],
+    [
+      "a power loss before its first write",
+      (script) => {
+        script.fault("power-off", [1, 2, 3]);
+        script.wait(1_000);
+        script.send(["a"]);
+      },
+    ],
+    [
+      "a power loss that only aborted records have met",
+      (script) => {
+        writeThen("power-off", { isTransactional: true })(script);
+        script.endTransaction("aborted");
+      },
+    ],
+    [
+      "a power loss, and DeleteRecords for all its records",
+      (script) => {
+        writeThen("power-off")(script);
+        script.deleteRecords(1);
+      },
+    ],
+  ])("is no doubt after %s", async (_name, steps) => {
+    expect(await auditAfter(steps)).toMatchObject({ verdict: "passed", doubts: [] });
+  });
+
+  test("is no doubt if the fault follows the deletion", async () => {
+    const script = new Script();
+    await auditAfter(() => script.send(["a"]), script);
+    script.fault("power-off", [1, 2, 3]);
+    expect((await script.audit()).verdict).toBe("passed");
+  });
+
+  test("is no doubt if the audit leaves it out", async () => {
+    const script = new Script();
+    await auditAfter(writeThen("power-off"), script);
+    const evidence = new Evidence(filterTopics(script.source(), ["invoices"]));
+    expect(doubtDeletedTopics(evidence)).toEqual([]);
+  });
+
+  test("is no doubt if a step has removed the feed's records with it", () => {
+    const script = new Script();
+    writeThen("power-off")(script);
+    const removal = { kind: "inputs-removed", timeMs: script.wait(1_000) } as const;
+    script.createTopic();
+    const evidence = new Evidence({ ...script.source(), runEvents: () => [removal] });
+    const doubtsWithFeed = (topic: string) =>
+      doubtDeletedTopics(evidence, { deliveries: { source: { topic } as Deliveries["source"] } });
+    expect(doubtsWithFeed("orders")).toEqual([]);
+    expect(doubtsWithFeed("payments")).toHaveLength(1);
+  });
+});

@@ -19,7 +19,11 @@ import type {
 } from "../../../../../src/harness/timeline/source.ts";
 import type { ErrorName } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch, type NewRecord } from "../../../../../src/protocol/records/batch-builder.ts";
-import { stampBatch, stampLogAppendTime } from "../../../../../src/protocol/records/batch.ts";
+import {
+  batchBaseSequence,
+  stampBatch,
+  stampLogAppendTime,
+} from "../../../../../src/protocol/records/batch.ts";
 import { buildMarkerBatch } from "../../../../../src/protocol/records/marker-batch.ts";
 import type { FaultKind } from "../../../../../src/harness/faults/faults.ts";
 
@@ -53,6 +57,8 @@ interface StoredRecord {
   readonly leaderEpoch: number;
   transaction: FinalBatch["transaction"] | "marker";
   isRemoved: boolean;
+  /** That of a transactional send, for its first record. */
+  baseSequence?: number;
   /** Behind a proxy, the stored batch for its first record, and null for the others. */
   readonly batch?: Buffer | null | undefined;
 }
@@ -106,6 +112,8 @@ export class Script {
   /** Creates the topic, after deleting it if it exists. Node 1 leads all partitions. */
   createTopic(config: Partial<TopicDurability> = {}, replicas = [1, 2, 3]): void {
     const timeMs = this.wait(1);
+    const previous = this.#topics.pop();
+    if (previous !== undefined) this.#topics.push({ ...previous, deletedMs: timeMs });
     const topicId = `id-${this.#topics.length}`;
     const configs = [{ timeMs, ...DURABLE, ...config }];
     this.#topics.push({ topicId, name: "orders", createdMs: timeMs, deletedMs: null, configs });
@@ -157,6 +165,8 @@ export class Script {
       for (const [index, record] of records.entries()) {
         const batch = this.target === "holdfast" ? undefined : index === 0 ? stored : null;
         this.#append(partition, record, options.isTransactional ? "open" : null, batch);
+        if (options.isTransactional && index === 0)
+          this.#logs[partition]!.records.at(-1)!.baseSequence = batchBaseSequence(stored);
       }
     }
     const transactionalId = options.isTransactional ? PRODUCER.transactionalId : null;
@@ -396,7 +406,7 @@ export class Script {
     const { records, startOffset } = this.#logs[partition]!;
     const batches = records.flatMap(
       (
-        { record, leaderEpoch, transaction, isRemoved, batch: stored },
+        { record, leaderEpoch, transaction, isRemoved, baseSequence = -1, batch: stored },
         baseOffset,
       ): FinalBatch[] => {
         if (isRemoved || stored === null || baseOffset < startOffset) return [];
@@ -410,12 +420,11 @@ export class Script {
           stampBatch(stored, 0, baseOffset, leaderEpoch);
           return [{ batch: stored, transaction }];
         }
-        const producerId = transaction === null ? -1 : PRODUCER.producerId;
         const batch = buildBatch({
           records: [record],
           baseOffset,
           leaderEpoch,
-          producerId,
+          ...(transaction !== null && { ...PRODUCER, baseSequence }),
           timestampMs: 0,
         });
         return [{ batch, transaction }];
