@@ -83,6 +83,7 @@ export type Cause =
       // aborted-read
       "read-uncommitted": object;
       "aborted-not-dropped": object;
+      "abort-marker-lost": { isCompacted: boolean };
       // overloaded
       "exit-under-backlog": { process: string };
       "eviction-under-backlog": { process: string };

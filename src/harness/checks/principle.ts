@@ -11,7 +11,7 @@ export const PRINCIPLES = {
   "allow-late-rows": ["missing"],
   "atomic-writes": ["missing"],
   "acks-all": ["missing", "lost"],
-  "durable-log": ["missing", "lost", "read-then-lost", "abandoned"],
+  "durable-log": ["missing", "lost", "read-then-lost", "abandoned", "aborted-read"],
   "read-every-record": ["missing", "skipped"],
   "keep-working": ["stalled"],
   "skip-invalid": ["blocked"],
@@ -64,6 +64,7 @@ const BY_CAUSE: Readonly<Partial<Record<Cause["code"], Principle>>> = {
   "reset-to-end": "read-every-record",
   "repeated-by-producer": "idempotent-producer",
   "aborted-not-dropped": "drop-aborted",
+  "abort-marker-lost": "durable-log",
 };
 
 /** Returns the principle that a finding shows to be broken. */

@@ -405,7 +405,7 @@ export const GENERAL_RULES: Readonly<Record<FindingKind, string>> = {
     "An output that is written again must have no second effect, for example because its readers skip an id that they have seen.",
   reordered: "A record must be stored before the next one of its partition is sent.",
   "aborted-read":
-    "The client library must drop aborted records. If no transaction writes your input, pass --skip aborted-input.",
+    "Each replica must keep the abort marker, and the client library must drop aborted records. If no transaction writes your input, pass --skip aborted-input.",
   "hanging-transaction": "Each transaction must end with a marker in each of its partitions.",
   overloaded:
     "The records of one poll must fit in memory, and be finished within the poll interval.",

@@ -144,6 +144,11 @@ const WORDS: WordsByCode<Exclude<Cause, NonDeliveryCause | RepetitionCause>, str
     "transaction whether or not the transaction commits.",
   "aborted-not-dropped": () =>
     "The consumer fetches with read_committed, so its client library must drop the records of aborted transactions, and has not.",
+  "abort-marker-lost": ({ isCompacted }) =>
+    "The coordinator acknowledged the abort, but the partition's leader lacks its marker, so the producer's next commit covers these records too." +
+    (isCompacted
+      ? " Compaction removes a marker after delete.retention.ms, so a replica that is out of sync for longer misses it."
+      : ""),
 
   "exit-under-backlog": () => "No fault hit it: it only had more input than usual.",
   "eviction-under-backlog": () =>

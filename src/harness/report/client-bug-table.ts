@@ -138,7 +138,7 @@ export const CLIENT_BUGS: readonly ClientBug[] = [
     source: "https://github.com/segmentio/kafka-go/issues/1332",
     symptom: "The Reader delivers aborted records at any IsolationLevel.",
     workaround: [],
-    matches: ({ kind }) => kind === "aborted-read",
+    matches: ({ kind, cause }) => kind === "aborted-read" && cause.code !== "abort-marker-lost",
   },
   {
     library: "kafkajs",

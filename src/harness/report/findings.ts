@@ -28,11 +28,13 @@ export function titleWordsOf({
   causeCode,
   isUnaccepted,
 }: Pick<Finding, "kind" | "causeCode" | "isUnaccepted">): Pick<KindWords, "noun" | "condition"> {
+  if (causeCode === "abort-marker-lost") return READABLE_ABORTED;
   if (causeCode === "unusual-passed-over") return DROPPED_UNUSUAL;
   return isUnaccepted === true ? MISSING_UNACCEPTED : FINDING_WORDS[kind];
 }
 
 const DROPPED_UNUSUAL = { noun: "unusual record", condition: "dropped" };
+const READABLE_ABORTED = { noun: "aborted record", condition: "readable" };
 const MISSING_UNACCEPTED = { noun: "unaccepted record", condition: "missing" };
 
 /** The words for each kind of finding. A kind without them does not compile. */
@@ -132,10 +134,13 @@ const FINDING_WORDS: Readonly<Record<FindingKind, KindWords>> = {
   "aborted-read": {
     noun: "aborted record",
     condition: "delivered to a consumer",
-    message: ({ count, isEndToEnd }, place) =>
-      isEndToEnd === true
-        ? `${records(count, "aborted")} of ${place} reached the application's output.`
-        : `A consumer received ${records(count, "aborted")} from ${place}.`,
+    message({ count, isEndToEnd, explanation }, place) {
+      if (isEndToEnd === true)
+        return `${records(count, "aborted")} of ${place} reached the application's output.`;
+      return explanation.cause.code === "abort-marker-lost"
+        ? `A read_committed consumer can read ${records(count, "aborted")} in ${place}.`
+        : `A consumer received ${records(count, "aborted")} from ${place}.`;
+    },
   },
   "hanging-transaction": {
     noun: "record",

@@ -10,6 +10,7 @@ import { Consumers } from "./consumers.ts";
 import { Fetches } from "./fetches.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import { type LogIndex, LogIndexes } from "./log-index.ts";
+import { findLostAborts, type LostAbort } from "./lost-aborts.ts";
 import { OffsetSet } from "./offset-set.ts";
 import { Overwrites } from "./overwrites.ts";
 import { Producers } from "./producers.ts";
@@ -34,6 +35,7 @@ export class Evidence {
   readonly traffic: TrafficMeter;
   readonly suspects = new SuspectCollector();
   readonly compaction = new Compaction(this);
+  readonly lostAborts: readonly LostAbort[];
   /** The client ids that produced, fetched or committed. */
   readonly clientIds = new Set<string>();
   /**
@@ -66,6 +68,8 @@ export class Evidence {
     this.traffic = new TrafficMeter(source);
     this.#sends = new SendReader(source, (send, records) => this.#readSend(send, records));
     for (const event of source.events()) this.#read(event);
+    this.lostAborts = findLostAborts(source, this.logs, this.transactions);
+    for (const { log, first, last } of this.lostAborts) log.readableAborts.add(first, last);
     for (const identity of this.compaction.findLost()) this.suspects.add(identity);
   }
 

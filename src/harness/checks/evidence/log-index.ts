@@ -60,6 +60,8 @@ export class LogIndex {
   /** The identity of the record at `startOffset + index`, or 0 where there is none. */
   readonly identities: Float64Array;
   readonly openTransactions: readonly OpenTransaction[];
+  /** The offsets whose slots are `committed`, although the abort of their transaction was acknowledged. */
+  readonly readableAborts = new OffsetSet();
   readonly #openRecords = new Map<number, OffsetSet>();
   readonly #slots: Uint8Array;
   readonly #epochs: { readonly first: number; last: number; readonly leaderEpoch: number }[] = [];
@@ -191,9 +193,11 @@ export class LogIndex {
     const offsets = new Map<number, number>();
     for (const { batch, transaction } of this.#log.batches()) {
       if (isControl(batch) || transaction === "aborted") continue;
+      const first = batchBaseOffset(batch);
+      if (this.readableAborts.within({ first, last: first }).length > 0) continue;
       const records = identifyRecords(this.topic, batch);
       for (const [index, delta] of records.offsetDeltas.entries())
-        offsets.set(records.keyHashAt(index), batchBaseOffset(batch) + delta);
+        offsets.set(records.keyHashAt(index), first + delta);
     }
     return offsets;
   }

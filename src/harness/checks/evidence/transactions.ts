@@ -1,5 +1,6 @@
 import type { EndTransactionEvent, InitProducerIdEvent } from "../../timeline/events.ts";
 import { getOrCreate, partitionPoint } from "./collections.ts";
+import type { Send } from "./sends.ts";
 
 /** A write within a transaction: a batch of records, or an offset commit. */
 export interface TransactionalWrite {
@@ -16,10 +17,14 @@ interface Ending {
   readonly isCommit: boolean;
   /** Whether it is an acknowledged abort. Any other ending may follow a commit whose response was lost. */
   readonly isAbort?: boolean;
+  /** When the coordinator accepted it. A fault may have delayed the response until `timeMs`. */
+  readonly effectMs?: number | undefined;
 }
 
 /** The transactions as their producers saw them. */
 export class Transactions {
+  /** Whether any abort was acknowledged. */
+  hasAbort = false;
   readonly #endings = new Map<string | null, Ending[]>();
   /** The commits that took effect without an acknowledgement. */
   readonly #withheldCommits = new Map<string | null, Ending[]>();
@@ -38,7 +43,9 @@ export class Transactions {
     const isCommit = event.kind === "end-transaction" && event.isCommit;
     const endings = getOrCreate(this.#endings, event.transactionalId, () => []);
     const isAbort = event.kind === "end-transaction" && !event.isCommit && event.isAcknowledged;
-    endings.push({ timeMs, producerId, producerEpoch, isCommit, isAbort });
+    const effectMs = isAbort ? event.effectMs : undefined;
+    endings.push({ timeMs, producerId, producerEpoch, isCommit, isAbort, effectMs });
+    this.hasAbort ||= isAbort;
   }
 
   /**
@@ -53,6 +60,17 @@ export class Transactions {
   /** Whether the abort of a write's transaction was acknowledged. The write was in flight between the two times. */
   isAborted(write: TransactionalWrite, arrivalMs: number, resultMs: number): boolean {
     return this.#endingOf(write, arrivalMs, resultMs)?.isAbort === true;
+  }
+
+  /** Like `isAborted`, but false if the abort may be that of an earlier or a later transaction, because a fault hit a response. */
+  isSurelyAborted(send: Send): boolean {
+    const { arrivalMs, resultMs } = send;
+    const ending = this.#endingOf(send, arrivalMs, resultMs);
+    return (
+      ending?.isAbort === true &&
+      arrivalMs <= (ending.effectMs ?? Infinity) &&
+      !this.isCommitted(send, arrivalMs)
+    );
   }
 
   /** Whether the transaction of a write at `timeMs` was committed, whether or not its producer learned that. */

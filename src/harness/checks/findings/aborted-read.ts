@@ -1,4 +1,5 @@
 import type { Deliveries } from "../deliveries.ts";
+import { NODE_EXITS } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import { statusOf } from "../status.ts";
 import { clientFix, generalFix } from "./fix.ts";
@@ -7,8 +8,27 @@ import type { RunEvidence } from "./check.ts";
 import type { Findings, Incident } from "./findings.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 
-/** Finds the records of aborted transactions that were delivered to a read_uncommitted consumer. */
+/** Finds the records of aborted transactions that any consumer can read, or that were delivered to a read_uncommitted one. */
 export function findAbortedReads(evidence: Evidence, log: LogIndex, findings: Findings): void {
+  for (const { send, ...batch } of evidence.lostAborts.filter((each) => each.log === log)) {
+    const { cluster } = evidence;
+    const fault =
+      cluster.lastFault(["power-off", "wipe-disk", "elect-unclean"], send.arrivalMs, Infinity) ??
+      cluster.faults.findLast(({ kind }) => NODE_EXITS.has(kind)) ??
+      null;
+    const cause = { code: "abort-marker-lost", isCompacted: log.isCompacted } as const;
+    const explanation = { fault, cause, fix: generalFix() };
+    findings
+      .tally({
+        kind: "aborted-read",
+        severity: "warning",
+        log,
+        clientId: null,
+        group: null,
+        explanation,
+      })
+      .addStored(log.select("committed", batch), send.arrivalMs);
+  }
   for (const { clientId, aborted } of evidence.consumers.readersOf(log)) {
     if (aborted === null) continue;
     const tally = findings.tally({

@@ -46,7 +46,9 @@ export function findSkipped(
   ] as const;
   for (const span of spans) {
     for (const gap of passed.within(span).flatMap((range) => fetched.missingFrom(range))) {
-      const skipped = log.select("committed", gap);
+      const skipped = log.readableAborts
+        .missingFrom(gap)
+        .flatMap((range) => log.select("committed", range));
       const commit = skipped[0] === undefined ? undefined : commitPast(progress, skipped[0].first);
       if (commit === undefined) continue;
       const tally = findings.tally({

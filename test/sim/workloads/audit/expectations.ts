@@ -68,6 +68,7 @@ export function expectationsOf(truth: Truth): Expectation[] {
         ];
       }),
       ...transactionalRecords(truth, log, copies),
+      ...readableAborts(truth, log),
       ...openRecords(truth, log),
       ...truth.groups
         .filter(isOwn)
@@ -200,6 +201,21 @@ function* transactionalRecords(
   }
 }
 
+/** The committed records of transactions that were to be aborted. The history does not say whether the abort was acknowledged. */
+function* readableAborts(truth: Truth, { partition, records }: StoredLog): Generator<Expectation> {
+  const aborted = abortedIdsOf(truth);
+  for (const { offset, key, state } of records.values()) {
+    const record = recordName(partition.key, "", offset);
+    if (state === "committed" && aborted.has(key))
+      yield { kinds: ["aborted-read"], record, isRequired: false };
+  }
+}
+
+function abortedIdsOf({ transactions }: Truth): Set<string> {
+  const aborting = transactions.filter(({ state }) => state === "aborting");
+  return new Set(aborting.flatMap(({ writes }) => writes.map(({ id }) => id)));
+}
+
 function* openRecords(truth: Truth, { partition, records }: StoredLog): Generator<Expectation> {
   if (!truth.mayOpenTransactionsBeOverdue) return;
   const isRequired = truth.areOpenTransactionsOverdue;
@@ -243,12 +259,14 @@ function* passedRecords(truth: Truth, log: StoredLog, group: GroupTruth): Genera
   const isStable = lastCommit !== null && lastCommit.sentMs >= truth.stableSinceMs;
   const looksLikeAdmin =
     !options.isMember && !options.commitsInTransaction && !group.hasFetchedBatch;
-  for (const { offset, state } of log.records.values()) {
+  const aborted = abortedIdsOf(truth);
+  const isOwed = (offset: number, key: string) => !possible.has(offset) && !aborted.has(key);
+  for (const { offset, key, state } of log.records.values()) {
     if (state !== "committed" || offset >= committedOffset) continue;
     const record = recordName(log.partition.key, options.name, offset);
     const isRequired = isStable && !looksLikeAdmin && offset < lastCommit.offset;
     if (received.has(offset)) continue;
-    yield { kinds: ["skipped"], record, isRequired: isRequired && !possible.has(offset) };
+    yield { kinds: ["skipped"], record, isRequired: isRequired && isOwed(offset, key) };
   }
 }
 
