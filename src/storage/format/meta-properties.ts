@@ -8,7 +8,8 @@ export const META_PROPERTIES = "meta.properties";
 
 /**
  * The format version of a log directory, which is that of Kafka's `meta.properties` in KRaft mode.
- * Increment it for any change to the directory's files that an earlier release would misread.
+ * Increment it for any change to the directory's files that an earlier release would misread, and
+ * keep reading the earlier version (see test/stored).
  */
 const DIRECTORY_VERSION = 1;
 

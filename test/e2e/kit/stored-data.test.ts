@@ -1,0 +1,116 @@
+// A data directory that an earlier release has left behind in a power loss. See test/stored/README.md.
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import kafkajs, { type Admin, type Kafka } from "kafkajs";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { type Cluster, startCluster } from "../../../src/index.ts";
+import { filesWith, unpack } from "../../stored/archive.ts";
+import type { Acknowledged } from "../../stored/write-data.ts";
+import { START_TIMEOUT_MS } from "../../support/clusters.ts";
+import { kafkaClientWith } from "../../support/kafkajs-log.ts";
+import { retryUntilSuccess } from "../../support/until.ts";
+
+describe.for(["data-1"])("the data directory %s", (name) => {
+  const written = JSON.parse(readFileSync(`test/stored/${name}.json`, "utf8")) as Acknowledged;
+  let dataDir: string;
+  let cluster: Cluster;
+  let admin: Admin;
+
+  beforeAll(async () => {
+    dataDir = mkdtempSync(join(tmpdir(), "holdfast-stored-"));
+    unpack(`test/stored/${name}.tar.gz`, dataDir);
+    // No segment of any node has these records, so only the journal can restore them.
+    const files = written.onlyInJournal.flatMap((value) => filesWith(dataDir, value));
+    expect(files.filter((file) => file.endsWith(".log"))).toEqual([]);
+    expect(files.filter((file) => file.endsWith(".journal"))).not.toEqual([]);
+
+    // The offsets would expire a week after they were committed.
+    const config = { "offsets.retention.minutes": 2 ** 31 - 1 };
+    cluster = await startCluster({ dataDir, config, timeoutMs: START_TIMEOUT_MS });
+    admin = clientOf("alice").admin();
+    await admin.connect();
+  });
+
+  afterAll(async () => {
+    await admin.disconnect();
+    await cluster.close();
+    rmSync(dataDir, { recursive: true });
+  });
+
+  function clientOf(username: keyof Acknowledged["users"]): Kafka {
+    const password = written.users[username];
+    return kafkaClientWith({
+      brokers: [...cluster.brokers],
+      sasl: { mechanism: "scram-sha-512", username, password },
+    });
+  }
+
+  /** Returns the committed offsets of a group, without the partitions that have none. */
+  async function offsetsOf(groupId: string) {
+    const [topic] = await retryUntilSuccess(() =>
+      admin.fetchOffsets({ groupId, topics: ["orders"] }),
+    );
+    return topic!.partitions
+      .filter(({ offset }) => offset !== "-1")
+      .map(({ partition, offset }) => ({ partition, offset }))
+      .sort((a, b) => a.partition - b.partition);
+  }
+
+  test("keeps its profile, nodes, and topics with their configs", async () => {
+    expect([cluster.profile, cluster.brokers.length]).toEqual(["durable", 3]);
+    for (const [topic, { partitions, config }] of Object.entries(written.topics)) {
+      const { topics } = await admin.fetchTopicMetadata({ topics: [topic] });
+      expect(topics[0]!.partitions).toHaveLength(partitions);
+      const { resources } = await admin.describeConfigs({
+        resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: topic }],
+        includeSynonyms: false,
+      });
+      const entries = resources[0]!.configEntries.map((each) => [
+        each.configName,
+        each.configValue,
+      ]);
+      expect(Object.fromEntries(entries)).toMatchObject(config);
+    }
+  });
+
+  test("has every acknowledged record at its offset, also those that only the journal held", async () => {
+    expect(await cluster.readTopic("orders")).toMatchObject(written.records.orders);
+  });
+
+  test("has the last value of each key of a compacted topic", async () => {
+    expect(await cluster.readTopic("profiles")).toMatchObject(written.records.profiles);
+  });
+
+  test("has the records and offsets of committed transactions, and aborts the open one", async () => {
+    const producer = clientOf("alice").producer({ transactionalId: "teller" });
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const transaction = await producer.transaction();
+    await transaction.send({ topic: "payments", messages: [{ value: "new-payment" }] });
+    await transaction.commit();
+    const expected = [...written.records.payments, { value: "new-payment" }];
+    expect(await cluster.readTopic("payments")).toMatchObject(expected);
+    expect(await offsetsOf("billing")).toEqual(written.offsets.billing);
+  });
+
+  test("has a group's committed offsets", async () => {
+    expect(await offsetsOf("shipping")).toEqual(written.offsets.shipping);
+  });
+
+  test("authenticates its users, and enforces their ACLs", async () => {
+    const producer = clientOf("bob").producer();
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    const send = producer.send({
+      topic: written.acl.resourceName,
+      messages: [{ value: "denied" }],
+    });
+    await expect(send).rejects.toMatchObject({ type: "TOPIC_AUTHORIZATION_FAILED" });
+  });
+
+  test("has its schemas", async () => {
+    const response = await fetch(`${cluster.schemaRegistryUrl}/subjects/orders-value/versions/1`);
+    expect(await response.json()).toMatchObject(written.schema);
+  });
+});
