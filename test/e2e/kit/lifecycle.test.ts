@@ -280,9 +280,10 @@ describe("no process or directory survives", () => {
     await until(() => leftovers().length === 0, "the cluster has gone");
   });
 
-  test.each(["SIGKILL", "SIGTERM"])("%s of the supervisor, with a paused node", async (signal) => {
-    const cluster = await startCluster({ nodes: 1 });
+  test.each(["SIGKILL", "SIGTERM"])("%s of the supervisor, with frozen nodes", async (signal) => {
+    const cluster = await startCluster({ profile: "durable", nodes: 2 });
     await cluster.node(1).pause();
+    await cluster.node(2).powerOff();
     process.kill(processes().find(({ command }) => command.includes("supervisor.js"))!.pid, signal);
     await until(() => leftovers().length === 0, "the cluster has gone");
     await expect(cluster.status()).rejects.toMatchObject({ name: "ClusterError" });
@@ -303,6 +304,18 @@ describe("no process or directory survives", () => {
     late.abort();
     await until(() => leftovers().length === 0, "the cluster has gone");
     await expect(cluster.status()).rejects.toMatchObject({ code: "CLOSED" });
+  });
+
+  test("close after a power loss, whose process does not run again to flush its logs", async () => {
+    const dataDir = mkdtempSync(join(folder, "data-"));
+    const topics = { orders: { config: { "flush.messages": 1_000_000 } } };
+    const config = { "holdfast.disk.page.cache.age.ms": 3_600_000 };
+    const cluster = await start({ nodes: 1, dataDir, topics, config });
+    await send(cluster, "orders", "a");
+    await cluster.powerOff();
+    await cluster.close();
+    expect(processes()).toEqual([]);
+    expect(await (await start({ nodes: 1, dataDir })).readTopic("orders")).toEqual([]);
   });
 
   test("close during a stop, which it lets finish", async () => {

@@ -137,7 +137,7 @@ export function isFullOutage({ kind }: CellFault): boolean {
   return kind === "crash-all" || kind === "power-loss-all";
 }
 
-/** Whether L's process outlives the fault, so that only its session's expiry deposes it. */
+/** Whether L's process runs during or after the fault, and so may still acknowledge writes. */
 export function leaderSurvives({ kind }: CellFault): boolean {
   return kind === "zombie-leader" || kind === "leader-pause";
 }
@@ -147,7 +147,7 @@ function faultStepsOf(experiment: Experiment): readonly FaultStep[] {
   const { profile, fault: cellFault } = experiment;
   const fault = must(REAL_FAULTS[cellFault.kind], "the fault must run on real processes");
   if (!isFullOutage(cellFault)) {
-    const isDetectedAtOnce = profile === "durable" && !leaderSurvives(cellFault);
+    const isDetectedAtOnce = profile === "durable" && cellFault.kind === "leader-crash";
     const topics = topicsThatFailOver(experiment);
     const until = [
       { ms: isDetectedAtOnce ? 0 : SESSION_MS + 1_000 },
