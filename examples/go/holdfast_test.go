@@ -51,13 +51,7 @@ func (c *cluster) call(operation string, in input, out any) {
 	c.t.Helper()
 	body, err := json.Marshal(in)
 	c.check(err)
-	request, err := http.NewRequest("POST", c.ControlURL+"/v1/"+operation, bytes.NewReader(body))
-	c.check(err)
-	request.Header.Set("Content-Type", "application/json")
-	if token := os.Getenv("HOLDFAST_CONTROL_TOKEN"); token != "" {
-		request.Header.Set("Authorization", "Bearer "+token)
-	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := http.Post(c.ControlURL+"/v1/"+operation, "application/json", bytes.NewReader(body))
 	c.check(err)
 	defer response.Body.Close()
 	body, err = io.ReadAll(response.Body)
@@ -92,7 +86,9 @@ func (c *cluster) scenario(name string, traffic func()) {
 // expectAudit logs the audit's summary, and fails the test unless the audit has this exit code.
 func (c *cluster) expectAudit(exitCode int) {
 	c.t.Helper()
-	audit := exec.Command("holdfast", "audit", "--url", c.ControlURL)
+	audit := exec.Command("holdfast", "audit")
+	// The URL has the cluster's token, and every user of the machine can read a process's arguments.
+	audit.Env = append(os.Environ(), "HOLDFAST_CONTROL_URL="+c.ControlURL)
 	summary, err := audit.CombinedOutput()
 	if audit.ProcessState == nil {
 		c.t.Fatalf("The audit did not start: %v", err)

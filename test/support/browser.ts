@@ -38,7 +38,8 @@ export async function openUrl(url: string, options: BrowserContextOptions = {}):
     void dialog.dismiss();
   });
   page.on("request", (request) => {
-    if (!request.url().startsWith(url)) problems.push(`request: ${request.url()}`);
+    if (new URL(request.url()).origin !== new URL(url).origin)
+      problems.push(`request: ${request.url()}`);
   });
   await page.goto(url);
   return { page, problems };

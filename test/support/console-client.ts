@@ -13,11 +13,9 @@ import { until } from "./until.ts";
 /** Calls the console's HTTP API, as its pages do. */
 export class ConsoleClient {
   readonly url: string;
-  readonly #headers: Readonly<Record<string, string>>;
 
-  constructor(url: string, token?: string) {
+  constructor(url: string) {
     this.url = url;
-    this.#headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
   }
 
   /** Rejects with an error that has the response's `code`, `message` and `status`. */
@@ -25,9 +23,9 @@ export class ConsoleClient {
     name: Name,
     input: ConsoleInput<Name>,
   ): Promise<ConsoleOutput<Name>> {
-    const response = await fetch(new URL(consolePathOf(name), this.url), {
+    const response = await fetch(this.url.replace(/\/$/, "") + consolePathOf(name), {
       method: "POST",
-      headers: { "content-type": "application/json", ...this.#headers },
+      headers: { "content-type": "application/json" },
       body: JSON.stringify(input),
     });
     const body = await response.json();

@@ -2,8 +2,10 @@
 
 import json
 import os
+import subprocess
 import sys
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 from confluent_kafka import Producer
@@ -22,7 +24,7 @@ def produce(count: int = 1, acks: str = "all") -> None:
 
 
 @pytest.mark.holdfast(
-    topics={"invoices": 2}, profile="kafka", config={"auto.create.topics.enable": False}
+    topics={"invoices": 2}, profile="durable", config={"auto.create.topics.enable": False}
 )
 def test_a_marker_adds_to_that_of_the_module(holdfast: Cluster) -> None:
     status = holdfast.status()
@@ -30,13 +32,14 @@ def test_a_marker_adds_to_that_of_the_module(holdfast: Cluster) -> None:
     topics = sorted(partition["topic"] for partition in status["partitions"])
     assert topics.count("invoices") == 2
     assert "orders" not in topics
-    assert holdfast.call("info")["profile"] == "kafka"
+    assert holdfast.call("info")["profile"] == "durable"
 
 
 def test_a_marker_alone_starts_a_cluster() -> None:
     cluster = Cluster(os.environ["KAFKA_BOOTSTRAP_SERVERS"], os.environ["HOLDFAST_CONTROL_URL"])
     assert cluster.find_node(1)["advertisedAddress"] == cluster.bootstrap_servers
     assert cluster.schema_registry_url == os.environ["SCHEMA_REGISTRY_URL"]
+    assert cluster.call("info")["profile"] == "kafka"
 
 
 @pytest.mark.holdfast(nodes=3)
@@ -96,6 +99,7 @@ def test_a_block_can_neither_assert_nor_nest_before_its_faults(holdfast: Cluster
     holdfast.assert_no_data_loss()
 
 
+@pytest.mark.holdfast(profile="durable")
 def test_a_pass_prints_its_assumptions(
     holdfast: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -107,7 +111,6 @@ def test_a_pass_prints_its_assumptions(
     )
 
 
-@pytest.mark.holdfast(profile="kafka")
 def test_a_pass_without_assumptions_warns_of_weak_acks(
     holdfast: Cluster, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -173,16 +176,26 @@ def test_a_token_and_a_proxy_in_the_environment(monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setenv("no_proxy", "")
     with start_cluster(nodes=1, topics={"orders": 1}) as cluster:
         monkeypatch.setenv("KAFKA_BOOTSTRAP_SERVERS", cluster.bootstrap_servers)
-        assert Cluster(cluster.bootstrap_servers, cluster.control_url).status()["nodes"]
+        origin = cluster.control_url.removesuffix("/a-token-of-the-test")
+        assert Cluster(cluster.bootstrap_servers, origin).status()["nodes"]
         monkeypatch.delenv("HOLDFAST_CONTROL_TOKEN")
         produce()
         cluster.assert_no_data_loss()
         directory = Path(cluster.call("info")["dataDir"])
         with pytest.raises(HoldfastError, match=r"^FORBIDDEN"):
-            Cluster(cluster.bootstrap_servers, cluster.control_url).status()
+            Cluster(cluster.bootstrap_servers, origin).status()
     assert not directory.exists()
-    with pytest.raises(HoldfastError, match=r"^CLOSED"):
+    with pytest.raises(HoldfastError, match=r"^CLOSED") as closed:
         cluster.status()
+    assert "a-token-of-the-test" not in f"{closed.value} {cluster!r}"
+
+
+@pytest.mark.holdfast(config={"ssl.truststore.password": "a-password-of-the-test"})
+def test_no_process_has_a_secret_in_its_arguments(holdfast: Cluster) -> None:
+    arguments = subprocess.check_output(["ps", "axww", "-o", "command="], errors="replace")
+    assert "cluster up --temporary" in arguments
+    assert "a-password-of-the-test" not in arguments
+    assert urlsplit(holdfast.control_url).path not in arguments
 
 
 def test_an_unsupported_platform_gets_one_sentence(monkeypatch: pytest.MonkeyPatch) -> None:

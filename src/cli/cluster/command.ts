@@ -10,7 +10,7 @@ export function clusterCommand(): Command {
     .summary("Run a local cluster, and inject faults into it")
     .description(
       "Run a cluster on this machine, one process per node, and inject faults into it. " +
-        "HOLDFAST_CONTROL_TOKEN is the token of its control API.",
+        "The token of its control API is HOLDFAST_CONTROL_TOKEN, or else random.",
     );
   addLocationOptions(command)
     .option("--json", "Print results and errors as JSON, one object per line")

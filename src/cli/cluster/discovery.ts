@@ -53,18 +53,20 @@ export async function clusterIn(dataDir: string): Promise<Connection | null> {
   const url = readUrlFile(dataDir);
   if (url === null) return null;
   try {
-    const connection = await HttpConnection.open(url, controlToken());
+    const connection = await HttpConnection.open(url);
     return isSameDirectory(connection.info.dataDir, dataDir) ? connection : null;
   } catch (error) {
-    if (error instanceof ClusterError && error.code !== "FORBIDDEN") return null;
+    if (error instanceof ClusterError) return null;
     throw error;
   }
 }
 
-/** Records the control URL in the data directory, for the commands that follow. */
+/** Records the control URL in the data directory, for the commands that follow. It has the token, so the file is private. */
 export function writeUrlFile({ dataDir, controlUrl }: ClusterInfo): void {
   try {
-    writeFileSync(join(dataDir, URL_FILE), `${controlUrl}\n`);
+    // A stale file would keep its mode.
+    rmSync(join(dataDir, URL_FILE), { force: true });
+    writeFileSync(join(dataDir, URL_FILE), `${controlUrl}\n`, { mode: 0o600 });
   } catch (cause) {
     const message = `Cannot write to the data directory (${String(cause)}). Choose another with --data-dir.`;
     throw new ClusterError("START_FAILED", message, { cause });

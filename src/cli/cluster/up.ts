@@ -7,10 +7,10 @@ import type {
   Config,
   TopicOptions,
 } from "../../harness/control/api/types.ts";
-import { controlToken } from "../../harness/control/client/control-token.ts";
 import { holdfastCommand } from "../../harness/report/command.ts";
 import { holdsCluster } from "../../harness/targets/nodes/data-files.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
+import { overridesFromEnvironment } from "../../server/config/environment.ts";
 import { ConfigError } from "../../server/config/error.ts";
 import { CLUSTER_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { parseInteger } from "../common/arguments.ts";
@@ -103,14 +103,14 @@ async function up(file: string | undefined, options: UpOptions): Promise<void> {
     kafkaVersion: options.kafkaVersion,
     nodes: options.nodes,
     profile: options.profile ?? defaultProfileOf(options),
-    config: { ...configIn(file), ...options.config },
+    config: { ...configIn(file), ...options.config, ...overridesFromEnvironment(process.env) },
     topics: options.topic,
     security: securityOf(options),
     dataDir: dataDir === undefined ? undefined : resolve(dataDir),
     basePort: basePort === 0 ? undefined : basePort,
     host: options.host,
     advertise: options.advertise,
-    control: { host: options.controlHost, port: options.controlPort, token: controlToken() },
+    control: { host: options.controlHost, port: options.controlPort },
     schemaRegistryPort: options.schemaRegistryPort,
     ledger: options.ledger,
     timeoutMs: options.timeoutMs,

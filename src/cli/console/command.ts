@@ -1,7 +1,5 @@
 import { Command } from "commander";
-import { ClusterError } from "../../client/errors.ts";
-import { controlToken } from "../../harness/control/client/control-token.ts";
-import { isLoopback } from "../../harness/control/server/access.ts";
+import { tokenToRequire } from "../../harness/control/client/control-token.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { printResult } from "../common/output.ts";
 import { parseAddress } from "../doctor/command.ts";
@@ -25,7 +23,8 @@ export function consoleCommand(): Command {
     .summary("Serve the web console for any Kafka cluster")
     .description(
       "Serve the web console until Ctrl-C. It works with any Kafka cluster, and has no fault " +
-        'controls; "cluster up" serves a console that has them.',
+        'controls; "cluster up" serves a console that has them. The printed address ends with ' +
+        "a token: HOLDFAST_CONTROL_TOKEN, or else a random one.",
     )
     .requiredOption(
       "--bootstrap-server <addresses>",
@@ -34,11 +33,7 @@ export function consoleCommand(): Command {
     )
     .option("--tls", "Connect to the brokers with TLS. NODE_EXTRA_CA_CERTS adds a trusted CA.")
     .addOption(commandConfigOption())
-    .option(
-      "--host <host>",
-      "The console's address. Any but a loopback address needs HOLDFAST_CONTROL_TOKEN.",
-      "127.0.0.1",
-    )
+    .option("--host <host>", "The console's address", "127.0.0.1")
     .option("--port <port>", "The console's port. Use 0 for a free one.", parseInteger, 8080)
     .option("--json", "Print the address as JSON")
     .action(serveConsole);
@@ -46,19 +41,12 @@ export function consoleCommand(): Command {
 
 async function serveConsole(options: ConsoleOptions): Promise<void> {
   const { bootstrapServer, host, port, json } = options;
-  const token = controlToken();
-  if (token === undefined && !isLoopback(host)) {
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `The console needs a token to listen on ${host}, which is not a loopback address. Set HOLDFAST_CONTROL_TOKEN.`,
-    );
-  }
   const { startConsoleServer } = await import("../../console/server/server.ts");
   const cluster = {
     bootstrapServers: bootstrapServer,
     security: await connectionSecurityOf(options),
   };
-  const server = await startConsoleServer(cluster, { host, port, token });
+  const server = await startConsoleServer(cluster, { host, port, token: tokenToRequire() });
   for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => void server.close());
   const url = `${server.url}/`;
   printResult(

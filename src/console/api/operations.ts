@@ -3,7 +3,7 @@
 // - Each operation is `POST /v1/console/NAME` (see `consolePathOf`) with a JSON object as its body.
 // - A failure has a 4xx or 5xx status and a `ClusterErrorBody`, as in the control API. `CLOSED` (503)
 //   means that no broker can be reached, and `TIMEOUT` (504) that the cluster did not complete the call.
-// - A server with a token rejects a call without `Authorization: Bearer TOKEN` with `FORBIDDEN` (403).
+// - A call needs the path prefix `/TOKEN` or `Authorization: Bearer TOKEN`, or else gets `FORBIDDEN` (403).
 //   The pages themselves, `GET /` and `GET /assets/*`, need no token.
 // - If `Session.hasControlApi` is true, the same origin also serves the control API: faults, `status`,
 //   `logs` and `audit` (src/harness/control/api/operations.ts).

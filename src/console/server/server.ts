@@ -2,8 +2,12 @@ import type { FastifyInstance } from "fastify";
 import { SystemClock } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import type { ControlOptions } from "../../harness/control/api/types.ts";
-import { type HttpServer, inputOf, startHttpServer } from "../../harness/control/server/http.ts";
+import {
+  type HttpServer,
+  inputOf,
+  type ProtectedOptions,
+  startProtectedServer,
+} from "../../harness/control/server/http.ts";
 import { startControlServer } from "../../harness/control/server/server.ts";
 import { addTokenEndpoint } from "../../harness/control/server/token-endpoint.ts";
 import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
@@ -55,11 +59,11 @@ type OperationTable = {
 /** Serves the console for any cluster. It starts even if the cluster is unreachable. */
 export async function startConsoleServer(
   target: Target,
-  options: ControlOptions,
+  options: ProtectedOptions,
   directory = pagesDirectory(),
 ): Promise<HttpServer> {
   const cluster = new Attachment(new SystemClock(), target);
-  const server = await startHttpServer("console", options, (app) => {
+  const server = await startProtectedServer("console", options, (app) => {
     addRoutes(app, cluster, directory);
     app.setNotFoundHandler(({ method, url }) => {
       throw new ClusterError("NOT_FOUND", `The console has no route ${method} ${url}.`);
@@ -71,7 +75,7 @@ export async function startConsoleServer(
 /** Serves a test cluster's control API, console and token endpoint on one port. */
 export async function startClusterServer(
   supervisor: Supervisor,
-  options: ControlOptions,
+  options: ProtectedOptions,
 ): Promise<HttpServer> {
   const { security } = supervisor;
   const bootstrapServers = supervisor.nodes.flatMap((node) => (node.isBroker ? node.address : []));

@@ -1,5 +1,4 @@
 // Parses the options that describe the application. Each part of a trial gets its own piece of the result.
-import { randomBytes } from "node:crypto";
 import { ClusterError } from "../../client/errors.ts";
 import { type DeliverySpec, deliverySpecOf } from "../application/delivery/spec.ts";
 import {
@@ -23,7 +22,7 @@ import {
 import type { AuditOptions } from "../../harness/checks/types.ts";
 import { clusterSpec } from "../../harness/control/api/schemas.ts";
 import type { ClusterProfile, ClusterSpec } from "../../harness/control/api/types.ts";
-import { controlToken } from "../../harness/control/client/control-token.ts";
+import { tokenToRequire } from "../../harness/control/client/control-token.ts";
 import type { Situation } from "../../harness/faults/types.ts";
 import { brokerCountOf } from "../../harness/targets/nodes/default-config.ts";
 import type { RunOptions } from "./options.ts";
@@ -40,8 +39,6 @@ export interface Description {
   /** The job's cluster. */
   readonly spec: ClusterSpec;
 }
-
-const TOKEN_BYTES = 16;
 
 /**
  * Parses the options for a job. Each job needs a call of its own, because `{job}` and `{port}` may stand anywhere in a
@@ -140,13 +137,11 @@ function clusterSituationOf(
   };
 }
 
-/** The control API always gets a token, because any user of the machine can reach its port. */
+/** The run chooses the control API's token itself, to pass it to the application and to hide it in the output. */
 function clusterSpecOf(options: RunOptions): ClusterSpec {
-  const token =
-    options.control?.token ?? controlToken() ?? randomBytes(TOKEN_BYTES).toString("hex");
   return {
     ...Object.fromEntries(Object.entries(options).filter(([name]) => name in clusterSpec.shape)),
-    control: { ...options.control, token },
+    control: { ...options.control, token: tokenToRequire(options.control?.token) },
     profile: options.profile ?? profileOf(options),
     // In a run, this is the port of the registry's relay.
     schemaRegistryPort: undefined,

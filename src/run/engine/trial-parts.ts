@@ -324,7 +324,7 @@ function monitorOf(
 }
 
 function clusterPortsOf({ owned: { cluster } }: TrialCluster): number[] {
-  return [...cluster.brokers, cluster.controlUrl].flatMap(
+  return [...cluster.brokers, new URL(cluster.controlUrl).host].flatMap(
     (address) => parseAddress(address)?.port ?? [],
   );
 }

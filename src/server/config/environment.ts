@@ -3,6 +3,12 @@ import type { Setting } from "./properties.ts";
 const PREFIX = "KAFKA_";
 
 /**
+ * The variable in which our own programs pass configs to a broker or to `holdfast cluster up`, as a JSON object.
+ * Every user of the machine can read a process's arguments, but not its environment.
+ */
+export const OVERRIDES_VARIABLE = "HOLDFAST_OVERRIDES";
+
+/**
  * The `KAFKA_*` variables that configure the JVM or log4j in Kafka's Docker image and are not broker
  * configs, such as `KAFKA_HEAP_OPTS`. docker/config.sh has the same pattern.
  */
@@ -20,6 +26,14 @@ export function configFromEnvironment(
     const key = name === "CLUSTER_ID" ? "holdfast.cluster.id" : keyOf(name);
     return value === undefined || key === null ? [] : [{ key, value: value.trim(), where: name }];
   });
+}
+
+/** Returns the configs in {@link OVERRIDES_VARIABLE}. */
+export function overridesFromEnvironment(
+  environment: Readonly<Record<string, string | undefined>>,
+): Readonly<Record<string, string>> {
+  // Only our own programs set the variable, so it needs no validation.
+  return JSON.parse(environment[OVERRIDES_VARIABLE] ?? "{}") as Record<string, string>;
 }
 
 /** Returns the name of the environment variable that sets a config key. */

@@ -1,7 +1,7 @@
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { parseArgs } from "node:util";
-import { configFromEnvironment } from "../config/environment.ts";
+import { configFromEnvironment, overridesFromEnvironment } from "../config/environment.ts";
 import { ConfigError } from "../config/error.ts";
 import { configurationHelp } from "../config/help.ts";
 import {
@@ -75,7 +75,10 @@ export function readCommandLine(
   if (text !== null) return { kind: "exit", code: EXIT_CODES.clean, text };
   if (positionals.length > 1)
     return usageError(`expected at most one properties file, but got: ${positionals.join(" ")}`);
-  const overrides = (values.override ?? []).map(overrideOf);
+  const overrides = Object.entries(overridesFromEnvironment(environment))
+    .map(([key, value]) => `${key}=${value}`)
+    .concat(values.override ?? [])
+    .map(overrideOf);
   const bad = overrides.find((override) => typeof override === "string");
   if (bad !== undefined) return usageError(bad);
   try {

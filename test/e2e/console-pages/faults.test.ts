@@ -4,14 +4,14 @@ import { type Cluster, startCluster } from "../../../src/index.ts";
 import { hasBrowser, openUrl, WAIT_MS } from "../../support/browser.ts";
 import { User } from "./user.ts";
 
-// Every control of the Faults page, on a phone's screen and against a cluster that requires a token.
+// Every control of the Faults page, on a phone's screen and at an address without the token.
 
 const TOKEN = "console-secret";
 
 let cluster: Cluster;
 
 async function openFaults(): Promise<User> {
-  const { page, problems } = await openUrl(cluster.controlUrl, {
+  const { page, problems } = await openUrl(new URL(cluster.controlUrl).origin, {
     viewport: { width: 390, height: 844 },
   });
   const user = new User(page);

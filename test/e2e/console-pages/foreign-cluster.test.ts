@@ -16,7 +16,10 @@ test.skipIf(!hasBrowser)(
     onTestFinished(() => cluster.close());
     const { hostname, port } = new URL(`kafka://${cluster.bootstrapServers}`);
     const bootstrapServers = [{ host: hostname, port: Number(port) }];
-    const server = await startConsoleServer({ bootstrapServers, security: {} }, {});
+    const server = await startConsoleServer(
+      { bootstrapServers, security: {} },
+      { token: "secret" },
+    );
     onTestFinished(() => server.close());
     const { page, problems } = await openUrl(server.url);
     const user = new User(page);

@@ -35,7 +35,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
       logs,
     );
     expect(await inspect("{{.State.Health.Status}}"), await logs()).toBe("healthy");
-    token = [...(await logs()).matchAll(/HOLDFAST_CONTROL_TOKEN=(\w{32})$/gm)].at(-1)![1]!;
+    token = [...(await logs()).matchAll(/^Control API: +\S+\/(\w{32})$/gm)].at(-1)![1]!;
     cluster = await connectCluster(`http://${await addressOf(CONTROL_PORT)}`, { token });
   }
 
@@ -69,7 +69,7 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
   });
 
   test("rejects a request without the token, or from a web page", async () => {
-    const url = `${cluster.controlUrl}/v1/close`;
+    const url = new URL("/v1/close", cluster.controlUrl);
     const headers = { authorization: `Bearer ${token}`, origin: "https://evil.example" };
     expect((await fetch(url, { method: "POST" })).status).toBe(403);
     expect((await fetch(url, { method: "POST", headers })).status).toBe(403);
@@ -85,12 +85,12 @@ describe.skipIf(inject("dockerProblem") !== "")("docker run holdfast cluster", (
   });
 
   test("serves the console, which reaches the brokers whatever addresses they advertise", async () => {
-    expect(await logs()).toMatch(/^Console: +http:\/\/127\.0\.0\.1:9090\/$/m);
+    expect(await logs()).toMatch(/^Console: +http:\/\/127\.0\.0\.1:9090\/\w{32}\/$/m);
     await expectPages(cluster.controlUrl);
     const query = { topic: TOPIC, from: "oldest" } as const;
-    const anonymous = new ConsoleClient(cluster.controlUrl);
+    const anonymous = new ConsoleClient(new URL(cluster.controlUrl).origin);
     await expect(anonymous.call("records", query)).rejects.toMatchObject({ status: 403 });
-    const records = await new ConsoleClient(cluster.controlUrl, token).readAll(query);
+    const records = await new ConsoleClient(cluster.controlUrl).readAll(query);
     expect(valuesOf(records)).toContain("kept");
   });
 

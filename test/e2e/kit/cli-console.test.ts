@@ -6,9 +6,8 @@ import { createServer } from "node:tls";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ignore } from "../../../src/base/ignore.ts";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import { holdfast, textWith } from "../../support/cli.ts";
 import { portOf, START_TIMEOUT_MS } from "../../support/clusters.ts";
-import { startConsole, valuesOf } from "../../support/console-client.ts";
+import { ConsoleClient, startConsole, valuesOf } from "../../support/console-client.ts";
 import { FAST_FAILOVER, send } from "./kafkajs.ts";
 
 const CERTIFICATES = "test/support/certificates";
@@ -55,7 +54,9 @@ describe("holdfast console", () => {
     await leader.resume();
     await api.until("partitions", { problem: "any" }, ({ total }) => total === 0);
     expect(await api.call("session", {})).toMatchObject({ hasControlApi: false });
-    expect((await fetch(new URL("/v1/kill", api.url), { method: "POST" })).status).toBe(404);
+    expect((await fetch(`${api.url}v1/kill`, { method: "POST" })).status).toBe(404);
+    const anonymous = new ConsoleClient(new URL(api.url).origin);
+    await expect(anonymous.call("session", {})).rejects.toMatchObject({ code: "FORBIDDEN" });
     cli.child.kill("SIGINT");
     expect(await cli.exited).toMatchObject({ code: 0, stderr: "" });
   });
@@ -90,13 +91,6 @@ describe("holdfast console", () => {
     const { api } = await startConsole(options);
     await api.until("overview", {}, ({ connection }) => {
       expect(connection.problem).toContain("UNABLE_TO_VERIFY_LEAF_SIGNATURE");
-    });
-  });
-
-  test("needs a token to listen on another address than loopback", async () => {
-    expect(await holdfast("console --bootstrap-server localhost:1 --host 0.0.0.0")).toMatchObject({
-      code: 2,
-      stderr: textWith("Set HOLDFAST_CONTROL_TOKEN"),
     });
   });
 });

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promises";
 import { type AddressInfo, createServer } from "node:net";
 import { basename, join } from "node:path";
@@ -163,20 +163,26 @@ describe("holdfast cluster up", () => {
       try {
         expect(rest).toMatchObject({ event: "ready", bootstrapServers: "127.0.0.1:1" });
         expect(await readFile(join(folder, "a", "control-url"), "utf8")).toBe(`${controlUrl}\n`);
+        expect(statSync(join(folder, "a", "control-url")).mode & 0o777).toBe(0o600);
         // The URL file of a dead cluster, whose port this cluster has taken over.
         await mkdir(join(folder, "b"));
         await writeFile(join(folder, "b", "control-url"), controlUrl);
+        const { origin } = new URL(controlUrl);
+        await mkdir(join(folder, "c"));
+        await writeFile(join(folder, "c", "control-url"), `${origin}/old-token`);
         const results = await Promise.all([
-          run("cluster wait-until-healthy --data-dir a"),
-          run(`cluster wait-until-healthy --url ${controlUrl}`),
-          run("cluster wait-until-healthy", { HOLDFAST_CONTROL_URL: controlUrl }),
-          run("cluster wait-until-healthy --data-dir a", { HOLDFAST_CONTROL_TOKEN: "wrong" }),
+          holdfast("cluster wait-until-healthy --data-dir a", { folder }),
+          run(`cluster wait-until-healthy --url ${origin}`),
+          holdfast("cluster wait-until-healthy", { env: { HOLDFAST_CONTROL_URL: controlUrl } }),
+          run(`cluster wait-until-healthy --url ${origin}`, { HOLDFAST_CONTROL_TOKEN: "wrong" }),
           run("cluster kill 1 --data-dir b", { HOLDFAST_CONTROL_URL: controlUrl }),
+          run("cluster kill 1 --data-dir c"),
         ]);
         expect(results).toMatchObject([
           ...[{ code: 0 }, { code: 0 }, { code: 0 }],
           { code: 1, stderr: textWith("token") },
           { code: 1, stderr: textWith("No cluster is running in b") },
+          { code: 1, stderr: textWith("No cluster is running in c") },
         ]);
       } finally {
         await run("cluster down --data-dir a");
@@ -211,7 +217,6 @@ describe("holdfast cluster up fails with the cause and its exit code", () => {
     ["--config log.flush.interval.message=1", 78, "log.flush.interval.messages"],
     ["--config log.dirs=/x", 78, "log.dirs"],
     ["--config flush", 2, "Expected KEY=VALUE"],
-    ["--control-host 0.0.0.0", 2, "token"],
     ["--data-dir /proc/holdfast", 1, "/proc/holdfast"],
   ])("%s", async (options, code, cause) => {
     await withTemporaryFolder(async (folder) => {

@@ -49,27 +49,24 @@ test.each<[OperationName, object]>([
   expect(OPERATIONS[name].output.parse(output), JSON.stringify(output)).toEqual(output);
 });
 
-test("off loopback, it does not start without a token", async () => {
-  await expect(
-    startCluster({ profile: "durable", control: { host: "0.0.0.0" } }),
-  ).rejects.toMatchObject({
-    code: "INVALID_ARGUMENT",
-    message: expect.stringContaining("needs a token") as string,
-  });
+test("has a random token by default, which only the control URL reveals", async () => {
+  const { origin, pathname } = new URL(cluster.controlUrl);
+  expect(pathname).toMatch(/^\/[\da-f]{32}$/);
+  expect((await fetch(`${origin}/v1/credentials`, { method: "POST" })).status).toBe(403);
+  await expect(connectCluster(origin)).rejects.toMatchObject({ code: "FORBIDDEN" });
+  for (const connected of [
+    await connectCluster(`${cluster.controlUrl}/`),
+    await connectCluster(origin, { token: pathname.slice(1) }),
+  ]) {
+    expect(connected.controlUrl).toBe(cluster.controlUrl);
+  }
 });
 
-test("off loopback, it requires the token, and responds to close before it exits", async () => {
+test("off loopback, it takes a bearer token, and responds to close before it exits", async () => {
   const token = crypto.randomUUID();
-  await using exposed = await startCluster({
-    profile: "durable",
-    nodes: 1,
-    control: { host: "0.0.0.0", token },
-  });
-  const url = `${exposed.controlUrl}/v1/close`;
+  await using exposed = await startCluster({ nodes: 1, control: { host: "0.0.0.0", token } });
+  const url = new URL("/v1/close", exposed.controlUrl);
   expect((await fetch(url, { method: "POST" })).status).toBe(403);
-  await expect(connectCluster(exposed.controlUrl, { token: "wrong" })).rejects.toMatchObject({
-    code: "FORBIDDEN",
-  });
   const response = await fetch(url, {
     method: "POST",
     headers: { authorization: `Bearer ${token}` },
@@ -82,6 +79,7 @@ test("requires HOLDFAST_CONTROL_TOKEN if that is set", async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   await startSharedCluster({ nodes: 1 });
   onTestFinished(closeSharedCluster);
-  await expect(connectCluster(undefined, { token: "other" })).rejects.toThrow("rejects this token");
-  expect((await connectCluster()).nodes).toHaveLength(1);
+  const { origin } = new URL((await connectCluster()).controlUrl);
+  await expect(connectCluster(origin, { token: "other" })).rejects.toThrow("rejects this token");
+  expect((await connectCluster(origin)).nodes).toHaveLength(1);
 });

@@ -75,7 +75,7 @@ function portOf(address: string): number {
 /** Returns the addresses of a cluster's control API, and of its nodes with their reservations. */
 function addressesOf({ controlUrl, nodes }: Cluster): string[] {
   const ports = nodes.flatMap(({ address }) => [0, 1, 2, 3].map((n) => portOf(address) + n));
-  return [...ports, portOf(controlUrl)].map(
+  return [...ports, portOf(new URL(controlUrl).host)].map(
     (port) => `0100007F:${port.toString(16).toUpperCase().padStart(4, "0")}`,
   );
 }

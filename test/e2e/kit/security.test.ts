@@ -25,6 +25,8 @@ import { ConsoleClient, startConsole } from "../../support/console-client.ts";
 import { readMetrics } from "../../support/metrics.ts";
 
 const WRITE: Acl = { user: "shop", operations: ["Write"], topic: "orders" };
+/** A password that no listener uses. */
+const SECRET_CONFIG = { "ssl.truststore.password": "the-config-password" };
 const DENIED = /Topic authorization failed/;
 
 const folder = mkdtempSync(join(tmpdir(), "holdfast-security-"));
@@ -39,7 +41,7 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
     cluster = await start({
       nodes: 3,
       topics: { orders: { partitions: 3 } },
-      config: { "holdfast.log.level": "debug" },
+      config: { "holdfast.log.level": "debug", ...SECRET_CONFIG },
       security: {
         tls: true,
         sasl: "scram-sha-512",
@@ -173,10 +175,13 @@ describe("a cluster with TLS, SCRAM and ACLs", () => {
     const secrets = readFileSync(path, "utf8").match(/(?<="password":")[^"]+/g)!;
     expect(secrets).toHaveLength(3);
     expect(
-      [...secrets, sasl.password, "PRIVATE KEY"].filter((secret) => text.includes(secret)),
+      [...secrets, ...Object.values(SECRET_CONFIG), sasl.password, "PRIVATE KEY"].filter((secret) =>
+        text.includes(secret),
+      ),
     ).toEqual([]);
     expect(statSync(path).mode & 0o077).toBe(0);
     const report = readFileSync(join(cluster.dataDir, "report/report.html"), "utf8");
+    expect(report).not.toContain(new URL(cluster.controlUrl).pathname.slice(1));
     const faults = ["Removed ACL", "sessions of user guest expired", "got an expired certificate"];
     expect(faults.filter((fault) => report.includes(fault))).toEqual(faults);
   });
@@ -241,11 +246,11 @@ test.each(["scram-sha-512", "oauthbearer"] as const)(
   "doctor, explain and console use --command-config with %s",
   async (sasl) => {
     await using cluster = await start({
-      control: { token: "token" },
       security: { tls: "mutual", sasl, users: { app: 'right\\"é' } },
     });
-    const env = { HOLDFAST_CONTROL_URL: cluster.controlUrl, HOLDFAST_CONTROL_TOKEN: "token" };
+    const env = { HOLDFAST_CONTROL_URL: cluster.controlUrl };
     const { stdout: properties } = await holdfast("cluster client-config java", { env });
+    expect(properties).not.toContain(cluster.controlUrl);
     const path = join(folder, "client.properties");
     const target = `${cluster.bootstrapServers} --command-config ${path}`;
     const doctor = (text: string) => {

@@ -36,11 +36,12 @@ class Cluster:
     """A running cluster. An operation returns when its effect is in force, or raises HoldfastError.
 
     A `timeout_ms` defaults to 30 seconds. A start gets 60, or 300 for Apache Kafka.
-    The `token` of the control API defaults to HOLDFAST_CONTROL_TOKEN, which `holdfast run` sets.
+    Only a `control_url` without a path needs a `token`, which defaults to HOLDFAST_CONTROL_TOKEN.
 
     Attributes:
         bootstrap_servers: The value for a client's `bootstrap.servers`.
-        control_url: The address of the control API and, in a browser, of the console.
+        control_url: The address of the control API and, in a browser, of the console. Its path is
+            the cluster's token: append to it, and keep it secret.
     """
 
     def __init__(self, bootstrap_servers: str, control_url: str, token: str | None = None) -> None:
@@ -50,7 +51,8 @@ class Cluster:
         self._open_scenario: ScenarioName | None = None
 
     def __repr__(self) -> str:
-        return f"Cluster({self.bootstrap_servers!r}, {self.control_url!r})"
+        # pytest puts this into its reports, so it leaves out the token.
+        return f"Cluster({self.bootstrap_servers!r}, {urlsplit(self.control_url).netloc!r})"
 
     @property
     def schema_registry_url(self) -> str:
@@ -67,14 +69,16 @@ class Cluster:
         headers = {"Content-Type": "application/json"}
         if self._token:
             headers["Authorization"] = f"Bearer {self._token}"
+        url = urlsplit(self.control_url)
+        path = f"{url.path.rstrip('/')}/v1/{quote(operation)}"
         # Unlike urllib, http.client ignores HTTP_PROXY. The engine limits how long a call takes.
         try:
-            with closing(HTTPConnection(urlsplit(self.control_url).netloc, timeout=None)) as http:
-                http.request("POST", f"/v1/{quote(operation)}", body.encode(), headers)
+            with closing(HTTPConnection(url.netloc, timeout=None)) as http:
+                http.request("POST", path, body.encode(), headers)
                 response = http.getresponse()
                 result = json.load(response)
         except (OSError, HTTPException) as error:
-            message = f"{operation}: the cluster at {self.control_url} has stopped ({error})."
+            message = f"{operation}: the cluster at {url.netloc} has stopped ({error})."
             raise HoldfastError("CLOSED", message) from error
         if response.status != 200:
             raise HoldfastError(result["code"], result["message"])
@@ -164,7 +168,7 @@ class Cluster:
         """
         __tracebackhide__ = True
         self._reject_in_scenario("audit")
-        command = engine_command("audit", f"--url={self.control_url}")
+        command = engine_command("audit")
         command += [f"--topic={each}" for each in _list_of(topics)]
         command += [f"--guarantee={each}" for each in _list_of(guarantee)]
         command += [f"--fail-on={each}" for each in _list_of(fail_on)]
@@ -176,7 +180,12 @@ class Cluster:
             command.append(f"--report={os.fspath(report)}")
         audit = subprocess.run(
             command,
-            env={**os.environ, "HOLDFAST_CONTROL_TOKEN": self._token or ""},
+            # Every user of the machine can read a process's arguments, but not its environment.
+            env={
+                **os.environ,
+                "HOLDFAST_CONTROL_URL": self.control_url,
+                "HOLDFAST_CONTROL_TOKEN": self._token or "",
+            },
             stdin=subprocess.DEVNULL,
             capture_output=True,
             encoding="utf-8",

@@ -43,7 +43,8 @@ def start_cluster(
 
     Args:
         nodes: The number of nodes. The default is 3.
-        profile: "durable" (the default), or "kafka" for no fsync and Apache Kafka's failover.
+        profile: "kafka" (the default) for Apache Kafka's defaults, or "durable" for an fsync of
+            every write and a quick failover.
         topics: The topics to create, each with its number of partitions.
         config: Broker configs, such as `{"min.insync.replicas": 1}`.
         arguments: Further arguments of `holdfast cluster up`, such as `["--target", "kafka"]`.
@@ -61,11 +62,17 @@ def start_cluster(
     if profile is not None:
         command.append(f"--profile={profile}")
     command += [f"--topic={name}:{count}" for name, count in (topics or {}).items()]
-    command += [f"--config={key}={_config_text(value)}" for key, value in (config or {}).items()]
+    # A config may be a password, and every user of the machine can read a process's arguments.
+    overrides = {key: _config_text(value) for key, value in (config or {}).items()}
 
     # The pipes are unbuffered, because a fork would copy a buffer's lock while a thread holds it.
     engine = subprocess.Popen(
-        command, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+        command,
+        env={**os.environ, "HOLDFAST_OVERRIDES": json.dumps(overrides)},
+        bufsize=0,
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
     )
     lifeline, output = engine.stdin, engine.stdout
     assert lifeline is not None

@@ -42,7 +42,8 @@ async function post<Output>(path: string, input: object, signal?: AbortSignal): 
   let response: Response;
   let body: unknown;
   try {
-    response = await fetch(path, request);
+    // The path of the page's address is the token, unless the user has entered it.
+    response = await fetch(location.pathname.replace(/\/$/, "") + path, request);
     body = await response.json();
   } catch (cause) {
     throw new Error(`The console's server at ${location.host} does not respond.`, { cause });

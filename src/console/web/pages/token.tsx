@@ -16,6 +16,8 @@ export function TokenPage({ reason }: { reason: string }) {
           onSubmit={(event) => {
             event.preventDefault();
             setToken(textOf(new FormData(event.currentTarget), "token").trim());
+            // The address may have the token of a server that has since been restarted.
+            history.replaceState(null, "", `/${location.hash}`);
             location.reload();
           }}
         >

@@ -62,7 +62,8 @@ export function clientConfigOf<Client extends keyof ClientConfigs>(
     );
   }
   const user = name === undefined ? users[0] : userNamed(users, name);
-  const tokenUrl = `${controlUrl}${TOKEN_PATH}`;
+  // Clients log this URL, so it must not have the control API's token.
+  const tokenUrl = new URL(TOKEN_PATH, controlUrl).href;
   return BUILDERS[client]({
     brokers: nodes.flatMap(({ advertisedAddress }) => advertisedAddress ?? []),
     protocol,

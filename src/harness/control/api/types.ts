@@ -115,8 +115,8 @@ export interface ControlOptions {
   readonly host?: string | undefined;
   readonly port?: number | undefined;
   /**
-   * The bearer token that requests must carry. Required unless `host` is a loopback address.
-   * Default: `HOLDFAST_CONTROL_TOKEN`.
+   * The token that requests must carry, as the path of the control URL or as a bearer token.
+   * Default: `HOLDFAST_CONTROL_TOKEN`, or else a random one.
    */
   readonly token?: string | undefined;
 }

@@ -110,7 +110,10 @@ export class Cluster {
     return this.brokers.join(",");
   }
 
-  /** The base URL of the HTTP control API, which offers these operations to any language. */
+  /**
+   * The base URL of the HTTP control API, which offers these operations to any language, and of the console.
+   * Its path is the cluster's token: append to it, and keep it secret.
+   */
   get controlUrl(): string {
     return this.#connection.info.controlUrl;
   }

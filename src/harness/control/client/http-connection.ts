@@ -25,7 +25,7 @@ export class HttpConnection implements Connection {
     if (!URL.canParse(url) || new URL(url).protocol !== "http:") {
       throw new ClusterError(
         "INVALID_ARGUMENT",
-        `Invalid control URL "${url}"; expected one like http://127.0.0.1:9090`,
+        `Invalid control URL "${url}"; expected one like http://127.0.0.1:9090/TOKEN`,
       );
     }
     const connection = new HttpConnection(new URL(url), token);
@@ -65,8 +65,10 @@ export class HttpConnection implements Connection {
   }
 
   async #refreshInfo(): Promise<void> {
-    // Behind a port mapping, the supervisor does not know the URL at which it is reached.
-    this.#info = { ...(await this.#post("info", {})), controlUrl: this.#url.origin };
+    const info = await this.#post("info", {});
+    // Behind a port mapping, the supervisor does not know the address at which it is reached.
+    const controlUrl = info.controlUrl.replace(new URL(info.controlUrl).origin, this.#url.origin);
+    this.#info = { ...info, controlUrl };
   }
 
   async #post<Name extends OperationName>(
@@ -99,7 +101,8 @@ export class HttpConnection implements Connection {
         const message = `Cannot reach the control API at ${this.#url.origin} (${cause.message}). Check that the cluster is running.`;
         reject(new ClusterError("CLOSED", message, { cause }));
       };
-      request(new URL(path, this.#url), { method: "POST", headers, agent: false }, (response) => {
+      const url = this.#url.origin + this.#url.pathname.replace(/\/$/, "") + path;
+      request(url, { method: "POST", headers, agent: false }, (response) => {
         let text = "";
         response.setEncoding("utf8").on("data", (part: string) => (text += part));
         response

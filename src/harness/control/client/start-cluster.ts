@@ -31,7 +31,7 @@ export interface ClusterOptions extends ClusterSpec {
 
 /** The options of {@link connectCluster}. */
 export interface ConnectOptions {
-  /** The control API's bearer token. Default: `HOLDFAST_CONTROL_TOKEN`. */
+  /** The control API's token, for a URL that lacks it. Default: `HOLDFAST_CONTROL_TOKEN`. */
   readonly token?: string | undefined;
 }
 
@@ -91,8 +91,7 @@ export async function startTarget(
   signal?.addEventListener("abort", terminate);
   void supervisor.exited.then(() => signal?.removeEventListener("abort", terminate));
   try {
-    const token = spec.control?.token ?? controlToken();
-    await supervisor.start({ ...spec, control: { ...spec.control, token } }, evidence);
+    await supervisor.start(spec, evidence);
     return {
       cluster: await Cluster.open(supervisor),
       target: await supervisor.target(),

@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { BlockList, isIP } from "node:net";
+import { unescape } from "node:querystring";
 import { ClusterError } from "../../../client/errors.ts";
-import type { ControlOptions } from "../api/types.ts";
 
 /** The subject of a server's error messages. */
 export type ServerName = "control API" | "console" | "schema registry";
@@ -16,15 +16,6 @@ export function isLoopback(host: string): boolean {
   const version = isIP(host);
   if (version === 0) return host === "localhost";
   return LOOPBACK.check(host, version === 4 ? "ipv4" : "ipv6");
-}
-
-/** Rejects options that would let other machines call the control API without a token. */
-export function checkControlOptions({ host, token = "" }: ControlOptions = {}): void {
-  if (host === undefined || isLoopback(host) || token !== "") return;
-  throw new ClusterError(
-    "INVALID_ARGUMENT",
-    `The control API needs a token to listen on ${host}, which is not a loopback address. Set control.token, or HOLDFAST_CONTROL_TOKEN for the CLI.`,
-  );
 }
 
 /**
@@ -57,6 +48,12 @@ export function checkSameOrigin(
   );
 }
 
+/** Returns the target of a request without its first path segment, if that segment is `token`. */
+export function withoutToken(url: string, token: string): string {
+  const [, segment = "", rest = ""] = /^\/([^/?]*)\/?(.*)$/.exec(url) ?? [];
+  return isSameSecret(unescape(segment), token) ? `/${rest}` : url;
+}
+
 /** Rejects an Authorization header that does not carry `token`. */
 export function checkToken(
   server: ServerName,
@@ -69,8 +66,8 @@ export function checkToken(
   // Only browsers send an Origin header. The console shows the message to a person, above its login form.
   const remedy =
     origin === undefined
-      ? 'Send its token (HOLDFAST_CONTROL_TOKEN) as "Authorization: Bearer TOKEN".'
-      : "Enter the token with which it was started (HOLDFAST_CONTROL_TOKEN).";
+      ? 'Use its whole URL, http://HOST:PORT/TOKEN, or send "Authorization: Bearer TOKEN". To choose the token, start it with HOLDFAST_CONTROL_TOKEN.'
+      : "Open the whole address that it has printed, or enter its token (HOLDFAST_CONTROL_TOKEN).";
   throw new ClusterError("FORBIDDEN", `The ${server} ${problem}. ${remedy}`);
 }
 

@@ -10,6 +10,7 @@ import {
   checkToken,
   isLoopback,
   type ServerName,
+  withoutToken,
 } from "./access.ts";
 import { ERROR_STATUSES } from "./routes.ts";
 
@@ -22,7 +23,7 @@ declare module "fastify" {
 
 /** A running HTTP server. */
 export interface HttpServer {
-  /** The base URL. For a server on all interfaces, it names the loopback address. */
+  /** The base URL, with any token. For a server on all interfaces, it names the loopback address. */
   readonly url: string;
   /**
    * Stops listening, lets the requests in flight finish, and closes all connections. Requests that
@@ -32,9 +33,14 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
-/** The rules in which a server for another protocol differs from the control API. */
+/** The address of a server that requires a token, and that token. */
+export type ProtectedOptions = ControlOptions & { readonly token: string };
+
+/** The rules in which the servers of different protocols differ. */
 export interface ServerRules {
   readonly maxBodyBytes: number;
+  /** Returns the URL by which a request is routed. */
+  readonly rewriteUrl?: (url: string) => string;
   /** Throws unless the client of a request may call the server. */
   readonly checkClient: (request: FastifyRequest) => void;
   readonly sendError: (error: unknown, request: FastifyRequest, reply: FastifyReply) => void;
@@ -49,26 +55,53 @@ export const MAX_CONNECTIONS = 256;
 /** Max time that a client may take to send a request. The time to respond has no limit. */
 const REQUEST_TIMEOUT_MS = 10_000;
 const CLOSE_GRACE_MS = 1000;
+const DEFAULT_HOST = "127.0.0.1";
 /** The status with which Fastify rejects a malformed Content-Type, before any route sees the request. */
 const UNSUPPORTED_MEDIA_TYPE = 415;
 /** The max length of a parameter in a path. The subject of a schema may join the names of a topic and a class. */
 const MAX_PARAMETER_LENGTH = 1024;
 
 /**
- * Starts a server with the limits and access checks of the control API, and with the routes that
- * `addRoutes` adds. The caller must have required a token for an address that is not a loopback
- * address. Rejects with START_FAILED if the address cannot be bound.
+ * Starts a server with the access checks of the control API. A request carries the token as the first segment of
+ * its path, so that the base URL is all that a client needs, or as a bearer token. Rejects like `startHttpServer`.
+ */
+export async function startProtectedServer(
+  name: ServerName,
+  options: ProtectedOptions,
+  addRoutes: (app: FastifyInstance) => void,
+): Promise<HttpServer> {
+  const { host = DEFAULT_HOST, token } = options;
+  assert(token !== "", "the token is not empty");
+  const server = await startHttpServer(name, options, addRoutes, {
+    maxBodyBytes: MAX_BODY_BYTES,
+    rewriteUrl: (url) => withoutToken(url, token),
+    checkClient({ headers, routeOptions, url, originalUrl }) {
+      // Off loopback, clients use names that the server cannot know, such as a container's. The token
+      // protects against DNS rebinding there.
+      if (isLoopback(host)) checkHostIsLoopback(name, headers.host);
+      const hasTokenInPath = url !== originalUrl;
+      if (!hasTokenInPath && routeOptions.config.isPublic !== true)
+        checkToken(name, headers, token);
+    },
+    sendError,
+  });
+  return { ...server, url: `${server.url}/${encodeURIComponent(token)}` };
+}
+
+/**
+ * Starts a server with the limits of the control API, and with the routes that `addRoutes` adds.
+ * Rejects with START_FAILED if the address cannot be bound.
  */
 export async function startHttpServer(
   name: ServerName,
-  { host = "127.0.0.1", port = 0, token }: ControlOptions,
+  { host = DEFAULT_HOST, port = 0 }: ControlOptions,
   addRoutes: (app: FastifyInstance) => void,
-  rules = controlRulesOf(name, host, token),
+  rules: ServerRules,
 ): Promise<HttpServer> {
-  assert(isLoopback(host) || (token ?? "") !== "", "a server that is not on loopback has a token");
   const app = fastify({
     ...WITHOUT_SCHEMAS,
     bodyLimit: rules.maxBodyBytes,
+    rewriteUrl: ({ url = "/" }) => rules.rewriteUrl?.(url) ?? url,
     routerOptions: { maxParamLength: MAX_PARAMETER_LENGTH },
     requestTimeout: REQUEST_TIMEOUT_MS,
     http: { headersTimeout: REQUEST_TIMEOUT_MS, connectionsCheckingInterval: REQUEST_TIMEOUT_MS },
@@ -87,20 +120,7 @@ export async function startHttpServer(
   app.setErrorHandler(rules.sendError);
   const close = gracefulCloseOf(app);
   // Given "localhost", Fastify would add a second server for IPv6, without the limits above.
-  return { url: await listen(app, name, host === "localhost" ? "127.0.0.1" : host, port), close };
-}
-
-function controlRulesOf(name: ServerName, host: string, token: string | undefined): ServerRules {
-  const isLocal = isLoopback(host);
-  const checkClient = ({ headers, routeOptions }: FastifyRequest): void => {
-    // Off loopback, clients use names that the server cannot know, such as a container's. The token
-    // protects against DNS rebinding there.
-    if (isLocal) checkHostIsLoopback(name, headers.host);
-    if (token !== undefined && routeOptions.config.isPublic !== true) {
-      checkToken(name, headers, token);
-    }
-  };
-  return { maxBodyBytes: MAX_BODY_BYTES, checkClient, sendError };
+  return { url: await listen(app, name, host === "localhost" ? DEFAULT_HOST : host, port), close };
 }
 
 /**

@@ -9,7 +9,7 @@ const API_VERSION = "1";
 const ERROR_RESPONSE = { $ref: "#/components/responses/Error" };
 
 /** Builds the OpenAPI 3.1 document from the schemas that validate the requests. */
-export function openApiDocument(needsToken: boolean): object {
+export function openApiDocument(): object {
   const paths = Object.fromEntries(OPERATION_NAMES.map((name) => [pathOf(name), pathItemOf(name)]));
   paths[READY_PATH] = readinessPathItem();
   return {
@@ -20,16 +20,18 @@ export function openApiDocument(needsToken: boolean): object {
       description: "Inspects a Holdfast test cluster and injects faults into it.",
       license: { name: "Apache-2.0", identifier: "Apache-2.0" },
     },
-    servers: [{ url: "/" }],
-    // The empty requirement makes the token optional.
-    security: needsToken ? [{ token: [] }] : [{}, { token: [] }],
+    // A document that was fetched below the control URL leads to operations below it, with the token.
+    servers: [{ url: "." }],
+    // The empty requirement is that of a request with the token in its path.
+    security: [{}, { token: [] }],
     paths,
     components: {
       securitySchemes: {
         token: {
           type: "http",
           scheme: "bearer",
-          description: "The cluster's token. A control API that is not on loopback always has one.",
+          description:
+            "The cluster's token. It is required unless the path begins with it, as the control URL's does.",
         },
       },
       responses: { Error: errorResponse() },

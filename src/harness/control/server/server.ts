@@ -3,28 +3,28 @@ import { ClusterError } from "../../../client/errors.ts";
 import { pathOf } from "../api/names.ts";
 import { invoke, OPERATION_NAMES, OPERATIONS, type Operations } from "../api/operations.ts";
 import { OPENAPI_PATH, READY_PATH } from "./routes.ts";
-import type { ControlOptions } from "../api/types.ts";
-import { checkControlOptions } from "./access.ts";
-import { type HttpServer, inputOf, PUBLIC_ROUTE, startHttpServer } from "./http.ts";
+import {
+  type HttpServer,
+  inputOf,
+  type ProtectedOptions,
+  PUBLIC_ROUTE,
+  startProtectedServer,
+} from "./http.ts";
 import { openApiDocument } from "./openapi.ts";
 
-/**
- * Serves `operations` over HTTP (docs/reference/control-api.md). Rejects with INVALID_ARGUMENT if the
- * address is not a loopback address and there is no token, and with START_FAILED if it cannot be bound.
- */
-export async function startControlServer(
+/** Serves `operations` over HTTP (docs/reference/control-api.md). Rejects with START_FAILED if the address cannot be bound. */
+export function startControlServer(
   operations: Operations,
-  options: ControlOptions,
+  options: ProtectedOptions,
   addOtherRoutes?: (app: FastifyInstance) => void,
 ): Promise<HttpServer> {
-  checkControlOptions(options);
-  return startHttpServer("control API", options, (app) => {
-    addRoutes(app, operations, options.token !== undefined);
+  return startProtectedServer("control API", options, (app) => {
+    addRoutes(app, operations);
     addOtherRoutes?.(app);
   });
 }
 
-function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boolean): void {
+function addRoutes(app: FastifyInstance, operations: Operations): void {
   for (const name of OPERATION_NAMES) {
     const { allowsGet = false } = OPERATIONS[name];
     app.route({
@@ -39,7 +39,7 @@ function addRoutes(app: FastifyInstance, operations: Operations, needsToken: boo
   app.get(READY_PATH, PUBLIC_ROUTE, () => ({ ready: true }));
 
   let document: object | undefined;
-  app.get(OPENAPI_PATH, PUBLIC_ROUTE, () => (document ??= openApiDocument(needsToken)));
+  app.get(OPENAPI_PATH, PUBLIC_ROUTE, () => (document ??= openApiDocument()));
 
   app.setNotFoundHandler(({ method, url }) => {
     const paths = OPERATION_NAMES.map(pathOf);

@@ -6,6 +6,8 @@ import { createInterface } from "node:readline";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { inheritedNodeOptions } from "../../../base/node-options.ts";
+import { OVERRIDES_VARIABLE } from "../../../server/config/environment.ts";
+import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import {
   type BrokerMessage,
   type NodeCallInput,
@@ -222,15 +224,19 @@ function argumentsOf({ file, overrides }: NodeProcessOptions): string[] {
   return [
     brokerProgram(),
     ...(file === undefined ? [] : [file]),
-    ...Object.entries(overrides).flatMap(([key, value]) => ["--override", `${key}=${value}`]),
+    ...Object.entries(overrides)
+      .filter(([key]) => !isSensitiveKey(key))
+      .flatMap(([key, value]) => ["--override", `${key}=${value}`]),
   ];
 }
 
-function environmentOf({ isSupervised }: NodeProcessOptions): NodeJS.ProcessEnv {
+function environmentOf({ isSupervised, overrides }: NodeProcessOptions): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !HIDDEN_VARIABLES.test(name));
+  const secrets = Object.entries(overrides).filter(([key]) => isSensitiveKey(key));
   return {
     ...Object.fromEntries(inherited),
     NODE_OPTIONS: inheritedNodeOptions(process.env["NODE_OPTIONS"]),
+    [OVERRIDES_VARIABLE]: JSON.stringify(Object.fromEntries(secrets)),
     [SUPERVISED_VARIABLE]: isSupervised ? "1" : undefined,
   };
 }

@@ -1,9 +1,9 @@
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { NodeLogEntry } from "../../control/api/ipc.ts";
-import type { ClusterInfo, ClusterSpec, ControlOptions } from "../../control/api/types.ts";
-import { checkControlOptions } from "../../control/server/access.ts";
-import type { HttpServer } from "../../control/server/http.ts";
+import type { ClusterInfo, ClusterSpec } from "../../control/api/types.ts";
+import { tokenToRequire } from "../../control/client/control-token.ts";
+import type { HttpServer, ProtectedOptions } from "../../control/server/http.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import type { Backend, BackendContext } from "../nodes/backend.ts";
 import { DataDirectory } from "../nodes/data-directory.ts";
@@ -16,7 +16,7 @@ import { Watchdog } from "../watchdog.ts";
 export interface ClusterHost {
   /** Loads the HTTP server's code, and returns the function that starts it. */
   readonly loadServer: () => Promise<
-    (supervisor: Supervisor, options: ControlOptions) => Promise<HttpServer>
+    (supervisor: Supervisor, options: ProtectedOptions) => Promise<HttpServer>
   >;
   /** Set if a run saves the cluster's timeline. */
   readonly evidence?: EvidenceDestination | undefined;
@@ -61,7 +61,6 @@ export class ClusterLifecycle {
   }
 
   async #start(spec: ClusterSpec): Promise<Supervisor> {
-    checkControlOptions(spec.control);
     const { signal } = this.#closed;
     const { host = LOOPBACK } = spec;
     const directory = (this.#directory = await DataDirectory.open(spec.dataDir));
@@ -90,14 +89,15 @@ export class ClusterLifecycle {
     // Load the HTTP server while the nodes are starting.
     const startServer = await this.#host.loadServer();
     const { startSchemaRegistry } = await import("../schema-registry/server.ts");
+    const options = { ...spec.control, token: tokenToRequire(spec.control?.token) };
     this.#schemaRegistry = await startSchemaRegistry(
-      { ...spec.control, port: spec.schemaRegistryPort },
+      { ...options, port: spec.schemaRegistryPort },
       directory.schemasPath,
     );
     supervisor.schemaRegistryUrl = this.#schemaRegistry.url;
     await supervisor.bootstrap(spec, deadline);
     // Listen last, so that a client that finds the control API open finds the cluster ready.
-    const control = (this.#control = await startServer(supervisor, spec.control ?? {}));
+    const control = (this.#control = await startServer(supervisor, options));
     supervisor.controlUrl = control.url;
     this.#hasStarted = true;
     this.#onChange();

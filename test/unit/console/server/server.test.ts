@@ -68,6 +68,10 @@ test("serves the pages without a token, under a policy that allows only its own 
   expect(policy.filter((rule) => !/^[a-z-]+ '(self|none)'$/.test(rule))).toEqual([]);
 });
 
+test.each(["", "/", "/?query"])("serves the page at the URL with the token and %j", async (end) => {
+  expect(await (await fetch(server.url + end)).text()).toBe("page");
+});
+
 test.each(["../secret", "..%2fsecret", "%2e%2e%2fsecret", "..%5csecret", "..", "a%00", "%", ""])(
   "serves no file for /assets/%s",
   async (name) => {
@@ -111,7 +115,7 @@ test("rejects a form, and a body over the limit", async () => {
 });
 
 test("reports a bootstrap server that is not a broker", async () => {
-  const api = new ConsoleClient(server.url, TOKEN);
+  const api = new ConsoleClient(server.url);
   await api.until("overview", {}, (overview) => {
     expect(overview).toMatchObject({ nodes: [], connection: { sampledAtMs: null } });
     expect(overview.connection.problem).toContain("the response is not in the Kafka protocol");

@@ -42,15 +42,20 @@ async function serve(
       return respond(name);
     },
   ]);
-  const server = await startControlServer(Object.fromEntries(entries) as Operations, options);
+  const server = await startControlServer(Object.fromEntries(entries) as Operations, {
+    ...options,
+    token: options.token ?? TOKEN,
+  });
   onTestFinished(() => server.close());
+  const { origin, pathname } = new URL(server.url);
   // Unlike fetch, node:http lets the caller choose the Host header.
-  const send = async (path: string, { method = "POST", headers = {}, body }: Request = {}) => {
-    const outgoing = request(server.url, { path, method, headers }).end(body);
+  const sendBare = async (path: string, { method = "POST", headers = {}, body }: Request = {}) => {
+    const outgoing = request(origin, { path, method, headers }).end(body);
     const [response] = (await once(outgoing, "response")) as [IncomingMessage];
     return { status: response.statusCode, body: (await json(response)) as Record<string, unknown> };
   };
-  return { server, calls, send, port: Number(new URL(server.url).port) };
+  const send = (path: string, sent?: Request) => sendBare(pathname + path, sent);
+  return { server, origin, calls, send, sendBare, port: Number(new URL(server.url).port) };
 }
 
 function failure(status: number, code: string, text: string) {
@@ -74,7 +79,7 @@ describe("operations", () => {
   test("passes the JSON body to the operation and responds with its output", async () => {
     const { server, calls, send } = await serve({}, () => ({ nodes: [] }));
     const response = await send("/v1/power-off", { headers: JSON_TYPE, body: '{"nodes":["all"]}' });
-    expect(server.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+$/);
+    expect(server.url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/s3cret$/);
     expect(response).toEqual({ status: 200, body: { nodes: [] } });
     expect(calls).toEqual([["powerOff", { nodes: ["all"] }]]);
   });
@@ -145,10 +150,10 @@ describe("operations", () => {
   });
 
   test("serves a valid OpenAPI document that describes every operation", async () => {
-    const { send } = await serve(OFF_LOOPBACK);
-    const { body: document } = await send("/openapi.json", { method: "GET" });
+    const { sendBare } = await serve(OFF_LOOPBACK);
+    const { body: document } = await sendBare("/openapi.json", { method: "GET" });
     expect(await new Validator().validate(structuredClone(document))).toEqual({ valid: true });
-    expect(document["security"]).toEqual([{ token: [] }]);
+    expect(document["security"]).toEqual([{}, { token: [] }]);
     for (const name of OPERATION_NAMES) {
       expect(document).toHaveProperty(
         ["paths", pathOf(name), "post", "summary"],
@@ -195,19 +200,19 @@ describe("access", () => {
   test.each([{}, OFF_LOOPBACK])(
     "with the options %j, accepts only its own Origin",
     async (options) => {
-      const { server, calls, send } = await serve(options);
+      const { origin: own, calls, send } = await serve(options);
       const from = (origin: string) => send("/v1/close", { headers: { origin, ...AUTHORIZED } });
       for (const origin of [
         "https://evil.example",
         "null",
         "",
         "http://127.0.0.1:1",
-        `${server.url}.evil.example`,
+        `${own}.evil.example`,
       ]) {
         expect(await from(origin)).toEqual(failure(403, "FORBIDDEN", `Origin header "${origin}"`));
       }
       expect(calls).toEqual([]);
-      expect((await from(server.url)).status).toBe(200);
+      expect((await from(own)).status).toBe(200);
     },
   );
 
@@ -229,30 +234,33 @@ describe("access", () => {
     },
   );
 
-  test.each([
-    { host: "0.0.0.0" },
-    { host: "::" },
-    { host: "my-host" },
-    { host: "0.0.0.0", token: "" },
-  ])("does not start with the options %j, which lack a token", async (options) => {
-    await expect(serve(options)).rejects.toMatchObject(
-      failure(400, "INVALID_ARGUMENT", `needs a token to listen on ${options.host}`).body,
-    );
-  });
+  test.each([TOKEN, "a/b c?é%"])(
+    "takes the token %s as the first segment of a path",
+    async (token) => {
+      const { server, calls, sendBare } = await serve({ token });
+      const segment = encodeURIComponent(token);
+      for (const prefix of [`/${segment}x`, `/${segment.slice(1)}`, "/", `/x/${segment}`]) {
+        expect((await sendBare(`${prefix}/v1/heal`)).status).toBe(403);
+      }
+      expect((await sendBare(`/v1/heal?/${segment}/`)).status).toBe(403);
+      expect(calls).toEqual([]);
+      expect((await fetch(`${server.url}/v1/status?query`)).status).toBe(200);
+    },
+  );
 
   test("tells a program to send the token in a header, and a person in a browser to enter it", async () => {
-    const { server, send } = await serve({ token: TOKEN });
+    const { origin, sendBare: send } = await serve();
     expect(await send("/v1/close")).toEqual(failure(403, "FORBIDDEN", "Authorization: Bearer"));
-    const { body } = await send("/v1/close", { headers: { origin: server.url } });
+    const { body } = await send("/v1/close", { headers: { origin } });
     expect(body["message"]).toBe(
-      "The control API requires a token. Enter the token with which it was started (HOLDFAST_CONTROL_TOKEN).",
+      "The control API requires a token. Open the whole address that it has printed, or enter its token (HOLDFAST_CONTROL_TOKEN).",
     );
   });
 
   test.each([OFF_LOOPBACK, { token: TOKEN }])(
     "with the options %j, every operation needs the token",
     async (options) => {
-      const { calls, send } = await serve(options);
+      const { calls, sendBare: send } = await serve(options);
       for (const name of OPERATION_NAMES) {
         expect(await send(pathOf(name))).toEqual(failure(403, "FORBIDDEN", "requires a token"));
       }
@@ -279,7 +287,7 @@ describe("access", () => {
   );
 
   test("off loopback, accepts any Host with the token, and readiness probes without it", async () => {
-    const { send } = await serve(OFF_LOOPBACK);
+    const { sendBare: send } = await serve(OFF_LOOPBACK);
     expect(
       (await send("/v1/heal", { headers: { host: "kafka:9090", ...AUTHORIZED } })).status,
     ).toBe(200);

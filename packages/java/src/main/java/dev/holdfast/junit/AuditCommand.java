@@ -7,6 +7,7 @@ import java.net.URI;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 
@@ -15,9 +16,10 @@ final class AuditCommand {
   private AuditCommand() {}
 
   static Audit run(Path launcher, URI controlUrl, AuditOptions options) {
-    List<String> arguments = new ArrayList<>(List.of("audit", "--url=" + controlUrl));
+    List<String> arguments = new ArrayList<>(List.of("audit"));
     arguments.addAll(options.arguments());
-    Process process = Engine.spawn(launcher, arguments);
+    Process process =
+        Engine.spawn(launcher, arguments, Map.of("HOLDFAST_CONTROL_URL", controlUrl.toString()));
     // A read from a pipe ignores interruption, so it runs on a thread of its own.
     var output = new FutureTask<>(() -> outputOf(process));
     Daemon.start("holdfast-audit", output);

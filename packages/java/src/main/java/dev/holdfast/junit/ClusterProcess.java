@@ -24,10 +24,11 @@ record ClusterProcess(Process process, String bootstrapServers, URI controlUrl) 
   private static final long STOP_TIMEOUT_SECONDS = 60;
 
   /** Returns when the cluster is healthy. The engine limits how long that may take. */
-  static ClusterProcess start(Path launcher, List<String> options) {
+  static ClusterProcess start(Path launcher, List<String> options, Map<String, String> config) {
     List<String> arguments = new ArrayList<>(List.of("cluster", "up", "--temporary", "--json"));
     arguments.addAll(options);
-    Process process = Engine.spawn(launcher, arguments);
+    Process process =
+        Engine.spawn(launcher, arguments, Map.of("HOLDFAST_OVERRIDES", Json.format(config)));
     CompletableFuture<String> firstEvent = new CompletableFuture<>();
     Daemon.start("holdfast-output", () -> drain(process, firstEvent));
     try {

@@ -22,21 +22,21 @@ final class ControlClient {
   private ControlClient() {}
 
   static Map<String, Object> call(URI controlUrl, String operation, Map<String, ?> input) {
-    HttpRequest.Builder request =
-        HttpRequest.newBuilder(controlUrl.resolve("/v1/" + URLEncoder.encode(operation, UTF_8)))
+    URI url = URI.create(controlUrl + "/v1/" + URLEncoder.encode(operation, UTF_8));
+    HttpRequest request =
+        HttpRequest.newBuilder(url)
             .header("Content-Type", "application/json")
-            .POST(HttpRequest.BodyPublishers.ofString(Json.format(input)));
-    String token = System.getenv().getOrDefault("HOLDFAST_CONTROL_TOKEN", "");
-    if (!token.isEmpty()) request.header("Authorization", "Bearer " + token);
+            .POST(HttpRequest.BodyPublishers.ofString(Json.format(input)))
+            .build();
     try {
-      var response = HTTP.send(request.build(), HttpResponse.BodyHandlers.ofString());
+      var response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
       Map<String, Object> body = Json.parse(response.body());
       if (response.statusCode() != 200) throw HoldfastException.of(body);
       return body;
     } catch (IOException error) {
       throw new HoldfastException(
           ErrorCode.CLOSED,
-          "Cannot call %s: the cluster at %s has stopped.".formatted(operation, controlUrl),
+          "Cannot call %s: the cluster at %s has stopped.".formatted(operation, url.getAuthority()),
           error);
     } catch (InterruptedException error) {
       throw HoldfastException.interrupted("calling " + operation, error);

@@ -11,6 +11,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 
 /**
  * The engine in the {@code holdfast-engine} jar: the {@code holdfast} command and its Node runtime.
@@ -42,11 +43,13 @@ final class Engine {
   }
 
   /** Starts the command. It inherits no stream, because Surefire owns the JVM's stdin and stdout. */
-  static Process spawn(Path launcher, List<String> arguments) {
+  static Process spawn(Path launcher, List<String> arguments, Map<String, String> secrets) {
     List<String> command = new ArrayList<>(List.of(launcher.toString()));
     command.addAll(arguments);
     ProcessBuilder builder = new ProcessBuilder(command).redirectErrorStream(true);
     builder.environment().remove("FORCE_COLOR");
+    // Every user of the machine can read a process's arguments, but not its environment.
+    builder.environment().putAll(secrets);
     try {
       return builder.start();
     } catch (IOException error) {

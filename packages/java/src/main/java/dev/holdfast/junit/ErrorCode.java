@@ -4,7 +4,7 @@ package dev.holdfast.junit;
 public enum ErrorCode {
   /** The input is malformed. */
   INVALID_ARGUMENT,
-  /** The control API has rejected the token in {@code HOLDFAST_CONTROL_TOKEN}. */
+  /** The control API has rejected the request's token. */
   FORBIDDEN,
   /** The operation, node, topic, partition, group or fault is unknown. */
   NOT_FOUND,

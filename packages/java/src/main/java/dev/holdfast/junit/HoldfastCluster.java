@@ -2,6 +2,7 @@ package dev.holdfast.junit;
 
 import java.net.URI;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
@@ -31,13 +32,16 @@ public final class HoldfastCluster
     implements ClusterControl, BeforeAllCallback, BeforeEachCallback, AutoCloseable {
   private final List<String> options = new ArrayList<>();
 
+  /** The broker configs. They are not among the options, because one may be a password. */
+  private final Map<String, String> config = new LinkedHashMap<>();
+
   /** Null unless the cluster is running. */
   private ClusterProcess process;
 
   /** The number of running test classes and tests that use the cluster. */
   private int leaseCount;
 
-  /** Describes a cluster of three nodes with the durable profile, without starting it. */
+  /** Describes a cluster of three nodes with Apache Kafka's defaults, without starting it. */
   public HoldfastCluster() {}
 
   /**
@@ -53,7 +57,7 @@ public final class HoldfastCluster
   /**
    * Sets the profile, which supplies the defaults of the broker configs.
    *
-   * @param profile the profile; {@link Profile#DURABLE} by default
+   * @param profile the profile; {@link Profile#KAFKA} by default
    * @return this cluster
    */
   public HoldfastCluster withProfile(Profile profile) {
@@ -67,8 +71,10 @@ public final class HoldfastCluster
    * @param value a string, number or boolean
    * @return this cluster
    */
-  public HoldfastCluster withConfig(String key, Object value) {
-    return withOption("--config", key + "=" + value);
+  public synchronized HoldfastCluster withConfig(String key, Object value) {
+    checkNotRunning();
+    config.put(key, String.valueOf(value));
+    return this;
   }
 
   /**
@@ -89,7 +95,7 @@ public final class HoldfastCluster
    * @throws HoldfastException if an option is invalid, or the engine cannot run here
    */
   public synchronized HoldfastCluster start() {
-    if (process == null) process = ClusterProcess.start(Engine.launcher(), options);
+    if (process == null) process = ClusterProcess.start(Engine.launcher(), options, config);
     return this;
   }
 
@@ -114,7 +120,10 @@ public final class HoldfastCluster
     return Json.get(call("info", Map.of()), "schemaRegistryUrl");
   }
 
-  /** {@return the address of the control API} In a browser, it opens the cluster's console. */
+  /**
+   * {@return the address of the control API} In a browser, it opens the cluster's console. Its path
+   * is the cluster's token: append to it, and keep it secret.
+   */
   public URI getControlUrl() {
     return running().controlUrl();
   }
@@ -166,11 +175,15 @@ public final class HoldfastCluster
   }
 
   private synchronized HoldfastCluster withOption(String name, Object value) {
+    checkNotRunning();
+    options.add(name + "=" + value);
+    return this;
+  }
+
+  private void checkNotRunning() {
     if (process != null) {
       throw new IllegalStateException("Configure the cluster before it starts: it is running.");
     }
-    options.add(name + "=" + value);
-    return this;
   }
 
   private synchronized ClusterProcess running() {

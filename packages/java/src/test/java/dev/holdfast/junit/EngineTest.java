@@ -84,7 +84,7 @@ class EngineTest {
   @Test
   void anEngineThatExitsShowsItsOutput() throws IOException {
     Path launcher = script("echo 'needs glibc' >&2; exit 1");
-    assertStartFails("needs glibc", () -> ClusterProcess.start(launcher, List.of()));
+    assertStartFails("needs glibc", () -> ClusterProcess.start(launcher, List.of(), Map.of()));
   }
 
   private Path script(String text) throws IOException {

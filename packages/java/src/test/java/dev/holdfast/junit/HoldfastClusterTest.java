@@ -33,7 +33,11 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(120)
 class HoldfastClusterTest {
   @RegisterExtension
-  static final HoldfastCluster CLUSTER = new HoldfastCluster().withTopic("orders", 1);
+  static final HoldfastCluster CLUSTER =
+      new HoldfastCluster()
+          .withProfile(Profile.DURABLE)
+          .withConfig("ssl.truststore.password", "a-password-of-the-test")
+          .withTopic("orders", 1);
 
   /** Read before JUnit calls the extension, as Spring may do. */
   private static final String EARLY_SERVERS = CLUSTER.getBootstrapServers();
@@ -137,6 +141,18 @@ class HoldfastClusterTest {
   }
 
   @Test
+  void noProcessHasAPasswordInItsArguments() {
+    String arguments =
+        ProcessHandle.current()
+            .descendants()
+            .map(process -> process.info().commandLine().orElse(""))
+            .toList()
+            .toString();
+    assertTrue(arguments.contains("--temporary"));
+    assertFalse(arguments.contains("a-password-of-the-test"));
+  }
+
+  @Test
   void errorsHaveTheCodeOfTheApi() {
     assertCode(ErrorCode.NOT_FOUND, () -> CLUSTER.call("no such operation", Map.of()));
     assertCode(ErrorCode.INVALID_ARGUMENT, () -> CLUSTER.call("heal", Map.of("node", 1)));
@@ -151,8 +167,7 @@ class HoldfastClusterTest {
 
   @Nested
   class WithAClusterPerTest {
-    @RegisterExtension
-    final HoldfastCluster own = new HoldfastCluster().withNodes(1).withProfile(Profile.KAFKA);
+    @RegisterExtension final HoldfastCluster own = new HoldfastCluster().withNodes(1);
 
     @RepeatedTest(2)
     void eachTestGetsAnEmptyCluster() {
