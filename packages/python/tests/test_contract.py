@@ -64,7 +64,6 @@ def test_the_error_codes_and_profiles_agree_with_the_document(document: Schema) 
         ("scenario", '"lost-ack", ', ""),
         ("scenario", '"lost-ack"', '"lost-ack", "new-scenario"'),
         ("scenario", '"metTraffic"', '"hit"'),
-        ("scenario", '"isSkipped"', '"skipped"'),
         ("audit", '"read-then-lost"', '"vanished"'),
         ("audit", '"remedy"', '"fix"'),
         ("remove_fault", '"hits": {"type": "integer"', '"hits": {"type": "string"'),

@@ -120,7 +120,7 @@ def test_a_pass_without_assumptions_warns_of_weak_acks(
 
 
 def test_a_crash_that_would_kill_nothing_is_rejected(holdfast: Cluster) -> None:
-    scenario = holdfast.scenario("application-crash")
+    scenario = holdfast.scenario("application-crash")  # type: ignore[arg-type]
     with pytest.raises(HoldfastError, match="holdfast run"), scenario:
         pass
 

@@ -128,16 +128,15 @@ class Cluster:
             raise
         finally:
             self._open_scenario = None
-        result = self.call("wait-for-scenario", id=started["id"])
+        try:
+            result = self.call("wait-for-scenario", id=started["id"])
+        except HoldfastError as error:
+            if error.code == "INVALID_STATE":
+                raise AssertionError(error.message) from None
+            raise
         steps += result["steps"]
         if not result["metTraffic"]:
-            raise AssertionError(
-                f"The scenario {name} met no request to aim at, so it has tested nothing. "
-                f"Inside the block, run a client that connects to {self.bootstrap_servers}. "
-                "If it does, check the scenario's topic and group, or raise timeout_ms."
-            )
-        if result.get("isSkipped"):
-            raise AssertionError(f"The scenario {name} had nothing to test. {steps[-1]}")
+            raise AssertionError(f"The scenario {name} was cancelled, so it has tested nothing.")
 
     def assert_no_data_loss(
         self,

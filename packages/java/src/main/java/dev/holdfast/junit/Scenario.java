@@ -18,8 +18,8 @@ public final class Scenario {
   }
 
   /**
-   * Selects a built-in scenario. Those that stop or kill the application need {@code holdfast
-   * run}, and a cluster rejects them.
+   * Selects a built-in scenario. Those that control the application or its input need {@code
+   * holdfast run}, and a cluster rejects them.
    *
    * @param name a name that {@code holdfast run --faults} takes, such as {@code lost-ack}, {@code
    *     unreplicated-tail} or {@code coordinator-failover}

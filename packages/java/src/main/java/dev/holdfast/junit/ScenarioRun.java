@@ -35,24 +35,22 @@ record ScenarioRun(ClusterControl cluster, Future<Map<String, Object>> result) {
       cancel(failure);
       throw ScenarioRun.<RuntimeException>rethrow(failure);
     }
-    String name = Json.get(output, "name");
     if (!Json.<Boolean>get(output, "metTraffic")) {
+      String name = Json.get(output, "name");
       throw new AssertionError(
-          ("Scenario %s met no request, so it injected no fault: check that the application uses"
-                  + " this cluster, and the topic or group that the scenario is aimed at.")
-              .formatted(name));
+          "The scenario " + name + " was cancelled, so it has tested nothing.");
     }
-    List<String> steps = List.copyOf(Json.<List<String>>get(output, "steps"));
-    if (output.containsKey("isSkipped")) {
-      throw new AssertionError("Scenario " + name + " was skipped: " + String.join(" ", steps));
-    }
-    return steps;
+    return List.copyOf(Json.<List<String>>get(output, "steps"));
   }
 
   private Map<String, Object> awaitResult() throws Throwable {
     try {
       return result.get();
     } catch (ExecutionException error) {
+      if (error.getCause() instanceof HoldfastException cause
+          && cause.getCode() == ErrorCode.INVALID_STATE) {
+        throw new AssertionError(cause.getMessage(), cause);
+      }
       throw error.getCause();
     }
   }

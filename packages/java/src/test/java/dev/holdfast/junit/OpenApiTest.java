@@ -63,11 +63,6 @@ class OpenApiTest {
     assertSameNames(verdicts, Verdict.values(), Json::nameOf);
   }
 
-  @Test
-  void anOptionalOutputPropertyIsInTheDocument() throws IOException {
-    assertTrue(outputOf(parse(document), "wait-for-scenario").path("properties").has("isSkipped"));
-  }
-
   @TestFactory
   Stream<DynamicTest> theCheckFailsIfTheEngineRenames() {
     return DynamicTest.stream(
