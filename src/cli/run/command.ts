@@ -179,8 +179,8 @@ async function replay(
   { file, skipUnsupported, ...flags }: CliFlags & { readonly skipUnsupported?: true },
   replayer: Command,
 ): Promise<void> {
-  const { env, processes, feed, headers, dependencies, schemaRegistry, setup } =
-    await flagsInFile(file);
+  const inFile = await flagsInFile(file);
+  const { env, processes, feed, headers, dependencies, schemaRegistry, setup } = inFile;
   const { replayInTerminal } = await import("./execute.ts");
   const given = mergeFlags(
     { env, processes, feed, headers, dependencies, schemaRegistry, setup },
@@ -188,6 +188,7 @@ async function replay(
   );
   await replayInTerminal(directory, optionsOf(given), {
     ...flags,
+    inFile,
     skipsUnsupported: skipUnsupported === true,
   });
 }

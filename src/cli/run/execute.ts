@@ -13,6 +13,7 @@ import type { RequestStep } from "../../run/application/delivery/common/request-
 import { longFormOf } from "../../run/application/dependency-option.ts";
 import { originOf } from "../../run/application/location.ts";
 import type { ExploreOptions } from "../../run/engine/explore/options.ts";
+import { withSecrets } from "../../run/engine/hidden-options.ts";
 import type { RunOptions } from "../../run/engine/options.ts";
 import { type Replay, retargeted, withTimeLimits } from "../../run/engine/replay.ts";
 import { replayRun } from "../../run/engine/run.ts";
@@ -88,11 +89,15 @@ function exitCodeOf(report: RunReport): number {
   return exitCodeOfVerdict(report.verdict, breakdownsIn(report).length > 0);
 }
 
-/** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved. */
+/** Says what it is about to run, and runs a saved plan. `given` supplies the options that were not saved, and `inFile` the secrets in the others. */
 export async function replayInTerminal(
   directory: string,
   given: RunOptions,
-  { skipsUnsupported, ...flags }: OutputFlags & { readonly skipsUnsupported: boolean },
+  {
+    skipsUnsupported,
+    inFile,
+    ...flags
+  }: OutputFlags & { readonly skipsUnsupported: boolean; readonly inFile: RunOptions },
 ): Promise<void> {
   const { options: original, omitted, errorKinds, obstacles } = readSavedRun(directory);
   const { options: saved, warnings } = retargeted(withTimeLimits(original, given), given);
@@ -109,7 +114,8 @@ export async function replayInTerminal(
   const lines = describeReplay(directory, options);
   if (omitted.length > 0) lines.push(`These options were not saved: ${omitted.join(", ")}`);
   for (const line of [...lines, ...warnings]) printDiagnostic(`holdfast: ${printable(line)}`);
-  await runInTerminal(options, flags, {
+  const restored = withSecrets(options, { ...inFile, ...given }, { ...process.env, ...given.env });
+  await runInTerminal(restored, flags, {
     savedKinds: errorKinds,
     obstacles,
     warnings,

@@ -84,7 +84,7 @@ export function originOf(text: string): string {
 }
 
 /** Returns the passwords of a URL, as they are written and decoded. */
-export function passwordsInUrl(text: string): string[] {
+function passwordsInUrl(text: string): string[] {
   return PASSWORDS.flatMap((pattern) => pattern.exec(text)?.[1] ?? []).flatMap(withDecoded);
 }
 

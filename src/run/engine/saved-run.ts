@@ -36,6 +36,7 @@ import { parsePlan } from "../../harness/faults/plan-schema.ts";
 import type { Plan } from "../../harness/faults/plan.ts";
 import { stepNameOf } from "../../harness/faults/target-limits.ts";
 import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
+import { hiderOf } from "./hidden-options.ts";
 import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
@@ -51,8 +52,17 @@ export const PARTS = "parts";
 export const STATE_FILE = "exploration.json";
 const REMEDY = "Pass the directory of a finished `holdfast run` (its --report), or run it again.";
 
-/** The entry of `omitted` for a secret that an option repeats, such as a password among the command's arguments. */
-const CREDENTIALS = "the credentials of dependencies or compose in other options";
+/** The options that consist of fixed words, names and paths, which match a weak password only by chance. */
+const WITHOUT_FREE_TEXT = new Set([
+  "target",
+  "compose",
+  "services",
+  "profile",
+  "security",
+  "wireFormat",
+  "guarantee",
+  "failOn",
+]);
 
 const entries = z.array(z.looseObject({}));
 const savedTrials = z.array(
@@ -367,18 +377,16 @@ function savedOptionsOf({ given: options, redactor }: RunConfig, project: Enviro
         definition.save(given.get(name), (part) => omitted.push(name + part)),
       ]),
   );
-  const trialRedactor = redactor.forTrial({}, project);
-  function hide(this: Readonly<Record<number, unknown>>, key: string, value: unknown): unknown {
-    if (typeof value !== "string") return value;
-    const previous = this[Number(key) - 1];
-    const shown = trialRedactor.redactOption(value, typeof previous === "string" ? previous : "");
-    if (shown !== value && !omitted.includes(CREDENTIALS)) omitted.push(CREDENTIALS);
-    return shown;
-  }
-  // These must stay a target, paths and roles, and match a weak password only by chance.
-  const { target, compose, services, ...others } = saved;
-  const withoutCredentials: unknown = JSON.parse(JSON.stringify(others, encodeInfinity), hide);
-  return { options: Object.assign({ target, compose, services }, withoutCredentials), omitted };
+  const hide = hiderOf(redactor.forTrial({}, project).redact, { ...process.env, ...options.env });
+  const hidden = Object.entries(saved).map(([name, value]): [string, unknown] => [
+    name,
+    value === undefined || WITHOUT_FREE_TEXT.has(name)
+      ? value
+      : JSON.parse(JSON.stringify(value, encodeInfinity), (_, each: unknown) =>
+          typeof each === "string" ? hide(each) : each,
+        ),
+  ]);
+  return { options: Object.fromEntries(hidden), omitted };
 }
 
 /** JSON has no Infinity, which the options for times accept. */

@@ -1,7 +1,7 @@
 // Keeps secrets out of the files that users share. SECURITY.md states the rules. In doubt, they hide too much.
 import { escapedInUrl } from "../application/delivery/common/request-step.ts";
 import { longFormOf } from "../application/dependency-option.ts";
-import { passwordsInUrl, pathsInUrl, secretsInUrl } from "../application/location.ts";
+import { pathsInUrl, secretsInUrl } from "../application/location.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
 import { propertiesText } from "../../harness/control/api/client-config.ts";
 import type { RunOptions } from "./options.ts";
@@ -30,8 +30,13 @@ const REST_OF_QUOTED_HEADER = String.raw`(?:(?<="\w+:[ \t]*)(?:\\.|[^"\n])+|(?<=
 /** Matches a value of which only quotes and closing brackets are left to hide. */
 const ALREADY_HIDDEN = /^["'\\]*\[hidden\]["'\\})\]]*$/;
 
-/** Each pattern captures the text that announces a password, and then the password. */
-const PASSWORD_POSITIONS = [
+/** Each pattern captures the text that announces a secret, and then the secret. */
+const SECRET_POSITIONS = [
+  // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
+  new RegExp(
+    String.raw`(authorization(?:${SEPARATOR}|\\*["'],[ \t]*))(${REST_OF_QUOTED_HEADER}|${DELIMITED}|.+)`,
+    "gi",
+  ),
   // postgres://app:SECRET@db
   /(:\/\/[^\s/:@]*:)([^\s/]+)(?=@)/g,
   // password=SECRET, "password": "SECRET", [password] => SECRET
@@ -44,14 +49,6 @@ const PASSWORD_POSITIONS = [
   // The case matters here: -P is the port.
   after(String.raw`\b(?:mysql|mariadb)(?: .{0,200}?)?? -p`, /[^\s"']+/, "g"),
   after(String.raw`\bredis-cli(?: .{0,200}?)?? -a +`, /[^\s"']+/, "g"),
-];
-const SECRET_POSITIONS = [
-  // Each scheme has its own syntax, so the header is hidden up to its closing quote, or to the end of the line.
-  new RegExp(
-    String.raw`(authorization(?:${SEPARATOR}|\\*["'],[ \t]*))(${REST_OF_QUOTED_HEADER}|${DELIMITED}|.+)`,
-    "gi",
-  ),
-  ...PASSWORD_POSITIONS,
   // nats://SECRET@bus
   /(:\/\/)([^\s/:@?#"']+)(?=@)/g,
 ];
@@ -91,15 +88,6 @@ export class Redactor {
   /** Also hides the long values of `env`. Holdfast's own sentences need those, to name a topic or a file. */
   readonly redactOutput: Redact = (text) =>
     this.#hideGiven(this.#saved.hide(text).replace(this.#secrets.envValues, HIDDEN));
-
-  /** Hides only the credentials of servers, because a replay must run the option. `previous` is the argument before it. */
-  redactOption(text: string, previous: string): string {
-    const hide: Redact = (part) => part.replace(this.#secrets.passwords, HIDDEN);
-    const rest = text.replace(this.#secrets.credentials, HIDDEN);
-    return isSecretArgument(text, previous)
-      ? hide(rest)
-      : replaceAt(PASSWORD_POSITIONS, rest, hide);
-  }
 
   #hideGiven(text: string): string {
     const { paths, values } = this.#secrets;
@@ -174,12 +162,11 @@ function secretsOf(options: readonly RunOptions[], inherited: Environment, proje
     )
     .concat(options.flatMap(({ schemaRegistry }) => schemaRegistry ?? []))
     .concat(valuesOf([project], () => true));
-  const passwords = valuesOf([project], (name) => isSecretName(name) && !name.endsWith("_FILE"));
   // With POSTGRES_PASSWORD=postgres, the password is a name too, and the commands of the run need that name.
   const names = valuesOf([project], holdsName);
-  const credentials = [...passwords, ...addresses.flatMap(secretsInUrl)].filter(
-    (each) => isDistinctive(each) && !names.includes(each),
-  );
+  const credentials = addresses
+    .flatMap(secretsInUrl)
+    .filter((each) => isDistinctive(each) && !names.includes(each));
   const envValues = valuesOf(envs, (name, value) => isLong(value) && !holdsTopics(name, value));
   return {
     values: anySpellingOf([
@@ -189,8 +176,6 @@ function secretsOf(options: readonly RunOptions[], inherited: Environment, proje
     ]),
     paths: anyOf(addresses.flatMap(pathsInUrl), asUrlPath),
     envValues: anyOf(envValues.flatMap(spellingsOf).filter(isLong), asTemplate),
-    credentials: anySpellingOf(credentials),
-    passwords: anySpellingOf([...passwords, ...addresses.flatMap(passwordsInUrl)]),
   };
 }
 
@@ -210,7 +195,7 @@ function valuesOf(
 
 const isDistinctive = (value: string) => value.length >= MIN_LENGTH;
 const isLong = (value: string) => fixedPartsOf(value).join("").length >= MIN_ENV_LENGTH;
-const isSecretName = (name: string) => new RegExp(SECRET_WORD, "i").test(name);
+export const isSecretName = (name: string): boolean => new RegExp(SECRET_WORD, "i").test(name);
 const isSecretArgument = (argument: string, previous = "") =>
   /^[^-]/.test(argument) && new RegExp(`^${SECRET_FLAG}$`, "i").test(previous);
 const holdsName = (name: string) =>

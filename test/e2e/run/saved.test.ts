@@ -55,7 +55,7 @@ describe.concurrent("a saved run", () => {
     const secured =
       "--tls --sasl plain --security security.json --config ssl.truststore.password=SECRET-config";
     const first = await holdfast(
-      `run ${secured} --faults lost-ack --report out -- ${PRODUCER} --count 3`,
+      `run ${secured} --faults lost-ack --report out --reset PASSWORD=SECRET-reset -- ${PRODUCER} --count 3`,
       { folder, env },
     );
     expect(first.code, first.stdout + first.stderr).toBe(0);
@@ -69,7 +69,16 @@ describe.concurrent("a saved run", () => {
     expect(statSync(join(directory, "evidence")).mode & 0o777).toBe(0o700);
     expect(contentsOf(directory)["evidence/.gitignore"]).toMatch(/^\*$/m);
 
-    const replay = await holdfast("replay out", { folder });
+    const stopped = await holdfast("replay out", { folder });
+    expect([stopped.code, stopped.stderr]).toEqual([
+      2,
+      expect.stringContaining("HOLDFAST_SECRET_1 for reset"),
+    ]);
+    const replay = await holdfast("replay out", {
+      folder,
+      env: { HOLDFAST_SECRET_1: "SECRET-reset" },
+    });
+    expect(replay.stdout + replay.stderr).not.toContain("SECRET-reset");
     expect(replay.code, replay.stdout + replay.stderr).toBe(0);
     expect(replay.stderr).toContain(
       "not saved: security.users (passwords), config ssl.truststore.password",

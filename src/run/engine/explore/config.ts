@@ -129,10 +129,13 @@ function unsupportedDoubtOf(requested: readonly string[], run: RunConfig): Coded
 function fingerprintOf(options: RunOptions, run: RunConfig, seed: number): Fingerprint {
   const { feed, accepted, sinks } = run.delivery;
   const outputs = [feed, accepted, ...sinks].flatMap((each) => each?.path ?? []);
+  const { redact } = run.redactor;
   const paths = [
     ...(options.compose ?? []),
     ...processesOf(options).flatMap(([, { command }]) => command),
-  ].filter((path) => isProgramFile(path) && !outputs.includes(resolve(path)));
+  ].filter(
+    (path) => isProgramFile(path) && !outputs.includes(resolve(path)) && redact(path) === path,
+  );
   const target = options.target === "holdfast" ? undefined : options.target;
   // Even a hash would expose a secret to guessing. Each value gets a line, because the redactor may hide the rest of one.
   const text = JSON.stringify(

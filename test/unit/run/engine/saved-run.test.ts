@@ -1,8 +1,9 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { writeReports } from "../../../../src/harness/report/files.ts";
 import { configOf } from "../../../../src/run/engine/config.ts";
+import { withSecrets } from "../../../../src/run/engine/hidden-options.ts";
 import type { RunOptions } from "../../../../src/run/engine/options.ts";
 import {
   openSavedEvidence,
@@ -58,52 +59,74 @@ describe("the saved options", () => {
     });
     expect(readSavedRun(path).options).toMatchObject({
       dependencies: ["DB", { name: "hook", address: "" }, "search=http://search:9200/"],
-      expect: ["exec:PGPASSWORD=[hidden] psql"],
+      expect: ["exec:PGPASSWORD=[hidden:HOLDFAST_SECRET_1] psql"],
     });
   });
 
-  test("have no password of the Compose project, but keep a name that equals one", async () => {
+  test("have no password of the Compose project", async () => {
     const path = emptyDirectory();
     const options = {
       compose: ["examples/compose.yaml"],
       feed: "topic:orders",
-      expect: ["exec:mysql -pexample", "exec:login open-sesame", "exec:psql -U postgres"],
+      expect: ["exec:mysql -pexample", "exec:login open-sesame"],
     };
     const directory = await RunDirectory.prepare(path, configOf(options));
     await directory.save(plan, {
       "0.PASSWORD_DB": "example",
       "1.CACHE_URL": "redis://:open-sesame@cache",
-      "2.POSTGRES_PASSWORD": "postgres",
-      "3.name": "postgres",
     });
     expect(readSavedRun(path).options).toMatchObject({
       compose: options.compose,
-      expect: ["exec:mysql -p[hidden]", "exec:login [hidden]", "exec:psql -U postgres"],
+      expect: ["exec:mysql -p[hidden:HOLDFAST_SECRET_1]", "exec:login [hidden:HOLDFAST_SECRET_2]"],
     });
   });
 
   test.for([
-    "psql postgres://postgres:<postgres>@db/postgres",
-    "PGPASSWORD=<postgres> psql -U postgres",
-    "psql 'user=postgres password=<postgres>' -c 'select pw'",
+    "psql postgres://app:<pw>@db/shop",
+    "PGPASSWORD=<pw> psql -U app",
+    "psql 'user=app password=<pw>' -c 'select pw'",
     "mysql -uroot -P3306 -p<root> root",
     "redis-cli -a <pw> get pw",
-    "PGPASSWORD=$PGPASSWORD psql postgres://postgres@db",
-  ])("hide a short password, or one that is a name, only as a password: %s", async (text) => {
-    const path = emptyDirectory();
-    const optionsOf = (password: string) => ({
-      command: ["app", "--user", "root", "--password", "<root>".replace(/<(\w+)>/, password)],
-      feed: "topic:orders",
-      expect: [`exec:${text.replace(/<(\w+)>/, password)}`],
-    });
-    const directory = await RunDirectory.prepare(path, configOf(optionsOf("$1")));
-    await directory.save(plan, {
-      "0.DATABASE_URL": "postgres://postgres:postgres@db",
-      "1.CACHE_URL": "redis://:pw@cache",
-      "2.MYSQL_ROOT_PASSWORD": "root",
-      "2.EMPTY_PASSWORD": "",
-    });
-    expect(readSavedRun(path).options).toMatchObject(optionsOf("[hidden]"));
+    "app --api-key '<a b>'",
+    `curl -H "Authorization: Bearer <abc>" -d '{"token":"<abc>"}' localhost`,
+    'PGPASSWORD=$PGPASSWORD psql "password=${PW}"',
+    `curl -H "Authorization: Bearer $TOKEN" -d '{"token":"{id}"}' localhost`,
+  ])(
+    "hide a secret, but no variable or placeholder, and a replay restores it: %s",
+    async (text) => {
+      const optionsOf = (secret: string) => {
+        const script = text.replaceAll(/<(.+?)>/g, secret);
+        return {
+          command: ["sh", "-c", script],
+          feed: "topic:a",
+          expect: [`exec:${script}`],
+          reset: script,
+        };
+      };
+      const { options } = readSavedRun((await save(optionsOf("$1"))).path);
+      expect(options).toMatchObject(optionsOf("[hidden:HOLDFAST_SECRET_1]"));
+      const env = { HOLDFAST_SECRET_1: /<(.+?)>/.exec(text)?.[1] };
+      expect(withSecrets(options, {}, env)).toMatchObject(optionsOf("$1"));
+      expect(withSecrets(options, optionsOf("$1"), {})).toMatchObject(optionsOf("$1"));
+    },
+  );
+
+  test("name the variable that had a secret, and a replay stops without it", async () => {
+    vi.stubEnv("SHOP_TOKEN", "of-the-shop");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const given = {
+      command: ["app", "of-the-shop", "--password", "$ECRET", "--token", "durable"],
+      profile: "durable",
+    } as const;
+    const { path } = await save(given);
+    expect(fs.readFileSync(join(path, "run.json"), "utf8")).not.toMatch(/of-the-shop|\$ECRET/);
+    const { options } = readSavedRun(path);
+    const env = { HOLDFAST_SECRET_1: "$ECRET", HOLDFAST_SECRET_2: "durable" };
+    expect(withSecrets(options, {}, { ...env, SHOP_TOKEN: "of-the-shop" })).toMatchObject(given);
+    const other = { command: ["app", "of-the-shop", "--port", "1", "--token", "durable"] };
+    expect(() => withSecrets(options, other, {})).toThrow(
+      /variables: HOLDFAST_SECRET_1 for command "\[hidden:HOLDFAST_SECRET_1\]"\.$/,
+    );
   });
 
   test("come with the kinds of the report's errors", async () => {

@@ -39,6 +39,11 @@ test("the fingerprint changes with the description and the program, but not with
   const withEnv = (env: Record<string, string>) => exploreConfigOf({ ...options, env }).fingerprint;
   expect(withEnv({ ACKS: "0" })).not.toEqual(withEnv({ ACKS: "all" }));
   expect(withEnv({ DB_PASSWORD: "first one" })).toEqual(withEnv({ DB_PASSWORD: "second one" }));
+  const withSecretFile = exploreConfigOf({
+    ...options,
+    command: ["app", "--credentials", program],
+  });
+  expect(withSecretFile.fingerprint.files).toEqual({});
   writeFileSync(program, "two");
   expect(exploreConfigOf(options).fingerprint).not.toEqual(fingerprint);
 });
