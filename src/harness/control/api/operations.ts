@@ -177,7 +177,7 @@ const TABLE = {
     schemaOf("kill"),
   ),
   powerOff: onNodes(
-    "Simulate a power loss; data that was not fsynced is lost",
+    "Simulate a power loss; nodes fall silent, and data that was not fsynced is lost",
     schemaOf("power-off"),
   ),
   pause: onNodes("Freeze nodes with SIGSTOP, like a long GC pause", schemaOf("pause")),
