@@ -42,7 +42,9 @@ export type DeliveryDoubt = Coded<{
   /** The inputs have different numbers of outputs in an expected sink, and the option `outputsPerInput` is not set. */
   "uneven-outputs": { sink: string; minCount: number; maxCount: number };
   "sink-unreadable": { error: string };
-  "sink-incomplete": { sink: string; gap: SinkGap["kind"] };
+  "sink-incomplete": { sink: string; gap: Exclude<SinkGap["kind"], "new-form"> };
+  /** An expected sink has `count` inputs only in lines such as `line`. Its outputs used to look like `earlierLine`. */
+  "new-output-form": { sink: string; count: number; line: string; earlierLine: string };
   /** The run ended before it had finished waiting for its input. The count is 0 if only the option `check` was awaited. */
   "ended-early": { pendingCount: number };
   /**
@@ -126,6 +128,10 @@ export class Deliveries implements InputFacts {
   /** Whether the run has had input, but none was accepted or has arrived since its first step began. */
   get lacksInputUnderFaults(): boolean {
     return this.ids.length > 0 && this.#hasInputUnderFaults === false;
+  }
+
+  get hasStepBegun(): boolean {
+    return this.#hasInputUnderFaults !== null;
   }
 
   get isInBaseline(): boolean {

@@ -43,6 +43,8 @@ export class SinkOutputs implements SinkDescription {
   unevenCounts: { readonly minCount: number; readonly maxCount: number } | null = null;
   /** The number of outputs, including duplicates. */
   arrivalCount = 0;
+  /** When a poll last found more outputs than any before. */
+  grownMs = Infinity;
   /** Why the sink could not be read the last time. */
   error: string | null = null;
   /** The final read, once it has been made. */
@@ -95,6 +97,7 @@ export class SinkOutputs implements SinkDescription {
     arrivalCount,
     error,
   }: SinkReadEvent & { timeMs: number }): void {
+    if (arrivalCount > this.arrivalCount) this.grownMs = timeMs;
     this.arrivalCount = arrivalCount;
     this.error = error;
     if (error === null) [this.#lastReadMs, this.withdrawn] = [timeMs, new Set(withdrawn)];

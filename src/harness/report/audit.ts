@@ -4,6 +4,7 @@ import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
 import type { AuditSource } from "../timeline/source.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
 import { filterTopics } from "../timeline/topic-filter.ts";
+import { describePaging } from "./delivery.ts";
 import { describeDoubt } from "./doubts.ts";
 import { describeFinding } from "./findings.ts";
 import { clientBugOf } from "./client-bugs.ts";
@@ -24,8 +25,10 @@ export async function auditCluster(
   const focuses = new Map<Finding | Doubt, Focus>();
   const findings = traceFindings(evidence, results.findings, arrivals).map(
     ({ finding, id, trace }) => {
+      const words = describeFinding(finding, trace, clientBugOf(evidence, finding));
       const described = {
-        ...describeFinding(finding, trace, clientBugOf(evidence, finding)),
+        ...words,
+        cause: describePaging(finding, arrivals) + words.cause,
         originMs,
       };
       focuses.set(described, focusOnFinding(described, id));

@@ -1,13 +1,15 @@
 import type { DeliveryDoubt } from "../checks/deliveries.ts";
+import type { Arrivals } from "../checks/evidence/arrivals.ts";
+import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { Doubt } from "./types.ts";
 import type { SinkGap } from "../timeline/run-events.ts";
 import type { IrregularVariant } from "../timeline/variants.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
-import { agree, formatCount, list, records, type WordsByCode } from "./text.ts";
+import { agree, countOf, formatCount, list, records, type WordsByCode } from "./text.ts";
 
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
 
-const GAPS: Readonly<Record<SinkGap["kind"], (sink: string) => Doubt>> = {
+const GAPS: Readonly<Record<Exclude<SinkGap["kind"], "new-form">, (sink: string) => Doubt>> = {
   rotated: (sink) => ({
     reason: `The file of ${sink} was replaced during the run.`,
     remedy: "Turn off its rotation, or read all its parts with --expect exec:COMMAND.",
@@ -83,6 +85,10 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
     remedy: "Check that this --expect can be read, and run again.",
   }),
   "sink-incomplete": ({ sink, gap }) => GAPS[gap](sink),
+  "new-output-form": ({ sink, count, line, earlierLine }) => ({
+    reason: `For ${records(count, "accepted")}, ${sink} has a line such as "${line}" in place of an output such as "${earlierLine}". No output before the first fault began with those words, so it may be an error message.`,
+    remedy: String.raw`Say which lines are outputs, with the words before the id: --id-at 'pattern:^saved order (\S+)'. If both are, name both, as in (?:saved|updated), or give the id's place, as in --id-at column:2.`,
+  }),
   "ended-early": ({ pendingCount }) => ({
     reason: `${pendingCount === 0 ? "The command of --check had not passed" : `${records(pendingCount, "accepted")} had not arrived`} when the run ended, before the application had its time to recover.`,
     remedy: "Let the run finish.",
@@ -108,6 +114,15 @@ export const DELIVERY_WORDS: WordsByCode<DeliveryDoubt, Doubt> = {
       "Use keys that repeat, a sink that keeps an order (topic:, file: or stdout:), and a --rate at which inputs do not overlap.",
   }),
 };
+
+/** Returns the sentences that precede the cause of absent records if a sink may show only its first page, or else "". */
+export function describePaging({ kind, tally }: TalliedFinding, arrivals: Arrivals | null): string {
+  const sink = arrivals
+    ?.sinksAtLimit()
+    .find(({ name }) => kind === "stalled" || tally.incident.missingFrom?.includes(name) === true);
+  if (sink === undefined) return "";
+  return `Paging is a possible cause: ${sink.name} stayed at ${countOf(sink.arrivalCount, "output")} while input went on. If it returns only one page, make it list all rows. Otherwise: `;
+}
 
 function describeUnawaited(count: number, stuckAt: IrregularVariant | undefined): Doubt {
   const reason = `After the first timeout, the run cut its other waits short.${count === 0 ? "" : ` ${records(count)} had not arrived by the end, and may be lost or only late.`}`;

@@ -585,6 +585,13 @@ export type SinkGap =
   | { readonly kind: "open-transaction"; readonly inputs: readonly number[] }
   /** The sink may have had their ids before the run, and an old row cannot be told from an output. */
   | { readonly kind: "old-rows"; readonly inputs: readonly number[] }
+  /** They have their outputs only if lines such as `line` count, whose form no output before the first fault had. */
+  | {
+      readonly kind: "new-form";
+      readonly inputs: readonly number[];
+      readonly line: string;
+      readonly earlierLine: string;
+    }
   /** Their ids occur in binary data that does not show where an id begins or ends, or among other numbers that may be the id. */
   | { readonly kind: "ambiguous"; readonly inputs: readonly number[] };
 

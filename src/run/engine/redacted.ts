@@ -78,6 +78,14 @@ function redactBeginning(event: RunBeginEvent, redact: Redact): RunBeginEvent {
 }
 
 function redactError(fact: RunFact, redact: Redact): RunFact {
+  if (fact.kind === "sink-contents") {
+    const gaps = fact.gaps.map((gap) =>
+      "line" in gap
+        ? { ...gap, line: redact(gap.line), earlierLine: redact(gap.earlierLine) }
+        : gap,
+    );
+    return { ...fact, gaps, error: fact.error && redact(fact.error) };
+  }
   if (fact.kind === "input" && fact.response !== undefined)
     return { ...fact, response: redact(fact.response) };
   if (fact.kind === "input" && fact.failure !== undefined)

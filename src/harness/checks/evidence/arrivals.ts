@@ -18,6 +18,8 @@ import { InputOrder, type OrderedOutputs } from "./order.ts";
 
 const NO_ID = -1;
 const SEVERAL_IDS = -2;
+/** Fewer inputs after a sink's last growth may just be the last ones of the run. */
+const MIN_INPUTS_PAST_LIMIT = 5;
 
 /** The outputs that the final read has found in a sink, without those of invalid inputs and of ids that are not unique. */
 export type SinkArrivals = OrderedOutputs &
@@ -63,8 +65,8 @@ export class Arrivals implements IdSearch {
   /** Whether the accepted ids and all sinks were read. */
   readonly areAllRead: boolean;
   /**
-   * The inputs whose id was used twice, or may have been in a sink before the run. An output with such an id does not prove
-   * an arrival.
+   * The inputs whose id was used twice, may have been in a sink before the run, or is there in what may be an error message.
+   * An output with such an id does not prove an arrival.
    */
   readonly shared: Set<number>;
   readonly #evidence: Evidence;
@@ -128,6 +130,18 @@ export class Arrivals implements IdSearch {
     return (lacking.length > 0 ? lacking : this.deliveries.sinks)
       .map((sink) => statusOf(this.deliveries, input, sink))
       .reduce((strictest, each) => (each.status === "required" ? each : strictest));
+  }
+
+  /**
+   * Returns the URLs and commands among the expected sinks that have stopped growing while input went on. They may list only
+   * their first page. A command with an SQL query has another kind of name.
+   */
+  sinksAtLimit(): SinkOutputs[] {
+    const { expectedSinks, acceptedMs } = this.deliveries;
+    const laterMs = acceptedMs.at(-MIN_INPUTS_PAST_LIMIT) ?? 0;
+    return expectedSinks.filter(
+      ({ name, grownMs }) => /^(?:https?|exec):/.test(name) && grownMs < laterMs,
+    );
   }
 
   /** The search for this run's ids. It is built lazily, because an audit without findings does not need it. */
@@ -235,6 +249,15 @@ export class Arrivals implements IdSearch {
     if (gap.kind === "old-rows") {
       this.gaps.push({ sink: sink.name, gap });
       for (const input of gap.inputs) this.shared.add(input);
+      return;
+    }
+    // Such a line may be an error message. That is harmless if the input has gone to an alternative sink.
+    if (gap.kind === "new-form") {
+      const isSetAside = (input: number): boolean =>
+        this.deliveries.isComplete((each) => (each === sink ? 0 : each.finalCount(input)));
+      const inputs = gap.inputs.filter((input) => !isSetAside(input));
+      if (inputs.length > 0) this.gaps.push({ sink: sink.name, gap: { ...gap, inputs } });
+      for (const input of inputs) this.shared.add(input);
       return;
     }
     if (gap.kind === "server-stopped") {

@@ -195,11 +195,11 @@ function doubtArrivals(
  */
 function doubtReads({ deliveries, gaps }: Arrivals, observed: RunResults["doubts"]): CodedDoubt[] {
   const { source, inputError, hasComeThrough, sinks } = deliveries;
-  const doubts = gaps.map(({ sink, gap }): CodedDoubt => ({
-    code: "sink-incomplete",
-    sink,
-    gap: gap.kind,
-  }));
+  const doubts = gaps.map(({ sink, gap }): CodedDoubt => {
+    if (gap.kind !== "new-form") return { code: "sink-incomplete", sink, gap: gap.kind };
+    const { inputs, line, earlierLine } = gap;
+    return { code: "new-output-form", sink, count: inputs.length, line, earlierLine };
+  });
   if (!hasComeThrough) return doubts;
   if (source?.isFed === false && inputError !== null)
     doubts.push({ code: "no-input", source: source.name, isFed: false, error: inputError });

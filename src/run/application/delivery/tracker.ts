@@ -27,6 +27,7 @@ import { Feeder } from "./feeds/feeder.ts";
 import { Inputs } from "./feeds/inputs.ts";
 import { NEW_TOPIC_PARTITIONS } from "./feeds/topic.ts";
 import { valueTextOf } from "./feeds/variants.ts";
+import { LineForms } from "./sinks/line-forms.ts";
 import { SchemaFetcher } from "./sinks/schema-fetcher.ts";
 import type { Sink } from "./sinks/sink.ts";
 import { type OutputSearch, SinkWatcher } from "./sinks/watcher.ts";
@@ -137,6 +138,7 @@ export class DeliveryTracker {
       }) ?? null;
     this.#sinks = spec.sinks.map((each) => this.#openSink(each));
     timeline.follow({ read: (event) => this.#holdRateDuringSteps(event) });
+    timeline.follow({ read: (event) => this.#accepted?.onEvent?.(event) });
     this.#waitingSinks = spec.sinks.flatMap((each) => (each.needsSetup ? each.shortName : []));
     this.check = spec.check === null ? undefined : this.#checkOf(spec.check);
   }
@@ -292,7 +294,7 @@ export class DeliveryTracker {
 
   async #finish(): Promise<void> {
     await this.stopFeed();
-    await this.#readAccepted();
+    await this.#readAccepted({ isFinal: true });
     await Promise.all(this.#readableSinks.map(({ watcher }) => watcher.finish()));
     await this.#schemas?.fetchLatest(this.deliveries.fetchedTopics);
     const path = (this.#spec.feed ?? this.#spec.accepted)?.path;
@@ -308,11 +310,13 @@ export class DeliveryTracker {
     const { shortName: name } = spec;
     const { timeline, clock } = this.#dependencies;
     const sink = spec.open(this.#dependencies, this.#schemas);
+    const hasForms = !spec.isAlternative && (spec.idAt ?? spec.topic ?? spec.webhook) === undefined;
     const watcher = new SinkWatcher({
       timeline,
       name,
       sink,
       searches: this.#searchesIn(spec),
+      forms: hasForms ? new LineForms(name, this.deliveries, this.#matcher) : undefined,
       hasOwnIds: hasOwnIds(this.#spec),
       deliveries: this.deliveries,
       clock,
@@ -458,11 +462,11 @@ export class DeliveryTracker {
     feeder.onProgress(this.#committedCount, this.#committedCount - 1);
   }
 
-  #readAccepted(): Promise<void> {
+  #readAccepted({ isFinal = false } = {}): Promise<void> {
     const accepted = this.#accepted;
     if (accepted === null) return Promise.resolve();
     return (this.#acceptedRead = this.#acceptedRead
-      .then(() => accepted.read?.())
+      .then(() => accepted.read?.(isFinal))
       .then(
         () => this.#noteInputError(null),
         (cause: unknown) => this.#noteInputError(reasonOf(cause)),

@@ -109,6 +109,16 @@ test("no text of the timeline keeps a secret", () => {
     { kind: "cluster-health", problems: [text] },
     { kind: "sink-read", sink: text, arrived: [], arrivalCount: 0, error: text },
     {
+      kind: "sink-contents",
+      sink: text,
+      inputs: [],
+      partitions: [],
+      offsets: [],
+      digests: [],
+      gaps: [{ kind: "new-form", inputs: [0], line: text, earlierLine: text }],
+      error: text,
+    },
+    {
       kind: "description",
       source: { ...named, isFed: true, hasDriver: false },
       sinks: [{ ...named, isAlternative: false }],
@@ -118,7 +128,7 @@ test("no text of the timeline keeps a secret", () => {
   const recordLine = outputRecorderOf({ append: (fact) => void facts.push(fact) }, redact);
   recordLine({ timeMs: 0, process: "application", stream: "stderr", text });
   expect(JSON.stringify(facts)).not.toContain("hunter22");
-  expect(facts).toHaveLength(5);
+  expect(facts).toHaveLength(6);
 });
 
 test("hides a password in each spelling", () => {

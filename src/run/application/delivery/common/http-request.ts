@@ -28,10 +28,12 @@ export async function httpRequest(
   {
     body,
     timeoutMs,
+    onHeaders,
     ...options
   }: RequestOptions & {
     readonly body?: string | Buffer | undefined;
     readonly timeoutMs: number;
+    readonly onHeaders?: (headers: IncomingMessage["headersDistinct"]) => void;
   },
 ): Promise<string> {
   const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, options);
@@ -47,6 +49,7 @@ export async function httpRequest(
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       request.on("response", resolve).on("error", reject).end(body);
     });
+    onHeaders?.(response.headersDistinct);
     const text = await textOf(response);
     // Closing the connection also ends a response that has no length.
     timeout.signal.throwIfAborted();

@@ -2,7 +2,7 @@ import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
 import { runShell } from "../../execution/shell.ts";
 import type { EndpointContext, EndpointKind } from "../common/endpoint.ts";
 import { commandWithSaved } from "../common/request-step.ts";
-import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit, visitLines } from "./sink.ts";
+import { QUERY_TIMEOUT_MS, type Sink, type SinkSpec, type Visit } from "./sink.ts";
 
 export const EXEC_SINK: EndpointKind<SinkSpec> = {
   form: "exec:COMMAND",
@@ -12,7 +12,7 @@ export const EXEC_SINK: EndpointKind<SinkSpec> = {
   }),
 };
 
-/** The lines that a shell command prints, such as the rows of a query. */
+/** The rows that a shell command prints, such as those of an SQL query. */
 export class ExecSink implements Sink {
   readonly isQuery = true;
   readonly #command: () => string;
@@ -27,7 +27,7 @@ export class ExecSink implements Sink {
   }
 
   async read(visit: Visit, signal: AbortSignal): Promise<void> {
-    visitLines(await this.#run(signal), visit);
+    visit([await this.#run(signal)], -1);
   }
 
   async readFinal(visit: Visit): Promise<readonly SinkGap[]> {

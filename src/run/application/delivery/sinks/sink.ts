@@ -25,7 +25,10 @@ export interface Sink {
   readonly wasMissing?: boolean;
   /** Creates the topic, unless it exists by now. */
   create?(partitionCount: number): Promise<void>;
-  /** Whether every read visits all contents, also those from before the run. */
+  /**
+   * Whether every read visits all contents, also those from before the run. It does so in one call, with a field for each
+   * page of the result, and the partition -1.
+   */
   readonly isQuery?: true;
   /** Set for a sink that skips its old contents only as long as they stay in place: whether they have moved. */
   readonly showsOldContents?: boolean;
@@ -44,8 +47,3 @@ export interface Sink {
 
 /** The time limit of a command or request that lists a sink's contents. */
 export const QUERY_TIMEOUT_MS = 15_000;
-
-/** Visits the lines of a query's result, which have no defined order. */
-export function visitLines(text: string, visit: Visit): void {
-  for (const line of text.split("\n")) visit(line, -1);
-}

@@ -1,11 +1,17 @@
 import type { Clock } from "../../../../base/clock.ts";
 import type { Deliveries } from "../../../../harness/checks/deliveries.ts";
-import type { Content, IdFinder } from "../../../../harness/checks/evidence/id-matcher.ts";
+import {
+  type Content,
+  fieldsOf,
+  type IdFinder,
+} from "../../../../harness/checks/evidence/id-matcher.ts";
 import { OutputCounter } from "../../../../harness/checks/outputs.ts";
 import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
 import type { EventSink } from "../../../../harness/timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";
+import type { LineForms } from "./line-forms.ts";
 import { OldRows } from "./old-rows.ts";
+import { type Row, rowsOf } from "./rows.ts";
 import type { Sink, Visit } from "./sink.ts";
 
 /** The search for one kind of output. */
@@ -20,6 +26,8 @@ export interface WatcherOptions {
   readonly name: string;
   readonly sink: Sink;
   readonly searches: readonly OutputSearch[];
+  /** Set for an expected sink in which any line with an id is an output. */
+  readonly forms: LineForms | undefined;
   /** Whether the application chooses the ids. Only those can be in the sink from an earlier run. */
   readonly hasOwnIds: boolean;
   readonly deliveries: Deliveries;
@@ -73,7 +81,7 @@ export class SinkWatcher {
 
   /** Records the final contents, and closes the sink. Never rejects. */
   async finish(): Promise<void> {
-    const { timeline, name, sink, searches } = this.#options;
+    const { timeline, name, sink, searches, forms } = this.#options;
     this.#stopped.abort();
     await this.#reading;
     const lists: Record<"inputs" | "partitions" | "offsets" | "digests", number[]> = {
@@ -84,7 +92,7 @@ export class SinkWatcher {
     };
     const ambiguous = new Set<number>();
     const visit: Visit = (content, partition, offset) => {
-      this.#visitOutputs(content, ambiguous, (input, digest) => {
+      this.#visitOutputs(content, { ambiguous, isFinal: true }, (input, digest) => {
         lists.inputs.push(input);
         lists.partitions.push(partition);
         lists.digests.push(digest);
@@ -92,7 +100,9 @@ export class SinkWatcher {
       });
     };
     const inputsIn = (all: readonly Content[]) =>
-      searches.flatMap(({ matcher }) => all.flatMap((each) => matcher.find(each)));
+      searches
+        .flatMap(({ matcher }) => all.flatMap((each) => [...this.#rowsOf(each, matcher)]))
+        .flatMap(({ inputs }) => inputs);
     const gaps: SinkGap[] = [];
     let error: string | null = null;
     try {
@@ -106,6 +116,7 @@ export class SinkWatcher {
       { kind: "old-rows", inputs: oldRows?.inputsOf(inputsIn) ?? [] },
       { kind: "ambiguous", inputs: [...ambiguous] },
     );
+    if (forms !== undefined) gaps.push(forms.gap);
     timeline.append({
       kind: "sink-contents",
       sink: name,
@@ -134,11 +145,14 @@ export class SinkWatcher {
     try {
       await sink.read(
         (content) => {
-          scan.textCount += 1;
-          this.#visitOutputs(content, ambiguous, (input, digest) => {
-            note(input, scan.counter.add(input, digest));
-            scan.arrivalCount += 1;
-          });
+          scan.textCount += this.#visitOutputs(
+            content,
+            { ambiguous, isFinal: false },
+            (input, digest) => {
+              note(input, scan.counter.add(input, digest));
+              scan.arrivalCount += 1;
+            },
+          );
         },
         this.#stopped.signal,
         mayLag,
@@ -160,17 +174,30 @@ export class SinkWatcher {
     timeline.append({ kind: "sink-read", sink: name, arrived, withdrawn, arrivalCount, error });
   }
 
+  /** Returns the number of texts that it has searched. */
   #visitOutputs(
     content: Content,
-    ambiguous: Set<number>,
+    { ambiguous, isFinal }: { readonly ambiguous: Set<number>; readonly isFinal: boolean },
     visit: (input: number, digest: number) => void,
-  ): void {
+  ): number {
     this.#oldRows?.add(content);
+    let textCount = 0;
     for (const { matcher, digestOf } of this.#options.searches) {
-      let digest: number | undefined;
-      for (const input of matcher.find(content, ambiguous))
-        visit(input, (digest ??= digestOf(content)));
+      for (const { content: row, inputs, isLine } of this.#rowsOf(content, matcher, ambiguous)) {
+        textCount += 1;
+        if (inputs.length === 0) continue;
+        const digest = digestOf(row);
+        for (const input of inputs) visit(input, digest);
+        if (isLine && typeof row === "string") this.#options.forms?.add(row, inputs, isFinal);
+      }
     }
+    return textCount;
+  }
+
+  #rowsOf(content: Content, matcher: IdFinder, ambiguous?: Set<number>): Iterable<Row> {
+    const find = (each: Content): readonly number[] => matcher.find(each, ambiguous);
+    if (this.#options.sink.isQuery === true) return rowsOf(fieldsOf(content).map(String), find);
+    return [{ content, inputs: find(content), isLine: true }];
   }
 
   /** Returns undefined if there are none. Only a query visits all contents in each read. */

@@ -9,19 +9,27 @@ import {
   type DeliveryTrackerDependencies,
 } from "../../../../../src/run/application/delivery/tracker.ts";
 import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
-import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
+import type { RunEvent, RunFact } from "../../../../../src/harness/timeline/run-events.ts";
 import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 
 /** Returns a tracker whose timeline has only live readers, and adds its events to `events`. */
-export function trackerOf(
+export function trackerOf(...args: Parameters<typeof trackerWithTimeline>): DeliveryTracker {
+  return trackerWithTimeline(...args).tracker;
+}
+
+/** Like `trackerOf`, with a function that records an event of another part of the run. */
+export function trackerWithTimeline(
   options: DeliveryOptions,
   dependencies: Partial<DeliveryTrackerDependencies> = {},
   events: RunEvent[] = [],
-): DeliveryTracker {
+) {
   const { clock = new SystemClock() } = dependencies;
   const deliveries = new Deliveries();
   const readers: EventReader[] = [deliveries, { read: (event) => void events.push(event) }];
-  return new DeliveryTracker(deliverySpecOf(options), {
+  const append = (fact: RunFact): void => {
+    for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
+  };
+  const tracker = new DeliveryTracker(deliverySpecOf(options), {
     deliveries,
     timeline: {
       nowMs: () => clock.wallMs(),
@@ -29,9 +37,7 @@ export function trackerOf(
         readers.push(reader);
         return reader;
       },
-      append(fact) {
-        for (const reader of readers) reader.read({ timeMs: clock.wallMs(), ...fact });
-      },
+      append,
     },
     clock,
     env: {},
@@ -43,6 +49,7 @@ export function trackerOf(
     writeStdin: () => expect.unreachable(),
     ...dependencies,
   });
+  return { tracker, append };
 }
 
 /** Ends the run, and resolves with its deliveries. */

@@ -22,7 +22,7 @@ import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts"
 import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { until } from "../../../../support/until.ts";
-import { finish, trackerOf } from "./support.ts";
+import { finish, trackerOf, trackerWithTimeline } from "./support.ts";
 
 const accepted = String.raw`stdout:accepted (\S+)`;
 const { signal } = new AbortController();
@@ -39,7 +39,7 @@ async function prepare(
   writeStdin = (_line: string) => Promise.resolve(false),
 ) {
   const clock = new ManualClock();
-  const tracker = trackerOf(options, { clock, writeStdin });
+  const { tracker, append } = trackerWithTimeline(options, { clock, writeStdin });
   await tracker.prepare();
   const print = (line: string, process = "application") =>
     tracker.onOutput({ timeMs: clock.wallMs(), process, stream: "stdout", text: line });
@@ -55,7 +55,7 @@ async function prepare(
     return poll();
   };
   const finalSink = async () => (await finish(tracker)).sinks[0]!.contents!;
-  return { tracker, clock, print, accept, poll, pollLater, finalSink };
+  return { tracker, append, clock, print, accept, poll, pollLater, finalSink };
 }
 
 async function listen(server: Server): Promise<number> {
@@ -185,12 +185,148 @@ describe("accepted ids", () => {
     expect((await finish(tracker)).ids).toEqual([]);
   });
 
-  test("the incomplete last line of the accepted file never counts", async () => {
-    const { tracker, poll } = await prepare({ accepted: `file:${path}`, expect: ["stdout:(.*)"] });
-    appendFileSync(path, "a\r\n\nb-");
-    expect((await poll()).ids).toEqual(["a"]);
-    appendFileSync(path, "1\nc-");
-    expect((await finish(tracker)).ids).toEqual(["a", "b-1"]);
+  const start = { kind: "process-start", process: "application" } as const;
+  const stop = { ...start, kind: "process-exit" } as const;
+
+  test.for<[string, RunFact, string, string[]]>([
+    ["counts after an exit", { ...stop, ownCode: 0 }, "a-10\r\n\na-1", ["a-10", "a-1"]],
+    ["counts after a stop", stop, "a-1\na-10\na-9", ["a-1", "a-10", "a-9"]],
+    ["may be half of a counter after a stop", stop, "a-9\na-10\na-1", ["a-9", "a-10"]],
+    ["may be half of a UUID after a crash", { ...stop, ownCode: 1 }, "3f-9a\n7c-", ["3f-9a"]],
+  ])("a last line without a line break %s", async ([, exit, lines, ids]) => {
+    const { tracker, append, poll } = await prepare({
+      accepted: `file:${path}`,
+      expect: ["stdout:(.*)"],
+    });
+    append(start);
+    appendFileSync(path, lines);
+    expect((await poll()).ids).toHaveLength(lines.match(/\S\r?\n/g)!.length);
+    append(exit);
+    expect((await finish(tracker)).ids).toEqual(ids);
+  });
+
+  test("the last line of a driver is awaited once the driver has ended, and counts once", async () => {
+    const { tracker, append, poll } = await prepare({
+      accepted: `file:${path}`,
+      expect: ["stdout:(.*)"],
+    });
+    append(start);
+    appendFileSync(path, "a\nb");
+    append({ kind: "process-exit", process: "load", isDriver: true });
+    expect((await poll()).pendingInputs()).toEqual([0, 1]);
+    appendFileSync(path, "\nc");
+    expect(await finish(tracker)).toMatchObject({ ids: ["a", "b", "c"], reused: new Set() });
+  });
+});
+
+describe("a JSON result", () => {
+  const rows = [
+    { id: "k1", leg: "debit", note: '"],[{' },
+    { id: "k1", leg: "credit", items: [{ of: "k1" }, { of: "k1", n: 2 }] },
+    { id: "k2", leg: "debit" },
+  ];
+  const array = JSON.stringify(rows);
+
+  test.for<[string, string, string | undefined, number[]]>([
+    ["an array", array, undefined, [2, 1, 0]],
+    ["an indented array", JSON.stringify(rows, null, 2), undefined, [2, 1, 0]],
+    ["a wrapped array", `{"last":"k2","a":{"b":{},"c":${array}}}`, undefined, [2, 1, 0]],
+    ["two arrays", '{"debits":["k1","k2"],"credits":["k1"]}', undefined, [2, 1, 0]],
+    ["an id outside the arrays", '{"done":["k1","k2"],"current":"k3"}', undefined, [1, 1, 1]],
+    ["a pointer into an array", array, "/*/id", [2, 1, 0]],
+    ["a pointer through the wrapper", `{"n":"3","rows":${array}}`, "/rows/*/id", [2, 1, 0]],
+    ["a pointer to one element", array, "/2/id", [0, 1, 0]],
+    ["a pointer to the first element", array, "/0/id", [1, 0, 0]],
+    [
+      "a pattern",
+      '[{"id": "k1"}, {"id": "k1", "n": 2}, {"id": "k2"}]',
+      String.raw`pattern:"id": "(\w+)`,
+      [2, 1, 0],
+    ],
+    ["the first of several lines", `${JSON.stringify(rows[1])}\n`, undefined, [1, 0, 0]],
+    ["lines that are arrays", '["k1","k1.pdf"]\n["k2","k2.pdf"]\n', undefined, [1, 1, 0]],
+  ])("has a row for each output: %s", async ([, result, idAt, counts]) => {
+    writeFileSync(path, "");
+    const { tracker, accept } = await prepare({
+      accepted,
+      expect: [`exec:cat ${path}`],
+      idAt: idAt === undefined ? undefined : [idAt],
+    });
+    accept("k1", "k2", "k3");
+    writeFileSync(path, result);
+    const sink = (await finish(tracker)).sinks[0]!;
+    expect([0, 1, 2].map((input) => sink.finalCount(input))).toEqual(counts);
+    expect(sink.arrivalCount).toBe(counts.reduce((sum, count) => sum + count));
+  });
+});
+
+describe("the form of a line", () => {
+  /** Returns the gaps of a sink that had `early` before the first fault, and then also `late`. */
+  async function gapsOf(early: string, late: string, options: DeliveryOptions = {}) {
+    writeFileSync(path, "");
+    const { accept, append, pollLater, finalSink } = await prepare({
+      accepted,
+      expect: [`file:${path}`],
+      ...options,
+    });
+    accept("k1", "k2", "k3");
+    appendFileSync(path, `${early}\n`);
+    await pollLater();
+    append({ kind: "step-begin", names: ["leader-crash"] });
+    appendFileSync(path, `${late}\n`);
+    return (await finalSink()).gaps;
+  }
+
+  test.for(["file:", "exec:cat "])("is a gap in %s if it is new", async (kind) => {
+    const late = "ERROR gave up on k2\nbilled order k3";
+    expect(await gapsOf("billed order k1", late, { expect: [kind + path] })).toEqual([
+      {
+        kind: "new-form",
+        inputs: [1],
+        line: "ERROR gave up on k2",
+        earlierLine: "billed order k1",
+      },
+    ]);
+  });
+
+  test("ends where a fed id stands as its UUID", async () => {
+    const lines: string[] = [];
+    const { tracker, append, pollLater, finalSink } = await prepare(
+      { feed: "stdin", value: "{uuid}", expect: [`file:${path}`] },
+      (line) => Promise.resolve(lines.push(line) > 0),
+    );
+    tracker.pauseFeed(true);
+    tracker.startFeed();
+    await tracker.feedControl!.send([null, null, null]);
+    appendFileSync(path, `billed ${lines[0]} to alice\n`);
+    await pollLater();
+    append({ kind: "step-begin", names: ["leader-crash"] });
+    appendFileSync(path, `ERROR ${lines[1]}\nbilled ${lines[2]} to bob\n`);
+    expect((await finalSink()).gaps).toMatchObject([{ kind: "new-form", inputs: [1] }]);
+  });
+
+  test.for<[string, string, string, DeliveryOptions?]>([
+    ["among bare ids", "k1", "failed:k2"],
+    ["among JSON lines", '{"id":"k1"}', "[ERROR] id k2"],
+    ["after a time", "2026-01-05T13:00:00Z k1", "2026-01-05T13:00:09Z FAILED k2"],
+    ["in place of a second output", "got k1\npaid k1", "got k2\nlost k2", { outputsPerInput: [2] }],
+    ["without an output before the first fault", "", "billed k1\nERROR k2\nbilled k3"],
+  ])("is a gap %s", async ([, early, late, options]) => {
+    expect(await gapsOf(early, late, options)).toMatchObject([{ kind: "new-form", inputs: [1] }]);
+  });
+
+  test.for<[string, string, string, DeliveryOptions?]>([
+    ["the input has an output too", "billed k1", "retrying k2\nbilled k2"],
+    ["numbers differ", "[worker-1] 7,2.5 billed k1", "[worker-12] 1,200,-3 billed k2"],
+    ["times differ", "Sun Jan 31 11:59 PM (9 ms) billed k1", "Mon Feb 1 12:00 AM (2 s) billed k2"],
+    ["a hash has no digit", "3fa9c0d1|k1", "fadebeca|k2"],
+    ["the words after the id differ", "k1 alice", "k2 bob"],
+    ["a batch is larger", "billed k1", "billed k2, and k3"],
+    ["it is JSON", '{"id":"k1"}', '{"retried":true,"id":"k2"}'],
+    ["a second output is slow", "got k1", "paid k1", { outputsPerInput: [2] }],
+    ["idAt selects it", "new k1", "updated k2", { idAt: [String.raw`pattern: (\S+)`] }],
+  ])("is no gap if %s", async ([, early, late, options]) => {
+    expect(await gapsOf(early, late, options)).toEqual([]);
   });
 });
 
@@ -380,6 +516,46 @@ describe("HTTP", () => {
       inputs: [1],
       gaps: [{ kind: "server-stopped", firstMs: clock.wallMs() - 2_000, lastMs: clock.wallMs() }],
     });
+  });
+
+  /** Returns the final read of a server that has these bodies and Link headers at `/rows`, `/rows?1` and so on. */
+  async function readPages(pagesAt: (origin: string) => [body: string, link: string][]) {
+    let pages: ReturnType<typeof pagesAt> = [];
+    const server = createHttpServer(({ url = "", headers }, response) => {
+      const [body, link = ""] = pages[Number(url.split("?")[1] ?? 0)] ?? [];
+      response.writeHead(headers.authorization === undefined ? 401 : 200, { link }).end(body);
+    });
+    const host = `127.0.0.1:${await listen(server)}`;
+    const { accept, finalSink } = await prepare({ accepted, expect: [`http://u:p@${host}/rows`] });
+    accept("k1", "k2", "k3");
+    pages = pagesAt(`http://${host}`);
+    return await finalSink();
+  }
+
+  test("a sink has the rows of each page to which it links", async () => {
+    const contents = await readPages((origin) => [
+      [
+        '{"rows":["k1"],"next":"k2"}',
+        '<?9>; rel="next-archive", <?1>; title="a, <b>"; rel="last next"',
+      ],
+      ['{"rows":["k2"]}', `</rows>; rel=prev, <${origin}/rows?2>; REL=next`],
+      ['{"rows":["k3","k3.pdf"]}', '</rows>; rel="next"'],
+    ]);
+    expect(contents).toMatchObject({ inputs: [0, 1, 2, 2], gaps: [], error: null });
+  });
+
+  test("a sink ends at empty pages that link to further ones", async () => {
+    const contents = await readPages(() =>
+      ["k1\nk2", "k3", "", "", "k1"].map((body, page) => [body, `<?${page + 1}>; rel="next"`]),
+    );
+    expect(contents).toMatchObject({ inputs: [0, 1, 2], error: null });
+  });
+
+  test("a sink whose next page has another origin cannot be read", async () => {
+    const other = createHttpServer((_, response) => response.end("k2"));
+    const origin = `http://127.0.0.1:${await listen(other)}`;
+    const { error } = await readPages(() => [["k1", `<${origin}/rows>; rel="next"`]]);
+    expect(error).toContain(`its next page is at ${origin}`);
   });
 
   test("a request without a response rejects", async () => {

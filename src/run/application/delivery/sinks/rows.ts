@@ -1,0 +1,56 @@
+import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
+import { parseJson } from "../../../../harness/codecs/json.ts";
+
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g;
+const NESTING: Readonly<Record<string, number>> = { "[": 1, "{": 1, "]": -1, "}": -1 };
+
+/** An output, or something else that a sink has. `isLine` says whether it is a line of text that stands by itself. */
+export interface Row {
+  readonly content: Content;
+  readonly inputs: readonly number[];
+  readonly isLine: boolean;
+}
+
+/** Splits the pages of a query's result into rows: the elements of its arrays if each page is JSON, and otherwise its lines. */
+export function* rowsOf(
+  pages: readonly string[],
+  find: (content: Content) => readonly number[],
+): Generator<Row> {
+  const isJson = pages.every((page) => page.trim() === "" || typeof parseJson(page) === "object");
+  const found = new Set<number>();
+  // A result with only one input stays whole. It may be the first of many JSON lines, whose arrays are parts of one row.
+  const values = isJson ? pages : [];
+  for (const content of find(values).length > 1 ? values.flatMap(elementsOf) : values) {
+    const inputs = find(content);
+    for (const input of inputs) found.add(input);
+    yield { content, inputs, isLine: false };
+  }
+  // An id outside the arrays counts too, unless it only repeats that of an element, as a cursor does.
+  for (const content of pages.flatMap((page) => page.split("\n")))
+    yield { content, inputs: find(content).filter((input) => !found.has(input)), isLine: !isJson };
+}
+
+/**
+ * Returns the elements of the outermost arrays. Each keeps its spelling and its wrapper, as in `{"orders":[ELEMENT]}`, so
+ * that the option `idAt` finds in it what it finds in the whole text.
+ */
+function elementsOf(json: string): string[] {
+  const elements: string[] = [];
+  /** The current key of each object around the array. */
+  const keys: string[] = [];
+  let depth = 0;
+  let start = 0;
+  for (const { 0: token, index } of json.matchAll(JSON_TOKEN)) {
+    if (depth > 0) {
+      depth += NESTING[token] ?? 0;
+      if (depth > (token === "," ? 1 : 0)) continue;
+      const array = `[${json.slice(start, index).trim()}]`;
+      elements.push(keys.reduceRight((inner, key) => `{${key}:${inner}}`, array));
+    } else if (token === "[") depth = 1;
+    else if (token === "{") keys.push("");
+    else if (token === "}") keys.pop();
+    else if (token !== ",") keys[keys.length - 1] = token;
+    start = index + 1;
+  }
+  return elements;
+}
