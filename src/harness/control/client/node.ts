@@ -78,11 +78,8 @@ export class ClusterNode {
   }
 
   /**
-   * Simulates a power loss: the process ends, and what it has not fsynced is lost. It also works on
-   * a node that is paused or was killed.
-   *
-   * It tests only what is on the disk. The node's connections close, whereas a machine without power falls silent, and
-   * some clients never recover from that. To test it, use {@link pause}.
+   * Simulates a power loss: what the node has not fsynced is lost, and it falls silent. Its connections stay open and
+   * get no response until it is started or wiped, or the cluster is closed. It also works on a node that is paused or was killed.
    */
   async powerOff(): Promise<void> {
     await this.#connection.call("powerOff", { nodes: [this.id] });
