@@ -15,6 +15,7 @@ import type { InputFailure, OutputLine, RunEvent } from "../../../harness/timeli
 import type { TimelineWriter } from "../../../harness/timeline/writer.ts";
 import { withBrokers } from "../broker-placeholders.ts";
 import { withPlaceholder } from "../dependency-option.ts";
+import { filledScript } from "../shell-placeholders.ts";
 import type { AcceptedIds } from "./accepted.ts";
 import { CheckCommand, type SentInput } from "./check-command.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
@@ -354,7 +355,9 @@ export class DeliveryTracker {
       };
     };
     return new CheckCommand({
-      command: withPlaceholder(withBrokers(command, brokers), "schema-registry", schemaRegistryUrl),
+      command: filledScript(command, (text) =>
+        withPlaceholder(withBrokers(text, brokers), "schema-registry", schemaRegistryUrl),
+      ),
       env,
       saved,
       timeline,
