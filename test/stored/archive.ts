@@ -15,9 +15,9 @@ export function pack(directory: string, archive: string, localPaths: readonly st
   execFileSync("tar", ["-czf", archive, ...anonymous, "-C", directory, "."]);
 }
 
-/** Extracts an archive into a directory that exists. */
+/** Extracts an archive into a directory that exists. The files get the current time, so tar warns of no clock. */
 export function unpack(archive: string, directory: string): void {
-  execFileSync("tar", ["-xzf", archive, "-C", directory]);
+  execFileSync("tar", ["-xmzf", archive, "-C", directory]);
 }
 
 /** Returns the files below a directory that contain a text, as relative paths. */

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { type Cluster, startCluster } from "../../../src/index.ts";
 import { filesWith, unpack } from "../../stored/archive.ts";
 import type { Acknowledged } from "../../stored/write-data.ts";
-import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { kafkaClientWith } from "../../support/kafkajs-log.ts";
 import { retryUntilSuccess } from "../../support/until.ts";
 
@@ -16,6 +15,7 @@ describe.for(["data-1"])("the data directory %s", (name) => {
   let dataDir: string;
   let cluster: Cluster;
   let admin: Admin;
+  let close: (() => Promise<void>) | undefined;
 
   beforeAll(async () => {
     dataDir = mkdtempSync(join(tmpdir(), "holdfast-stored-"));
@@ -27,14 +27,14 @@ describe.for(["data-1"])("the data directory %s", (name) => {
 
     // The offsets would expire a week after they were committed.
     const config = { "offsets.retention.minutes": 2 ** 31 - 1 };
-    cluster = await startCluster({ dataDir, config, timeoutMs: START_TIMEOUT_MS });
+    cluster = await startCluster({ dataDir, config });
     admin = clientOf("alice").admin();
+    close = () => admin.disconnect().then(() => cluster.close());
     await admin.connect();
   });
 
   afterAll(async () => {
-    await admin.disconnect();
-    await cluster.close();
+    await close?.();
     rmSync(dataDir, { recursive: true });
   });
 
