@@ -25,7 +25,7 @@ describe.for(["run-3"])("the saved run %s", (name) => {
     expect(await auditSavedRun(directory, {})).toMatchObject(saved);
   });
 
-  test("has the options and the plan for a replay, and a report for a merge", () => {
+  test("has the options and the plan for a replay, and a readable report", () => {
     const { directory, textOf } = open();
     const { options } = JSON.parse(textOf("run.json")) as { readonly options: object };
     const plan: unknown = JSON.parse(textOf("plan.json"));
