@@ -57,15 +57,13 @@ function stepsOf(config: RunConfig): ListedStep[] {
   const share = split(scenariosOf(schedule.names, config), 1, shard).flat();
   const hasStages = situation.isService && !share.some(({ isNamed }) => isNamed);
   return share
-    .map(({ name, isNamed, topicFilter, preferred }) => {
+    .map(({ name, isNamed, topicFilter }) => {
       const { stage = "ordinary" } = scenarios.get(name) ?? {};
       // Even without stages, the steps of a set that cannot be undone come last.
       const keepsOrder = !hasStages && (isNamed || stage !== "irreversible");
       const step = listed({ scenario: name, outageMs }, config);
       const limit = topicFilter === undefined ? "" : ` ${ONLY_UNSAFE_TOPICS}`;
-      const first = share.find((each) => each.name === preferred);
-      const fallback = first === undefined ? "" : ` Only if ${first.name} does not hit.`;
-      const description = step.description + limit + fallback;
+      const description = step.description + limit;
       return {
         rank: keepsOrder ? 0 : STAGES.indexOf(stage),
         step: { ...step, stage: hasStages ? stage : null, description },

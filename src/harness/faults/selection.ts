@@ -94,8 +94,6 @@ export interface Selected {
   readonly name: string;
   /** Whether the user has named it. One of a set is planned only if the application sends its requests. */
   readonly isNamed: boolean;
-  /** If present, the scenario is planned only if the one of this name, which is selected too, does not hit. */
-  readonly preferred?: string | undefined;
   /** If present, the scenario is planned only for writes to the topics that pass it. */
   readonly topicFilter?: TopicFilter;
   /** Whether a fault on calls gets only one step for each dependency, and none for each SQL keyword or HTTP method. */
@@ -107,8 +105,8 @@ export function isDefaultIn({ isDefault = false }: AnyScenario, situation: Situa
   return typeof isDefault === "boolean" ? isDefault : isDefault(situation);
 }
 
-function isQuickIn({ isQuick, isDefault = true }: AnyScenario, situation: Situation): boolean {
-  return isQuick === true && (typeof isDefault === "boolean" ? isDefault : isDefault(situation));
+function isQuickIn(scenario: AnyScenario, situation: Situation): boolean {
+  return scenario.isQuick === true && isDefaultIn(scenario, situation);
 }
 
 /** Whether the names in `--faults` have the set `quick`, and no larger set. */
@@ -181,9 +179,7 @@ export function selectScenarios(
   );
   const distinct = Array.from(new Set(selected), (name) => {
     const isNamed = names.includes(name);
-    const { fallbackFor } = isNamed || names.includes("all") ? {} : (scenarios.get(name) ?? {});
-    const preferred = selected.find((each) => each === fallbackFor && !leftOut.includes(each));
-    return { name, isNamed, preferred, isOncePerDependency: !isNamed && isQuickRun(names) };
+    return { name, isNamed, isOncePerDependency: !isNamed && isQuickRun(names) };
   });
   return [...distinct, ...forTopics].filter(({ name }) => !leftOut.includes(name));
 }

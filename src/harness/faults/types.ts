@@ -24,9 +24,7 @@ export interface Scenario {
   readonly isExplored?: boolean | ((situation: Situation) => boolean) | undefined;
   /** Whether `--faults default` includes it. */
   readonly isDefault?: boolean | ((situation: Situation) => boolean) | undefined;
-  /** The name of a scenario that tests the same and more. `--faults default` plays this one only if that one does not hit. */
-  readonly fallbackFor?: string | undefined;
-  /** Whether `--faults quick` includes it, except where an `isDefault` excludes it. Such a scenario exposes many mistakes for its duration. */
+  /** Whether `--faults quick` includes it wherever `isDefault` holds. Such a scenario exposes many mistakes for its duration. */
   readonly isQuick?: true | undefined;
   /** Adds it to `--faults default` for the application's writes to the topics whose config passes this test. */
   readonly isDefaultForTopic?: TopicFilter | undefined;

@@ -49,15 +49,6 @@ test("leaves out what is skipped, what the target cannot do, and the steps of ot
   expect(shards.sort()).toEqual(namesOf().sort());
 });
 
-test("a step is listed as a fallback only in the shard of the step that it replaces", () => {
-  const names = namesOf();
-  expect(listSteps(SERVICE).text).toContain("Only if power-loss-all does not hit.");
-  const texts = names.map(
-    (_, at) => listSteps({ ...SERVICE, shard: { index: at + 1, count: names.length } }).text,
-  );
-  expect(texts.find((text) => text.includes("short-outage"))).not.toContain("Only if");
-});
-
 test("lists the steps of a plan, and rejects an unknown one", () => {
   const steps = [
     { scenario: "retrying/sigterm", durationMs: 1_500 },

@@ -59,17 +59,16 @@ export const SHORT_OUTAGE: Scenario = {
   estimatedMs: SHORT_OUTAGE_MS + RESTART_MS,
   apis: [...WRITES, ...FETCHES],
   needs: ["processes"],
-  isDefault: true,
-  fallbackFor: "power-loss-all",
   play: (run) => keepAllDown(run, SHORT_OUTAGE_MS),
 };
 
-// The durable profile replaces a killed leader much sooner than Kafka does, and the quick set has no time for a long outage.
+// The durable profile replaces a killed leader much sooner than Kafka does, so no other step shows a client that gives up too soon.
 export const FAILOVER_OUTAGE: Scenario = {
   description: "All nodes crash, and stay down for as long as Kafka takes to replace a leader.",
   estimatedMs: KAFKA_FAILOVER_MS + RESTART_MS,
   apis: [...WRITES, ...FETCHES],
   needs: ["processes"],
+  isDefault: true,
   isQuick: true,
   // An exploration has long-outage.
   isExplored: false,

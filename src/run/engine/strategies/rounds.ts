@@ -53,8 +53,6 @@ export class Rounds implements Strategy {
   readonly #begun = new Set<string>();
   /** The ids of the planned points that have missed, and have got a second try. */
   readonly #retried = new Set<string>();
-  /** For each scenario that has been played, whether it has ever hit. */
-  readonly #hasHit = new Map<string, boolean>();
   readonly #config: RunConfig;
   /** The scenarios and sets of the whole run, of which this may be a part. */
   readonly #names: readonly string[];
@@ -87,9 +85,9 @@ export class Rounds implements Strategy {
     const others = [...config.scenarios.keys()].filter((name) => share?.includes(name) === false);
     const selected = scenariosOf(names, { ...config, skip: [...config.skip, ...others] });
     this.named = selected.flatMap(({ name, isNamed }) => (isNamed ? { scenario: name } : []));
-    // Most applications need no fallback and never call the schema registry, and their reports must not mention either.
-    this.fromSets = selected.flatMap(({ name, isNamed, preferred }) =>
-      isNamed || preferred || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
+    // Most applications never call the schema registry, and their reports must not mention it.
+    this.fromSets = selected.flatMap(({ name, isNamed }) =>
+      isNamed || isForSchemaRegistry(config.scenarios.get(name)) ? [] : name,
     );
     this.#traffic = traffic;
     this.#config = config;
@@ -119,7 +117,6 @@ export class Rounds implements Strategy {
       const { firstInput, reachedSinks } = this.#step;
       if (event.arrived.some((input) => input >= firstInput)) reachedSinks.add(event.sink);
     } else if (event.kind === "step-end") {
-      if (!this.#hasHit.get(event.name)) this.#hasHit.set(event.name, event.outcome === "hit");
       if (event.outcome === "missed") this.#onMiss(event.name);
     } else if (event.kind === "given-up") this.#withdrawLast();
   }
@@ -298,12 +295,6 @@ export class Rounds implements Strategy {
     return this.#sourcesOf(step).some(([name, lastMs]) => lastMs > (this.#ceased.get(name) ?? 0));
   }
 
-  /** Whether a scenario of a set has hit, or is yet to be played and has traffic to aim at. */
-  #hits(name: string): boolean {
-    const points = this.#pointsOf({ name, isNamed: false });
-    return this.#hasHit.get(name) ?? points.some((point) => this.#isAlive(point));
-  }
-
   /** A command is never restarted, so it has no stages. */
   #stageOf({ name }: Selected): number {
     if (!this.#config.situation.isService) return 0;
@@ -311,8 +302,7 @@ export class Rounds implements Strategy {
   }
 
   #pointsOf(selected: Selected): ScenarioPoint[] {
-    const { name, isNamed, preferred } = selected;
-    if (preferred !== undefined && !this.#hasHit.has(name) && this.#hits(preferred)) return [];
+    const { name, isNamed } = selected;
     const scenario = this.#scenarioOf(selected.name);
     if (!isNamed && this.#areWritesIncidental && isForWrites(scenario)) return [];
     return aimsOf(selected, scenario, this.#traffic, this.#config.situation).map(

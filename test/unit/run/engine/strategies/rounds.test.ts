@@ -65,37 +65,21 @@ describe("a round", () => {
     const { send, rounds, finishRound } = setUp("default");
     send("Fetch");
     send("Heartbeat");
-    expect(finishRound()).toEqual(["leader-crash", "rebalance-storm", "short-outage"]);
+    expect(finishRound()).toEqual(["leader-crash", "rebalance-storm", "failover-outage"]);
     send("OffsetCommit");
     expect(finishRound()).toEqual(["coordinator-failover"]);
     expect(rounds.planned()).toHaveLength(4);
   });
 
   test.for<[string, string, RunOptions, string[]]>([
-    ["Fetch", "default", {}, ["short-outage"]],
-    ["Produce", "default", {}, ["power-loss-all orders"]],
-    ["Produce", "default", { profile: "kafka" }, ["short-outage"]],
-    ["Produce", "default", { skip: ["power-loss-all"] }, ["short-outage"]],
-    ["Produce", "default,short-outage", {}, ["power-loss-all orders", "short-outage"]],
-    ["Produce", "all", {}, ["power-loss-all orders", "short-outage"]],
+    ["Fetch", "default", {}, ["failover-outage"]],
+    ["Produce", "default", {}, ["power-loss-all orders", "failover-outage"]],
+    ["Produce", "default", { profile: "kafka" }, ["failover-outage"]],
   ])("takes all nodes down for %s requests, under %s with %j", ([api, faults, options, names]) => {
     const { send, finishRound } = setUp(faults, { service: true, ...options });
     send(api, { count: 5 });
-    expect(finishRound().filter((name) => /^(power-loss|short-outage)/.test(name))).toEqual(names);
+    expect(finishRound().filter((name) => /^power-loss|-outage$/.test(name))).toEqual(names);
   });
-
-  test.for(["lost-ack", "power-loss-all"])(
-    "takes all nodes down for a consumer whose writes have ceased by %s",
-    (name) => {
-      const { append, send, rounds, finishRound } = setUp("default", { service: true });
-      send("Produce");
-      send("Fetch", { count: 5 });
-      expect([...rounds.upcoming, ...rounds.fromSets]).not.toContain("short-outage");
-      append({ kind: "step-end", name, steps: [], outcome: "missed" });
-      expect(finishRound()).toContain("short-outage");
-      expect(rounds.planned().map(({ id }) => id)).toContain("short-outage");
-    },
-  );
 
   test.for([
     [true, ["steady/eviction", "leader-crash"]],
@@ -484,8 +468,7 @@ describe("a dependency", () => {
       const leftOut = rounds.leftOutByQuick()!;
       expect(leftOut).toContain("dependency-down at db");
       const names = [...rounds.upcoming, ...leftOut.map((id) => id.split(" ")[0]!)];
-      const whole = [...withOutputs("default").rounds.upcoming, "failover-outage"];
-      expect(names.toSorted()).toEqual(whole.toSorted());
+      expect(names.toSorted()).toEqual(withOutputs("default").rounds.upcoming.toSorted());
     },
   );
 
