@@ -229,3 +229,11 @@ test.for([
 ] as const)("with %s=%s in env, the output %s becomes %s", ([name, value, text, expected]) => {
   expect(new Redactor([{ env: { [name]: value } }], {}).redactOutput(text)).toBe(expected);
 });
+
+test("hides the token in the control URL, which an application may print", () => {
+  const token = "0123456789abcdef0123456789abcdef";
+  const { redactOutput } = new Redactor([{}], {}).forTrial({ HOLDFAST_CONTROL_TOKEN: token });
+  expect(redactOutput(`GET http://127.0.0.1:9090/${token}/v1/status`)).toBe(
+    "GET http://127.0.0.1:9090/[hidden]/v1/status",
+  );
+});
