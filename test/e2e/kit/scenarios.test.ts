@@ -196,16 +196,20 @@ describe("cluster.scenario", () => {
     expect((await command("start-scenario application-crash")).stdout).toContain("needs a run");
   });
 
-  test("rejects a scenario that has nothing to test, and says why", async () => {
-    await cluster.createTopic("single", { replicationFactor: 1 });
-    const { finished } = await begin(["leader-move"], { topic: "single" });
-    const rejection = expect(finished).rejects.toMatchObject({
-      code: "INVALID_STATE",
-      message: expect.stringMatching(/had nothing to test\. .*has no other replica/) as string,
-    });
-    await produce("single", { acks: [-1] });
-    await rejection;
-  });
+  test.each(["leader-move", "zombie-leader"] as const)(
+    "rejects %s if it has nothing to test, and says why",
+    async (name) => {
+      const topic = `single-${name}`;
+      await cluster.createTopic(topic, { replicationFactor: 1 });
+      const { finished } = await begin([name], { topic });
+      const rejection = expect(finished).rejects.toMatchObject({
+        code: "INVALID_STATE",
+        message: expect.stringMatching(/had nothing to test\. .*has no other replica/) as string,
+      });
+      await produce(topic, { acks: [-1] });
+      await rejection;
+    },
+  );
 
   test("without traffic, injects nothing, and rejects unless it is cancelled", async () => {
     const topic = await newTopic();

@@ -2,6 +2,7 @@
 import {
   alignFlushTimers,
   allowWrites,
+  canMove,
   isolateLeader,
   killLeader,
   partitionOf,
@@ -104,6 +105,7 @@ export const ZOMBIE_LEADER: Scenario = {
   apis: WRITES,
   needs: ["network"],
   async play(run, first) {
+    if (!canMove(run, first)) return;
     const write = await awayFromCoordinators(run, first);
     if (write === null) return;
     await isolateLeader(run, write);
