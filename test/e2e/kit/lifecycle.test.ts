@@ -182,13 +182,17 @@ describe("shapes", () => {
       start({
         ...stored,
         config: { "min.insync.replicas": 1 },
-        topics: { orders: { partitions: 3, replicationFactor: 1, config: { "flush.ms": 5 } } },
+        topics: {
+          orders: { partitions: 3, replicationFactor: 1, config: { "flush.ms": 5 } },
+          payments: { partitions: 3 },
+        },
       }),
     ).rejects.toThrow(
       "the cluster has min.insync.replicas=2, not 1; the topic orders has partitions=1, not 3; " +
         "the topic orders has replicationFactor=2, not 1; the topic orders has flush.ms=9223372036854775807, not 5.",
     );
-    await start(stored);
+    // The rejected start has created no topic.
+    await start({ ...stored, topics: { ...stored.topics, payments: { partitions: 1 } } });
   });
 
   test("a data directory that has lost two of three controllers is rejected, and stays usable", async () => {

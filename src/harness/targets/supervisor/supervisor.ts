@@ -220,6 +220,7 @@ export class Supervisor implements Operations {
     await this.#waitUntilServing(this.nodes, deadline);
     const { partitions } = await this.#snapshot();
     const admin = new Admin(() => this.#snapshotWhileUp(this.nodes), deadline);
+    await checkStoredCluster(admin, partitions, spec);
     await Promise.all([
       admin.createInternalTopics(),
       this.#securityOperations.bootstrap(admin),
@@ -227,7 +228,6 @@ export class Supervisor implements Operations {
         .filter(([name]) => partitions.every(({ topic }) => topic !== name))
         .map(([name, options]) => admin.createTopic(name, options)),
     ]);
-    await checkStoredCluster(admin, partitions, spec);
     await admin.until("a healthy cluster", (snapshot) => snapshot.checkStarted());
   }
 
