@@ -31,7 +31,6 @@ export async function startSharedCluster(options: ClusterOptions = {}): Promise<
     KAFKA_BOOTSTRAP_SERVERS: cluster.bootstrapServers,
     SCHEMA_REGISTRY_URL: cluster.schemaRegistryUrl,
     HOLDFAST_CONTROL_URL: cluster.controlUrl,
-    HOLDFAST_CONTROL_TOKEN: options.control?.token ?? process.env["HOLDFAST_CONTROL_TOKEN"],
   });
   shared = { cluster, optionsJson, replaced };
 }
