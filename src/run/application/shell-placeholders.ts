@@ -7,6 +7,11 @@ type Fill = (text: string) => string;
 /** Includes a `$` or `{` before the braces, which may show that they belong to another syntax. */
 const CANDIDATE = /[${]?\{[\w.-]+\}/g;
 const VARIABLE = "holdfast_value_";
+const SHELL_FLAGS = String.raw`( [-+]\w*[oO] \w+| [-+][\w-]+)*`;
+/** A shell with `-c` among its flags, as in `bash -euo pipefail -c`. */
+const BEFORE_SCRIPT = new RegExp(
+  `(^|[ /])(ba|da|a|k|z)?sh${SHELL_FLAGS} -[a-z]*c[a-z]*${SHELL_FLAGS}$`,
+);
 /** A here-document up to its last line, or else, with the group `open`, to the end of the text. */
 const HERE_DOCUMENT = String.raw`(?<!<)<<-?[ \t]*(?<quote>['"\\]?)(?<end>\w+).*(?=\n)[^]*?(?:\n\t*\k<end>\n|(?<open>$))`;
 /** The pattern of the next token, and the tokens that open a nested context, by the quote in which they stand. */
@@ -22,7 +27,7 @@ const SYNTAX = {
 /** Fills a program's arguments. That after `sh -c` is a script. */
 export function filledArguments(command: readonly string[], fill: Fill): string[] {
   return command.map((argument, index) =>
-    /(^|[ /])(ba|da|a|k|z)?sh( -\w+)* -[a-z]*c$/.test(command.slice(0, index).join(" "))
+    BEFORE_SCRIPT.test(command.slice(0, index).join(" "))
       ? filledScript(argument, fill)
       : fill(argument),
   );

@@ -49,5 +49,10 @@ test("the application gets an address as text, with or without a shell", () => {
   const filled = (...command: string[]) => withAddress({ command, env: {} }, "db", ADDRESS).command;
   expect(filled("app", "-c", "{db}")).toEqual(["app", "-c", ADDRESS]);
   expect(outputOf(filled("/bin/sh", "-c", "printf %s {db}")[2]!)).toBe(ADDRESS);
-  expect(outputOf(filled("bash", "-e", "-c", "printf %s {db}")[3]!)).toBe(ADDRESS);
+  for (const flags of ["-e -c", "-ce", "-euo pipefail -c", "--norc +x -c", "-c -e --"]) {
+    const [shell, ...args] = filled("bash", ...flags.split(" "), "printf %s {db}");
+    expect(execFileSync(shell!, args, { encoding: "utf8", stdio: ["ignore"] })).toBe(ADDRESS);
+  }
+  expect(filled("sh", "-c", "app", "-c", "{db}").at(-1)).toBe(ADDRESS);
+  expect(filled("bash", "-e", "start.sh", "-c", "{db}").at(-1)).toBe(ADDRESS);
 });
