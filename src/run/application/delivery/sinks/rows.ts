@@ -20,21 +20,32 @@ export function* rowsOf(
   const found = new Set<number>();
   // A result with only one input stays whole. It may be the first of many JSON lines, whose arrays are parts of one row.
   const values = isJson ? pages : [];
-  for (const content of find(values).length > 1 ? values.flatMap(elementsOf) : values) {
+  const all = find(values);
+  const hasId = (text: string): boolean => find(text).length > 0;
+  for (const content of all.length > 1
+    ? values.flatMap((each) => elementsOf(each, hasId))
+    : values) {
     const inputs = find(content);
     for (const input of inputs) found.add(input);
     yield { content, inputs, isLine: false };
   }
   // An id outside the arrays counts too, unless it only repeats that of an element, as a cursor does.
-  for (const content of pages.flatMap((page) => page.split("\n")))
-    yield { content, inputs: find(content).filter((input) => !found.has(input)), isLine: !isJson };
+  const rest = new Set(all.filter((input) => !found.has(input)));
+  for (const content of pages.flatMap((page) => page.split("\n"))) {
+    const inputs = find(content).filter((input) => !found.has(input));
+    for (const input of inputs) rest.delete(input);
+    yield { content, inputs, isLine: !isJson };
+  }
+  // A pointer finds nothing in the lines of an indented object.
+  yield { content: values, inputs: [...rest], isLine: false };
 }
 
 /**
  * Returns the elements of the outermost arrays. Each keeps its spelling and its wrapper, as in `{"orders":[ELEMENT]}`, so
- * that the option `idAt` finds in it what it finds in the whole text.
+ * that the option `idAt` finds in it what it finds in the whole text. An object under an id is one row, so the sizes in
+ * `{"ID":{"sizes":[1,1]}}` are no elements.
  */
-function elementsOf(json: string): string[] {
+function elementsOf(json: string, hasId: (text: string) => boolean): string[] {
   const elements: string[] = [];
   /** The current key of each object around the array. */
   const keys: string[] = [];
@@ -45,7 +56,8 @@ function elementsOf(json: string): string[] {
       depth += NESTING[token] ?? 0;
       if (depth > (token === "," ? 1 : 0)) continue;
       const array = `[${json.slice(start, index).trim()}]`;
-      elements.push(keys.reduceRight((inner, key) => `{${key}:${inner}}`, array));
+      if (!keys.slice(0, -1).some(hasId))
+        elements.push(keys.reduceRight((inner, key) => `{${key}:${inner}}`, array));
     } else if (token === "[") depth = 1;
     else if (token === "{") keys.push("");
     else if (token === "}") keys.pop();
