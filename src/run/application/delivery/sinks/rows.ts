@@ -4,6 +4,11 @@ import { parseJson } from "../../../../harness/codecs/json.ts";
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g;
 const NESTING: Readonly<Record<string, number>> = { "[": 1, "{": 1, "]": -1, "}": -1 };
 
+/** Returns the distinct inputs whose ids are in some content. */
+type Find = (content: Content) => readonly number[];
+/** Puts a JSON value back into the arrays and objects around it. */
+type Wrap = (json: string) => string;
+
 /** An output, or something else that a sink has. `isLine` says whether it is a line of text that stands by itself. */
 export interface Row {
   readonly content: Content;
@@ -12,19 +17,14 @@ export interface Row {
 }
 
 /** Splits the pages of a query's result into rows: the elements of its arrays if each page is JSON, and otherwise its lines. */
-export function* rowsOf(
-  pages: readonly string[],
-  find: (content: Content) => readonly number[],
-): Generator<Row> {
+export function* rowsOf(pages: readonly string[], find: Find): Generator<Row> {
   const isJson = pages.every((page) => page.trim() === "" || typeof parseJson(page) === "object");
   const found = new Set<number>();
   // A result with only one input stays whole. It may be the first of many JSON lines, whose arrays are parts of one row.
   const values = isJson ? pages : [];
   const all = find(values);
-  const hasId = (text: string): boolean => find(text).length > 0;
-  for (const content of all.length > 1
-    ? values.flatMap((each) => elementsOf(each, hasId))
-    : values) {
+  const split = all.length > 1 ? values.flatMap((each) => elementsOf(each, find)) : values;
+  for (const content of split) {
     const inputs = find(content);
     for (const input of inputs) found.add(input);
     yield { content, inputs, isLine: false };
@@ -45,8 +45,10 @@ export function* rowsOf(
  * that the option `idAt` finds in it what it finds in the whole text. An object under an id is one row, so the sizes in
  * `{"ID":{"sizes":[1,1]}}` are no elements.
  */
-function elementsOf(json: string, hasId: (text: string) => boolean): string[] {
-  const elements: string[] = [];
+function elementsOf(json: string, find: Find, wrap: Wrap = (text) => text): string[] {
+  const elements: string[][] = [];
+  const wrapElement: Wrap = (text) =>
+    wrap(keys.reduceRight((inner, key) => `{${key}:${inner}}`, `[${text}]`));
   /** The current key of each object around the array. */
   const keys: string[] = [];
   let depth = 0;
@@ -55,14 +57,22 @@ function elementsOf(json: string, hasId: (text: string) => boolean): string[] {
     if (depth > 0) {
       depth += NESTING[token] ?? 0;
       if (depth > (token === "," ? 1 : 0)) continue;
-      const array = `[${json.slice(start, index).trim()}]`;
-      if (!keys.slice(0, -1).some(hasId))
-        elements.push(keys.reduceRight((inner, key) => `{${key}:${inner}}`, array));
+      if (keys.slice(0, -1).every((key) => find(key).length === 0))
+        elements.push(partsOf(json.slice(start, index).trim(), find, wrapElement));
     } else if (token === "[") depth = 1;
     else if (token === "{") keys.push("");
     else if (token === "}") keys.pop();
     else if (token !== ",") keys[keys.length - 1] = token;
     start = index + 1;
   }
-  return elements;
+  return elements.flat();
+}
+
+/** Returns an element, or its own elements if it only wraps the rows of several inputs, as `{"results":[…]}` does. */
+function partsOf(element: string, find: Find, wrap: Wrap): string[] {
+  const whole = wrap(element);
+  const inputCount = find(whole).length;
+  if (inputCount < 2) return [whole];
+  const parts = elementsOf(element, find, wrap);
+  return new Set(parts.flatMap((part) => find(part))).size === inputCount ? parts : [whole];
 }
