@@ -30,7 +30,7 @@ async function start(): Promise<void> {
     listeners: "SASL_PLAINTEXT://127.0.0.1:0,PLAINTEXT://127.0.0.1:0",
     "log.dirs": join(folder, "logs"),
     "holdfast.bootstrap.scram.credentials":
-      `${SCRAM}=[name="a,=b",password=${SECRET},salt=${salt}],` +
+      `${SCRAM}=[name="a=b",password=${SECRET},salt=${salt}],` +
       `${SCRAM}=[name=salted,saltedpassword="${salted}",salt="${salt}"]`,
   };
   broker = await createBroker({ config, logger });
@@ -63,14 +63,15 @@ test("a PLAINTEXT listener rejects a handshake and stays open", async () => {
 
 test("credentials survive a restart, which does not bring back a deleted bootstrap user", async () => {
   expect(await overSasl((peer) => peer.scram(SCRAM, "salted"))).toBe("NONE");
-  const request = { deletions: [{ name: "salted", mechanism: 1 }], upsertions: [] };
+  const saltedPassword = saltedPasswordOf(SCRAM, SECRET);
+  const added = { name: "a,=b", mechanism: 1, iterations: 4096, salt: SALT, saltedPassword };
+  const request = { deletions: [{ name: "salted", mechanism: 1 }], upsertions: [added] };
   await overPlaintext((peer) => peer.call(APIS.alterUserScramCredentials, 0, request));
   await broker.close();
   await start();
   expect(await overSasl((peer) => peer.scram(SCRAM, "salted"))).toContain("invalid credentials");
-  expect(await overSasl((peer) => peer.scram(SCRAM, "a=2C=3Db", { password: SECRET }))).toBe(
-    "NONE",
-  );
+  for (const name of ["a=3Db", "a=2C=3Db"])
+    expect(await overSasl((peer) => peer.scram(SCRAM, name, { password: SECRET }))).toBe("NONE");
 });
 
 test("rejects a dynamic change of the PLAIN users instead of ignoring it", async () => {
