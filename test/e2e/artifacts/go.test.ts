@@ -29,7 +29,7 @@ test("the Go example uses only what the OpenAPI document describes", async () =>
   cluster.child.stdin?.end();
 
   const source = readFileSync("examples/go/holdfast_test.go", "utf8");
-  const calls = [...source.matchAll(/struct \{([^}]*)\}\s*c\.call\("(.+?)", input\{(.*?)\}/g)];
+  const calls = [...source.matchAll(/(?:struct \{([^}]*)\}\s*)?c\.call\("(.+?)", input\{(.*?)\}/g)];
   expect(calls).toHaveLength(source.split("c.call(").length - 1);
   const schema = ["content", "application/json", "schema", "properties"];
   for (const [, fields = "", operation, input = ""] of calls) {
