@@ -31,14 +31,17 @@ export async function inWorkspace<T>(
 ): Promise<T> {
   const cleanups: Parameters<OnEnd>[0][] = [];
   const directory = process.cwd();
-  const env = process.env;
+  const env = { ...process.env };
   try {
-    process.env = { ...env, ...(await prepare(variant, folder, (each) => cleanups.push(each))) };
+    // On Node 24, child processes do not inherit from an object that replaces process.env.
+    Object.assign(process.env, await prepare(variant, folder, (each) => cleanups.push(each)));
     process.chdir(folder);
     return await task(optionsOf(readRunFile(DEFAULT_FILE)));
   } finally {
     process.chdir(directory);
-    process.env = env;
+    for (const name of Object.keys(process.env))
+      if (!(name in env)) Reflect.deleteProperty(process.env, name);
+    Object.assign(process.env, env);
     for (const cleanup of cleanups) await cleanup();
   }
 }
