@@ -36,12 +36,14 @@ test("reassign rejects a replica that is no broker", async () => {
 });
 
 test("the timeline has no operation that was rejected or has changed nothing", async () => {
+  // Without a replica, node 1 cannot become the leader.
+  await cluster.reassign("orders", 0, [2, 3]);
   const faults = async () => (await cluster.audit()).timeline.faults.map(({ kind }) => kind);
   const before = await faults();
   const results = await Promise.allSettled([
     cluster.moveLeader("orders", 7),
     cluster.moveLeader("orders", 0, { to: 1 }),
-    cluster.rebalance("nobody"),
+    cluster.rebalance("unknown-group"),
     cluster.addPartitions("typo"),
     cluster.reassign("orders", 0, [9]),
     cluster.configureTopic("orders", { "flush.ms": "soon" }),
@@ -52,7 +54,7 @@ test("the timeline has no operation that was rejected or has changed nothing", a
   expect(await faults()).toEqual(before);
 
   await cluster.moveLeader("orders");
-  await cluster.moveCoordinator({ group: "nobody" });
+  await cluster.moveCoordinator({ group: "unknown-group" });
   await cluster.configureTopic("orders", { "flush.ms": null });
   expect(await faults()).toEqual([...before, "move-leader", "move-coordinator", "configure-topic"]);
 });
