@@ -349,7 +349,7 @@ const TABLE = {
     group: "Scenarios",
     kind: "mutation",
     summary: "Start a scenario, and respond as soon as no request of a client can miss it",
-    // A crash scenario ends at the moment for the kill, which only a caller that waits for it can meet.
+    // A crash scenario returns when the caller must kill its application, so it cannot run in the background.
     input: scenarioInput(SCENARIO_NAMES.filter((each) => !isCrashScenario(each))),
     output: z.object({ id: z.int().describe("The id to pass to wait-for-scenario") }),
     arguments: ["name"],

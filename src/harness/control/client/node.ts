@@ -19,7 +19,7 @@ export class ClusterNode {
   /** The node's `node.id`. */
   readonly id: number;
   readonly #connection: Connection;
-  /** The list of its `Cluster`. */
+  /** The faults that its `Cluster` has injected. The node adds its disk faults, so that `Traffic.stop` checks them too. */
   readonly #faults: Fault[];
 
   /** @internal */

@@ -42,7 +42,7 @@ export async function checkStoredCluster(
   if (differences.length === 0) return;
   throw new ClusterError(
     "START_FAILED",
-    `The data directory holds another cluster than was requested: ${differences.join("; ")}. Choose another ` +
+    `The data directory holds a cluster that differs from the requested one: ${differences.join("; ")}. Choose another ` +
       "directory, or start without these values and change them with kafka-configs.sh or kafka-topics.sh.",
   );
 }
