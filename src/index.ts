@@ -54,7 +54,11 @@ export type { RequestStep } from "./run/application/delivery/common/request-step
 export type { ApplicationOptions, ProcessOptions, SetupStep } from "./run/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
 export type * from "./harness/faults/disk-faults.ts";
-export type { ScenarioName } from "./harness/faults/scenarios/table.ts";
+export {
+  consumerScenarios,
+  producerScenarios,
+  type ScenarioName,
+} from "./harness/faults/scenarios/table.ts";
 export type {
   ApplicationFaultKind,
   TargetKind,

@@ -1,5 +1,6 @@
 // Selects the scenarios that apply to an application, and aims them at its traffic.
 import { ClusterError } from "../../client/errors.ts";
+import { BROKER_SET } from "./broker-set.ts";
 import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
 import type { Combination } from "./combinations/types.ts";
 import { SCHEMA_REGISTRY } from "./dependency.ts";
@@ -8,12 +9,12 @@ import { DEFAULT_OUTAGE_MS } from "./play.ts";
 import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
 import type { Scenario, Situation, TopicFilter } from "./types.ts";
 
+type IsMember = (scenario: AnyScenario, situation: Situation, name: string) => boolean;
+
 /** The names of sets of scenarios, which `--faults` accepts besides those of the scenarios. */
-export const SCENARIO_SETS: ReadonlyMap<
-  string,
-  (scenario: AnyScenario, situation: Situation) => boolean
-> = new Map([
+export const SCENARIO_SETS: ReadonlyMap<string, IsMember> = new Map<string, IsMember>([
   ["quick", isQuickIn],
+  ["brokers", (_scenario, _situation, name) => BROKER_SET.some((each) => each === name)],
   ["default", isDefaultIn],
   ["all", () => true],
   ["none", () => false],
@@ -163,7 +164,9 @@ export function selectScenarios(
     const isMember = SCENARIO_SETS.get(name);
     if (isMember !== undefined) {
       const members = [...scenarios].flatMap(([each, scenario]) =>
-        isMember(scenario, situation) && scenario.appliesTo?.(situation) !== false ? each : [],
+        isMember(scenario, situation, each) && scenario.appliesTo?.(situation) !== false
+          ? each
+          : [],
       );
       return situation.isService
         ? members.sort((a, b) => stageOf(a) - stageOf(b) || priorityOf(a) - priorityOf(b))

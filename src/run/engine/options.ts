@@ -10,7 +10,7 @@ import type { KnownEntry } from "../../harness/timeline/known-entry.ts";
 /** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
 export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {
   /**
-   * The scenarios to inject in rounds, by name or as the sets `"quick"`, `"default"`, `"all"` and `"none"`.
+   * The scenarios to inject in rounds, by name or as the sets `"quick"`, `"brokers"`, `"default"`, `"all"` and `"none"`.
    * Default: `["default"]`.
    */
   readonly faults?: readonly string[] | undefined;

@@ -1,3 +1,4 @@
+import { BROKER_SET } from "../broker-set.ts";
 import type { Scenario } from "../types.ts";
 import * as application from "./application.ts";
 import * as brokers from "./brokers.ts";
@@ -94,6 +95,23 @@ export type ScenarioName =
 
 export const SCENARIO_NAMES = [...Object.keys(SCENARIOS), "application-crash"].filter(
   (name): name is ScenarioName => RUN_ONLY_NAMES.every((each) => each !== name),
+);
+
+/**
+ * The scenarios of the set `brokers`, in which a broker dies or stays away, for a test of a consumer. The test needs a
+ * producer, such as that of `keepSending`, and a consumer group that commits offsets.
+ *
+ * @example
+ * test.for(consumerScenarios)("no order is lost in %s", async (name) => {
+ *   // Start a cluster, the consumer and the traffic.
+ *   await cluster.scenario(name);
+ * });
+ */
+export const consumerScenarios: readonly ScenarioName[] = BROKER_SET;
+
+/** The scenarios of the set `brokers` for a test of a producer: {@link consumerScenarios} without those that wait for a commit. */
+export const producerScenarios: readonly ScenarioName[] = Object.freeze(
+  BROKER_SET.filter((name) => SCENARIOS[name].apis.includes("Produce")),
 );
 
 /** Whether a scenario ends with a kill of the application, which a caller can therefore do itself. */

@@ -1,6 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { BUILT_IN_SCENARIOS } from "../../../../src/harness/faults/scenarios/built-in.ts";
+import {
+  consumerScenarios,
+  producerScenarios,
+} from "../../../../src/harness/faults/scenarios/table.ts";
 import { selectScenarios } from "../../../../src/harness/faults/selection.ts";
 import type { Situation } from "../../../../src/harness/faults/types.ts";
 import { COMMAND } from "./situation.ts";
@@ -96,6 +100,18 @@ describe("selectScenarios", () => {
       (name) => table.includes(`\`${name}\``) && name !== "leader-crash",
     );
     expect(namesOf(pipeline, "quick")).toEqual(listed);
+  });
+
+  test.for([false, true])("the set brokers has the kit's names (service: %s)", (isService) => {
+    expect(namesOf({ isService }, "brokers")).toEqual(consumerScenarios);
+  });
+
+  test("the reference lists the set brokers, and says which of it a producer's test gets", () => {
+    const page = readFileSync("docs/reference/scenarios.md", "utf8");
+    const table = /## The brokers set.*?\n(\|.*?)\n\n/s.exec(page)![1]!;
+    const namesIn = (row: RegExp) => Array.from(table.matchAll(row), ([, name]) => name);
+    expect(namesIn(/^\| `(.*?)`/gm)).toEqual(consumerScenarios);
+    expect(namesIn(/^\| `(.*?)`.*\| Yes \|$/gm)).toEqual(producerScenarios);
   });
 
   test("rejects an unknown name", () => {
