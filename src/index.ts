@@ -131,7 +131,7 @@ export async function observeCluster(options: ObserveOptions): Promise<ObservedC
  *
  * @example
  * const report = await run({ command: ["node", "producer.js"], faults: ["leader-crash"] });
- * expect(report.verdict).toBe("passed");
+ * expect(report).toHaveNoDataLoss();
  */
 export async function run(options: RunOptions): Promise<RunReport> {
   // Imported lazily, so that a test that only starts a cluster never loads the runner.
@@ -153,7 +153,7 @@ export async function run(options: RunOptions): Promise<RunReport> {
  *   expect: ["topic:invoices"],
  *   report: "holdfast-exploration",
  * });
- * expect(report.verdict).toBe("passed");
+ * expect(report).toHaveNoDataLoss();
  */
 export async function explore(
   options: ExploreOptions,

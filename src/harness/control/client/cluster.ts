@@ -514,7 +514,7 @@ export class Cluster {
    * It waits up to `timeoutMs` for each partition to have a leader that has committed its records, and
    * is otherwise inconclusive. Nodes may be down and clients may still be running.
    *
-   * @example expect((await cluster.audit()).verdict).toBe("passed");
+   * @example expect(await cluster.audit()).toHaveNoDataLoss();
    */
   audit(options: AuditOptions & WaitOptions = {}): Promise<AuditReport> {
     return this.#connection.call("audit", options);
