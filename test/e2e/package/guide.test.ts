@@ -17,10 +17,10 @@ beforeAll(async () => {
 afterAll(() => project.remove());
 
 test.for([
-  { name: "the durable profile", profile: "durable", target: "holdfast", result: "34 passed" },
-  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "34 passed" },
+  { name: "the durable profile", profile: "durable", target: "holdfast", result: "36 passed" },
+  { name: "the kafka profile", profile: "kafka", target: "holdfast", result: "36 passed" },
   // The four flush tests and three faults of the leader need a power loss or a disk fault.
-  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "27 passed | 7 skipped" },
+  { name: "Apache Kafka", profile: "kafka", target: "kafka", result: "29 passed | 7 skipped" },
 ])(
   "the guide's tests pass on $name",
   { timeout: 30 * 60_000 },
@@ -44,4 +44,12 @@ test("the service's test lists lost orders if the producer has too few retries",
   await project.edit(`${folder}/helpers.js`, { "retries: 60": "retries: 2" });
   const { stderr } = await project.run("npm", ["test", "order-service"], { folder });
   expect(stderr).toMatch(LOST_IDS);
+});
+
+test("the test of the configs finds a duplicate if the producer is not idempotent", async () => {
+  const folder = await project.copyExample("kill-tests");
+  await project.edit(`${folder}/configs.test.js`, { "producer({ idempotent })": "producer()" });
+  const args = ["test", "--", "configs", "--testNamePattern=idempotent"];
+  const { stderr } = await project.run("npm", args, { folder, env: { PROFILE: "durable" } });
+  expect(stderr).toContain("expected [ 'duplicated' ] to deeply equal []");
 });
