@@ -449,7 +449,7 @@ function noteRewinds(commits: readonly Commit[]): void {
 }
 
 /** Whether the final log ends before a delivered batch, or has another epoch's records in its place. */
-function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch): boolean {
+export function hasVanished(log: LogIndex, { lastOffset, leaderEpoch }: DeliveredBatch): boolean {
   return lastOffset >= log.endOffset || (log.epochAt(lastOffset) ?? leaderEpoch) !== leaderEpoch;
 }
 

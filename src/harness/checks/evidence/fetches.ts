@@ -1,6 +1,7 @@
 import type { FetchEvent, LedgerEvent } from "../../timeline/events.ts";
 import type { OffsetRange } from "../types.ts";
 import { getOrCreate } from "./collections.ts";
+import { hasVanished } from "./consumers.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 
 /** The offsets that one response has delivered from one partition. */
@@ -40,10 +41,13 @@ export class Fetches {
 
   #readFetch({ partitions, timeMs, clientId }: FetchEvent, logs: LogIndexes): void {
     for (const fetched of partitions) {
+      const log = logs.of(fetched);
       const first = fetched.fetchOffset;
-      const last = fetched.batches.at(-1)?.lastOffset ?? -1;
+      // The fetch of a truncated record is no fetch of the one that has taken its offset.
+      const last =
+        fetched.batches.findLast((each) => !(log && hasVanished(log, each)))?.lastOffset ?? -1;
       const fetch = { first, last, timeMs, clientId };
-      const buckets = getOrCreate(this.#buckets, logs.of(fetched), () => []);
+      const buckets = getOrCreate(this.#buckets, log, () => []);
       for (let index = bucketOf(first); index <= bucketOf(last); index += 1)
         (buckets[index] ??= []).push(fetch);
     }

@@ -106,23 +106,37 @@ function explain(
   skipped: readonly OffsetRange[],
   commit: Commit,
 ): Explanation {
-  const { log, readers, commits } = progress;
+  const { log, readers } = progress;
   const replaced = vanishedWithin(readers, skipped);
-  if (replaced !== undefined) {
-    const { nodeId, endMs } = replaced;
-    const loss = explainLoss(evidence, { log, offset: gap.first, nodeId, timeMs: endMs, acks: -1 });
-    return { ...loss, cause: { code: "offsets-reused" } };
-  }
+  const lost = replaced && { nodeId: replaced.nodeId, timeMs: replaced.endMs };
+  const loss = lost && explainLoss(evidence, { log, offset: gap.first, acks: -1, ...lost });
+  // After a truncation, `commit` can be that of the truncated records, and so precede the reset.
+  const mayBeReset = (timeMs: number): boolean =>
+    lost === undefined ? timeMs <= commit.timeMs : timeMs > lost.timeMs;
   const lastSkipped = skipped.at(-1)?.last ?? gap.last;
   const [, lookupMs] =
     readers
       .flatMap(({ latestLookups }) => [...latestLookups])
       .find(
         ([endOffset, timeMs]) =>
-          endOffset > lastSkipped && endOffset <= gap.last + 1 && timeMs <= commit.timeMs,
+          endOffset > lastSkipped && endOffset <= gap.last + 1 && mayBeReset(timeMs),
       ) ?? [];
-  if (lookupMs === undefined)
-    return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
+  if (lookupMs !== undefined) {
+    const reset = explainReset(evidence, progress, gap, lookupMs);
+    return { ...reset, fault: loss?.fault ?? reset.fault };
+  }
+  if (loss !== undefined) return { ...loss, cause: { code: "offsets-reused" } };
+  return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
+}
+
+/** Explains a `gap` that ends at the log end offset that the group's client looked up at `lookupMs`. */
+function explainReset(
+  evidence: Evidence,
+  progress: GroupProgress,
+  gap: OffsetRange,
+  lookupMs: number,
+): Explanation {
+  const { log, commits } = progress;
   const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
   const clientId = consumerOf(progress);
   const added = explainAddedPartition(evidence, log, { joinedMs: progress.joinedMs, clientId });

@@ -202,6 +202,32 @@ describe("skipped", () => {
     ]);
   });
 
+  test.for([
+    ["never", "offsets-reused", /unclean\.leader\.election\.enable=false/],
+    ["before the truncation", "offsets-reused", /unclean\.leader\.election\.enable=false/],
+    ["after the truncation", "reset-to-end", /auto\.offset\.reset=earliest/],
+  ] as const)("a skip of reused offsets, with a lookup of the end %s, is %s", async (row) => {
+    const [when, causeCode, words] = row;
+    const script = withTenRecords({ isUncleanElectionEnabled: true });
+    script.fetch(0, 9);
+    script.commit(10);
+    if (when === "before the truncation") {
+      script.lookUpLatest();
+      script.fetch(9, 9);
+    }
+    script.fault("kill", [1]);
+    script.elect(2, { keep: 0, isUnclean: true });
+    const end = when === "after the truncation" ? 5 : 10;
+    script.sendUnique(end);
+    if (when === "after the truncation") script.lookUpLatest();
+    script.sendUnique(6);
+    script.fetch(end, end + 5);
+    script.commit(end + 6);
+    const skipped = (await script.audit()).findings.filter(({ kind }) => kind === "skipped");
+    expect(skipped).toMatchObject([{ count: end, causeCode, fault: { kind: "kill" } }]);
+    expect(skipped[0]!.fix.text).toMatch(words);
+  });
+
   test("ignores a commit that follows a truncated marker", async () => {
     const script = withTenRecords({ isUncleanElectionEnabled: true });
     script.sendUnique(2, { isTransactional: true });
