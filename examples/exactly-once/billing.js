@@ -37,7 +37,8 @@ async function bill(producer, { topic, partition }, order) {
   const transaction = await producer.transaction();
   await transaction.send({
     topic: "invoices",
-    messages: [{ value: `invoice for ${order.value}` }],
+    // Without a key, kafkajs retries on another partition, and can then lose a record.
+    messages: [{ key: `${partition}-${order.offset}`, value: `invoice for ${order.value}` }],
   });
   const partitions = [{ partition, offset: String(Number(order.offset) + 1) }];
   await transaction.sendOffsets({ consumerGroupId: GROUP, topics: [{ topic, partitions }] });

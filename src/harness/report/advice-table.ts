@@ -1,5 +1,5 @@
-import type { Library, ClientChange, Framework, GeneralChange } from "../checks/cause.ts";
-import type { FindingKind } from "../checks/types.ts";
+import type { Library, ClientChange, Fix, Framework, GeneralChange } from "../checks/cause.ts";
+import type { Principle } from "../checks/principle.ts";
 
 // The words for each change. A change is listed only if it has repaired an application of the corpus, which
 // test/unit/harness/report/advice-evidence.test.ts names. A config's name appears only if that library's source has it.
@@ -30,12 +30,13 @@ const FIVE_MINUTES_MS = "300000";
 const MAX_INT = "2147483647";
 const COMMIT_LATER =
   "Commit only after the output is acknowledged, and only up to the lowest unfinished offset, also at a shutdown or a rebalance.";
-const WAIT_FOR_EACH = "Wait for each send to a partition before you start the next.";
+const SKIP_BY_ID = "Give each record a unique id by which consumers can skip duplicates.";
 /** Older versions reject a config that they do not know. */
 const NEEDS_KAFKA_PYTHON_2_2 = "That needs kafka-python 2.2 or later.";
+const WAIT_IF_IDEMPOTENT =
+  "If the producer is idempotent, wait for each send to a partition before you start the next.";
 /** No number of retries prevents this loss (kafkajs#1798). */
-const ONE_PARTITION_PER_SEND =
-  "Give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed.";
+const ONE_PARTITION_PER_SEND = `Give each send() the records of one partition only: kafkajs can resolve a send() although one of its partitions has failed. ${WAIT_IF_IDEMPOTENT}`;
 /** The retries of one send() all go to the same broker, so more of them only stall the producer while it is down. */
 const SEND_AGAIN =
   "When send() rejects, call it again with the same messages. Raising retries does not help after a broker has crashed.";
@@ -142,7 +143,7 @@ export const CLIENT_CHANGES = {
   idempotence: {
     ...java("producer", { "enable.idempotence": "true" }),
     librdkafka: set("enable.idempotence", "true"),
-    kafkajs: set("idempotent", "true", WAIT_FOR_EACH),
+    kafkajs: set("idempotent", "true"),
     platformatic: set("idempotent", "true"),
     sarama: { configs: { "Producer.Idempotent": "true", "Net.MaxOpenRequests": "1" } },
     "kafka-go": {
@@ -211,7 +212,8 @@ export const CLIENT_CHANGES = {
       text: "Write the output and commit the input's offsets in one transaction, or let consumers skip duplicates by a unique id.",
     },
     streams: set("processing.guarantee", "exactly_once_v2"),
-    "kafka-go": { text: "Give each record a unique id by which consumers can skip duplicates." },
+    "kafka-go": { text: SKIP_BY_ID },
+    faust: { text: `${SKIP_BY_ID} Do not rely on exactly_once, which can lose output.` },
   },
 
   earliest: {
@@ -325,7 +327,7 @@ export const CLIENT_CHANGES = {
     unknown: {
       text:
         "Give each send() the records of one partition only. Or, unless the producer is idempotent, create it with retry: { retries: 0 } " +
-        "and repeat a failed send() in your own code. Neither more retries nor idempotence prevents this loss.",
+        `and repeat a failed send() in your own code. Neither more retries nor idempotence prevents this loss. ${WAIT_IF_IDEMPOTENT}`,
     },
   },
 } satisfies Record<ClientChange, Row>;
@@ -343,7 +345,8 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
   "wait-for-ack":
     "Accept an input, or commit its offset, only after the broker has acknowledged its record. Check the " +
     "result of every send, and retry a failed one or report it to the caller.",
-  "wait-for-each-send": `${WAIT_FOR_EACH} Give each record a key or a partition, so that its retry goes to the same partition.`,
+  "wait-for-each-send":
+    "Wait for each send to a partition before you start the next. Give each record a key or a partition, so that its retry goes to the same partition.",
   "use-outbox":
     "Write each input to one place, and derive the other outputs from there: store the event in the same database transaction as the row, and let a relay publish it (a transactional outbox).",
   "repeat-transaction":
@@ -383,32 +386,69 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
   upgrade: "Upgrade the client library to a version with the fix.",
 };
 
-const DURABLE_BEFORE_COMMIT =
-  "Commit or accept an input only after each of its outputs is durable, or after it is in a dead letter topic (--or-expect).";
-const KEEP_A_REPLICA =
-  "A record survives only on a replica that has fsynced it. Keep one such replica through every failure, and elect no other.";
+const BEFORE_IDEMPOTENCE = {
+  kafkajs:
+    "Give each record a key or a partition, give each send() the records of one partition only, and wait for each send to a partition " +
+    "before you start the next. Otherwise, kafkajs loses records with idempotence or transactions.",
+  platformatic: "Make the sends one at a time: with idempotence, 1.35 loses concurrent ones.",
+  librdkafka:
+    "Wait for the delivery of the first record to each partition before you send more to it: with idempotence, librdkafka can lose a first batch (KAFKA-15591).",
+  "franz-go": "Use franz-go 1.22.4 or later: with idempotence, 1.20.6 can lose a record.",
+  aiokafka:
+    "Await the future of every send(), and replace the producer when one fails: with idempotence, aiokafka's later sends then fail too, and a transaction still commits.",
+};
+const BEFORE_SENDING_OFFSETS =
+  "From librdkafka 2.10 on, give a transactional producer metadata.recovery.strategy=none, or send_offsets_to_transaction() can hang after an outage.";
+const BEFORE_CATCHING =
+  "Parse each record in your own code, not in a deserializer, after whose exception the consumer can drop valid records or hang.";
+const BEFORE_READ_COMMITTED =
+  'On a compacted topic, be ready to seek past the error "Control batch did not contain any records", at which aiokafka stops under read_committed.';
+const BEFORE_UPGRADE =
+  "Set auto_offset_reset=earliest on the consumer: aiokafka 0.13 and later can ignore the committed offsets when the coordinator moves.";
 
-/** The principle that each kind of finding has broken. It is the advice for a cause to which no tested change applies. */
-export const GENERAL_RULES: Readonly<Record<FindingKind, string>> = {
-  missing: DURABLE_BEFORE_COMMIT,
-  abandoned: DURABLE_BEFORE_COMMIT,
-  skipped: "Commit and seek no further than the offset of the last processed record plus one.",
-  "wrong-output": "Each input must count exactly once in the output that --check reads.",
-  stalled:
+/** The changes that lead into a known bug of a library, and what avoids it. precautions.test.ts compares each bug with the advice. */
+export const PRECAUTIONS: readonly [Fix["changes"], Partial<Record<Library, string>>][] = [
+  [["idempotence", "transactions"], BEFORE_IDEMPOTENCE],
+  [["transactions", "offsets-in-transaction"], { librdkafka: BEFORE_SENDING_OFFSETS }],
+  [["set-aside-invalid", "retry-schema-lookup"], { aiokafka: BEFORE_CATCHING }],
+  [["set-aside-invalid", "retry-schema-lookup"], { "kafka-python": BEFORE_CATCHING }],
+  [["read-committed"], { aiokafka: BEFORE_READ_COMMITTED }],
+  [["upgrade"], { aiokafka: BEFORE_UPGRADE }],
+];
+
+const KEEP_A_REPLICA =
+  "A record or a transaction marker survives only on a replica that has fsynced it. Keep one such replica through every failure, and elect no other.";
+const DROP_ABORTED =
+  "The consumer must fetch with read_committed, and its client library must drop aborted records. If no transaction writes your input, pass --skip aborted-input.";
+const NO_SECOND_EFFECT =
+  "An output that is written again must have no second effect, for example because its readers skip an id that they have seen.";
+
+/** Each principle as a rule. It is the advice for a cause to which no tested change applies. */
+export const GENERAL_RULES: Readonly<Record<Principle, string>> = {
+  "output-first":
+    "Commit or accept an input only after each of its outputs is durable, or after it is in a dead letter topic (--or-expect).",
+  "repeatable-work": "A second attempt at an input must complete what the first has begun.",
+  "allow-late-rows": "A row must be read even if a later one became visible first.",
+  "atomic-writes": "An input must reach all of its sinks or none.",
+  "acks-all": KEEP_A_REPLICA,
+  "durable-log": KEEP_A_REPLICA,
+  "read-every-record":
+    "A consumer must fetch every record that it passes, so it must not seek or commit ahead. If the log is truncated, it must go back: " +
+    "use a client that validates its position (KIP-320), as the Java client does, or allow no unclean election.",
+  "keep-working":
     "When a fault is over, the application must return to its usual work by itself, or exit so that it is restarted. " +
     "If it is only slow, raise --recovery-timeout.",
-  blocked:
+  "skip-invalid":
     "One record must not stop its partition. Process it, or keep it in a dead letter topic (--or-expect).",
-  lost: KEEP_A_REPLICA,
-  "read-then-lost": KEEP_A_REPLICA,
-  duplicated:
-    "An output that is written again must have no second effect, for example because its readers skip an id that they have seen.",
-  reordered: "A record must be stored before the next one of its partition is sent.",
-  "aborted-read":
-    "Each replica must keep the abort marker, and the client library must drop aborted records. If no transaction writes your input, pass --skip aborted-input.",
-  "hanging-transaction": "Each transaction must end with a marker in each of its partitions.",
-  overloaded:
+  "idempotent-output": NO_SECOND_EFFECT,
+  "idempotent-producer": NO_SECOND_EFFECT,
+  "keep-order": "A record must be stored before the next one of its partition is sent.",
+  "read-committed": DROP_ABORTED,
+  "drop-aborted": DROP_ABORTED,
+  "end-transactions": "Each transaction must end with a marker in each of its partitions.",
+  "bound-work":
     "The records of one poll must fit in memory, and be finished within the poll interval.",
+  "right-output": "Each input must count exactly once in the output that --check reads.",
 };
 
 /** Returns how a library makes a change, and where its configs belong. */

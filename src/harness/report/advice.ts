@@ -1,6 +1,6 @@
 import type { Library, Fix, Framework } from "../checks/cause.ts";
-import type { FindingKind } from "../checks/types.ts";
-import { GENERAL_RULES, recipeOf } from "./advice-table.ts";
+import type { Principle } from "../checks/principle.ts";
+import { GENERAL_RULES, PRECAUTIONS, recipeOf } from "./advice-table.ts";
 import { list } from "./text.ts";
 import type { Advice } from "./types.ts";
 
@@ -19,10 +19,10 @@ export const UPGRADE_ADVICE =
 const UNKNOWN_LIBRARY = "The client library was not recognized, and may use other names.";
 const NO_TESTED_CHANGE = "There is no tested fix for this cause, only a general rule.";
 
-/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." `kind` is that of its finding. */
-export function describeFix(fix: Fix, kind?: FindingKind): Advice {
-  if (fix.changes.length === 0 && kind !== undefined)
-    return { ...fix, text: `${NO_TESTED_CHANGE} ${GENERAL_RULES[kind]}`, configs: [] };
+/** Puts a fix into the words of the client's library, such as "Set acks=all on the producer." `principle` is that of its finding. */
+export function describeFix(fix: Fix, principle?: Principle): Advice {
+  if (fix.changes.length === 0 && principle !== undefined)
+    return { ...fix, text: `${NO_TESTED_CHANGE} ${GENERAL_RULES[principle]}`, configs: [] };
   const library = fix.library ?? "unknown";
   const recipes = fix.changes.map((change) => recipeOf(change, library, fix.framework));
   const configs = recipes.flatMap(({ scope, configs: values = {} }) =>
@@ -37,7 +37,10 @@ export function describeFix(fix: Fix, kind?: FindingKind): Advice {
   ];
   const texts = recipes.map(({ text = "" }) => text);
   const sentences = condition === undefined ? [...settings, ...texts] : [...texts, ...settings];
-  const text = sentences.filter((sentence) => sentence !== "").join(" ");
+  const precautions = PRECAUTIONS.map(([changes, words]) =>
+    changes.some((each) => fix.changes.includes(each)) ? (words[library] ?? "") : "",
+  );
+  const text = [...precautions, ...sentences].filter((sentence) => sentence !== "").join(" ");
   return { ...fix, text, configs };
 }
 

@@ -2,6 +2,7 @@ import { stallsOf } from "../checks/cause.ts";
 import type { TalliedFinding } from "../checks/findings/findings.ts";
 import type { LikelyFinding } from "../checks/likely-findings.ts";
 import type { Stall } from "../checks/liveness/types.ts";
+import { principleOf } from "../checks/principle.ts";
 import type { FindingKind } from "../checks/types.ts";
 import { IRREGULAR_INPUTS } from "../faults/scenarios/irregular-input.ts";
 import { describeFix } from "./advice.ts";
@@ -182,7 +183,7 @@ export function describeFinding(
     ].join(" "),
     fix: describeFix(
       bug?.workaround ? { changes: bug.workaround, library: bug.library } : finding.fix,
-      finding.kind,
+      principleOf(finding, finding.cause.code),
     ),
     trace,
   };

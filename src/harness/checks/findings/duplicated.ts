@@ -69,5 +69,7 @@ function explain(evidence: Evidence, original: Send, copy: Send, isResent: boole
   if (copy.producerId < 0)
     return because("no-idempotence", clientFix(evidence, copy.clientId, ["idempotence"]));
   const isMoved = copy.partition !== original.partition && copy.producerId === original.producerId;
-  return because(isMoved ? "other-partition" : "new-sequence", generalFix());
+  return isMoved
+    ? because("other-partition", generalFix("wait-for-each-send"))
+    : because("new-sequence", generalFix());
 }

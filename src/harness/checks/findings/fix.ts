@@ -22,6 +22,7 @@ const FRAMEWORK_CHANGES: ReadonlySet<ClientChange> = new Set([
   "retry-or-stop",
   "retry-schema-lookup",
   "set-aside-invalid",
+  "transactions",
 ] as const);
 
 /** Caches `commitsOnTimer`, which would otherwise be computed for each missing record. */

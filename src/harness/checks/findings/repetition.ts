@@ -125,7 +125,7 @@ export function fixOfRepetition(
   if (redelivery === undefined || isCommitted === true) return generalFix();
   return send.transactionalId === null
     ? clientFix(evidence, send.clientId, ["transactions"])
-    : generalFix("offsets-in-transaction");
+    : { changes: ["offsets-in-transaction"], library: evidence.clients.libraryOf(send.clientId) };
 }
 
 export function pairOfSends(evidence: Evidence, send: Send, { arrivalMs: toMs }: Send): Pair {

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import type { Advice } from "../../../../src/harness/report/types.ts";
 import type { ClientChange } from "../../../../src/harness/checks/cause.ts";
@@ -5,6 +6,8 @@ import { describeFix } from "../../../../src/harness/report/advice.ts";
 import { CLIENT_CHANGES, recipeOf } from "../../../../src/harness/report/advice-table.ts";
 import { Evidence } from "../../../../src/harness/checks/evidence/evidence.ts";
 import { clientFix, commitFix } from "../../../../src/harness/checks/findings/fix.ts";
+import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import { FIXTURE_DIRECTORY, unpack } from "../../../timelines/fixture.ts";
 import { Script } from "./support/script.ts";
 import { ScriptedRun } from "./support/scripted-run.ts";
 
@@ -132,6 +135,24 @@ describe("what the requests show", () => {
     expect(configsOf(await adviceOf(script))).toEqual(configs);
   });
 
+  test("kafkajs is told to give its records a key before it is told to be idempotent", async () => {
+    const script = new Script();
+    duplicate(script, "kafkajs");
+    const { findings, warnings } = await script.audit();
+    const warning = warnings.find(({ code }) => code === "no-idempotence");
+    for (const { text } of [findings[0]!.fix, warning!.fix!])
+      expect(text).toMatch(/^Give each record a key or a partition.* Set idempotent=true/);
+  });
+
+  test("a record that is missing behind a truncation gets the rule for a skip, not for an early commit", async () => {
+    const { source, request } = unpack(readFileSync(`${FIXTURE_DIRECTORY}/kafkajs-truncation.br`));
+    const { findings } = await auditCluster(source, request);
+    const missing = findings.filter(({ kind }) => kind === "missing");
+    expect(missing).toMatchObject([{ count: 3, causeCode: "offsets-reused" }]);
+    expect(missing[0]!.fix.text).toMatch(/KIP-320.* unclean/);
+    expect(missing[0]!.fix.text).not.toContain("outputs");
+  });
+
   const MORE_RETRIES = ["message.send.max.retries=2147483647", "message.timeout.ms=300000"];
 
   test.each([
@@ -185,8 +206,8 @@ describe("what the requests show", () => {
     expect((await adviceOf(script)).changes).toEqual(["wait-for-ack"]);
   });
 
-  test("a cause without a tested fix says so, and gets the principle of its kind", () => {
-    expect(describeFix({ changes: [], library: null }, "stalled").text).toMatch(
+  test("a cause without a tested fix says so, and gets the rule of its principle", () => {
+    expect(describeFix({ changes: [], library: null }, "keep-working").text).toMatch(
       /no tested fix .* must return to its usual work/,
     );
   });
@@ -252,6 +273,13 @@ describe("the framework", () => {
     ],
   ])("on %s is recognized by the line %j", (software, line, words) => {
     expect(adviceAfter(software, [line]).text).toContain(words);
+  });
+
+  test("Faust is not told to use transactions, with which it loses output", () => {
+    const script = new Script();
+    script.connect("faust-0.15.3", "", 0);
+    const fix = clientFix(new Evidence(script.source()), "faust-0.15.3", ["transactions"]);
+    expect(describeFix(fix).text).toContain("Do not rely on exactly_once");
   });
 
   test.for<[string, Parameters<typeof adviceAfter>]>([

@@ -51,6 +51,7 @@ describe("duplicated", () => {
         partition: 0,
         sampleKeys: [],
         cause: expect.stringContaining("The retry went to another partition") as string,
+        fix: { text: expect.stringContaining("a key or a partition") as string },
       },
     ]);
   });
