@@ -30,6 +30,7 @@ export {
   type ConnectOptions,
   startCluster,
 } from "./harness/control/client/start-cluster.ts";
+export type { SinkFunction } from "./harness/control/client/sinks.ts";
 export type {
   SendFunction,
   Traffic,

@@ -8,6 +8,7 @@ import { ClusterClient, requestMetadata } from "./cluster-client.ts";
 import { pendingIfTransient } from "./committed-reader.ts";
 import { ConnectionError } from "./connection-error.ts";
 import { ClusterError, messageOf } from "./errors.ts";
+import { readGroupsOfTopic, type TopicGroup } from "./groups.ts";
 import { readReplicaOffsets } from "./replica-offsets.ts";
 import { AuthenticationError } from "./sasl.ts";
 import type { ConnectionSecurity } from "./socket.ts";
@@ -23,7 +24,15 @@ import {
   unknownTopic,
   type WriteDiagnosis,
 } from "./topic-problems.ts";
-import { type Encoding, TopicRead, type TopicRecord } from "./topic-read.ts";
+import {
+  type Encoding,
+  type Fill,
+  type IdPage,
+  type Position,
+  readIdPage,
+  readRecords,
+  type TopicRecord,
+} from "./topic-read.ts";
 import { type BrokerResponse, type LedPartition, TopicSurvey } from "./topic-survey.ts";
 import { parse } from "./validate.ts";
 import { Deadline, Pending, within } from "./wait.ts";
@@ -123,18 +132,20 @@ export class ClusterObserver {
   }
 
   readTopic(topic: string, encoding?: Encoding, timeoutMs?: number): Promise<TopicRecord[]> {
-    const read = new TopicRead(encoding);
-    return this.#until(`the records of topic ${topic}`, topic, timeoutMs, async (survey) => {
-      for (const { partition } of survey.partitions.slice(read.partitions.length)) {
-        const found = survey.findLeader(partition);
-        const pending =
-          found instanceof Pending
-            ? found
-            : await read.add(this.#client, found.send, found.partition);
-        if (pending !== null) return pending;
-      }
-      return read.partitions.flat();
-    });
+    return readRecords(this.#fillFrom(topic, timeoutMs), encoding);
+  }
+
+  readIds(topic: string, from: Position, timeoutMs?: number): Promise<IdPage> {
+    return readIdPage(this.#fillFrom(topic, timeoutMs), from);
+  }
+
+  async readGroups(topic: string): Promise<TopicGroup[]> {
+    const result = await this.#requestAll([]);
+    const responses = result instanceof Pending ? [] : result.responses;
+    const brokers = responses.flatMap(({ nodeId, send }) =>
+      nodeId === null ? [] : { nodeId, send },
+    );
+    return readGroupsOfTopic(brokers, topic);
   }
 
   /** Returns the topic's partitions as the brokers that respond have them now, or null if they cannot tell whether it exists. */
@@ -183,6 +194,22 @@ export class ClusterObserver {
   close(): void {
     this.#closed.abort(new ClusterError("CLOSED", "The observed cluster has been closed"));
     this.#client.close();
+  }
+
+  #fillFrom(topic: string, timeoutMs: number | undefined): Fill {
+    return (read) =>
+      this.#until(`the records of topic ${topic}`, topic, timeoutMs, async (survey) => {
+        for (const { partition } of survey.partitions.slice(read.next.partition)) {
+          if (read.isFull) break;
+          const found = survey.findLeader(partition);
+          const pending =
+            found instanceof Pending
+              ? found
+              : await read.add(this.#client, found.send, found.partition);
+          if (pending !== null) return pending;
+        }
+        return null;
+      });
   }
 
   /** Repeats `attempt`, each time with a new survey of the topic. */

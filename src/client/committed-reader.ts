@@ -125,9 +125,14 @@ export class CommittedReader {
     );
   }
 
-  /** Like `read`, for one partition. */
-  readPartition(send: SendRequest, partition: number, visit: Visit): Promise<void> {
-    return this.#readPartition(send, partition, READ_COMMITTED, visit);
+  /** Like `read`, for one partition. It sends no further Fetch once it `isDone`. */
+  readPartition(
+    send: SendRequest,
+    partition: number,
+    visit: Visit,
+    isDone?: () => boolean,
+  ): Promise<void> {
+    return this.#readPartition(send, partition, READ_COMMITTED, visit, isDone);
   }
 
   /** Rejects with OFFSET_NOT_AVAILABLE while a new leader's high watermark may be below its predecessor's (KIP-207). */
@@ -219,10 +224,11 @@ export class CommittedReader {
     partition: number,
     isolationLevel: number,
     visit: Visit,
+    isDone = (): boolean => false,
   ): Promise<void> {
     const endOffset = await this.#listOffset(send, partition, LATEST_TIMESTAMP, isolationLevel);
     if (isolationLevel === READ_COMMITTED) this.stableOffsets.set(partition, endOffset);
-    while (this.#positionOf(partition) < endOffset) {
+    while (this.#positionOf(partition) < endOffset && !isDone()) {
       const batches = await this.#fetch(send, partition, isolationLevel);
       if (batches === null) {
         const startOffset = await this.#listOffset(

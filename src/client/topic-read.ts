@@ -1,9 +1,16 @@
 import { isUtf8 } from "node:buffer";
+import { inspect } from "node:util";
 import { KafkaError } from "../protocol/errors/kafka-error.ts";
 import type { LogRecord } from "../protocol/records/record.ts";
 import type { ClusterClient } from "./cluster-client.ts";
-import { CommittedReader, pendingIfTransient, recordsOf } from "./committed-reader.ts";
+import {
+  CommittedReader,
+  pendingIfTransient,
+  type ReadBatch,
+  recordsOf,
+} from "./committed-reader.ts";
 import { ClusterError } from "./errors.ts";
+import { findIds, type FoundIds } from "./record-ids.ts";
 import type { SendRequest } from "./send-request.ts";
 import { nameOf, type PartitionId, type PartitionMetadata } from "./topic-problems.ts";
 import { Pending } from "./wait.ts";
@@ -25,15 +32,64 @@ export type Encoding = "utf8" | "base64";
 /** The result of an attempt that has to wait for a partition's high watermark. The test kit then checks whether that can advance. */
 export class Uncommitted extends Pending {}
 
+/** The place of a record in a topic. */
+export interface Position {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** A record, reduced to what a traffic compares. */
+export interface IdRecord extends Position, FoundIds {
+  /** The start of each field, on one line. Only the record at which a page was asked to begin has it. */
+  readonly text?: string | undefined;
+}
+
+/** A part of a topic's committed records. */
+export interface IdPage {
+  readonly records: readonly IdRecord[];
+  /** Where the next page begins. Null for the last. */
+  readonly next: Position | null;
+}
+
+/** Finds the current leader of each partition that `read` still needs, and adds it. */
+export type Fill = (read: TopicRead<unknown>) => Promise<unknown>;
+
 /** Max size of the records as JSON. They are all in memory at once, and the supervisor sends them as one message. */
 const MAX_RESULT_MIB = 64;
+const ID_PAGE_MIB = 1;
 
-/** The progress of one `readTopic`, which reads the partitions in order. */
-export class TopicRead {
-  /** The records of the partitions that are complete. */
-  readonly partitions: TopicRecord[][] = [];
-  readonly #encoding: Encoding;
-  #resultBytes = 0;
+/** Returns a topic's committed records, as `Cluster.readTopic` documents. */
+export async function readRecords(fill: Fill, encoding: Encoding = "utf8"): Promise<TopicRecord[]> {
+  const read = new TopicRead({ partition: 0, offset: 0 }, MAX_RESULT_MIB, (id, record) =>
+    decode(id, record, encoding),
+  );
+  await fill(read);
+  if (!read.isFull) return read.items;
+  throw new ClusterError(
+    "INVALID_STATE",
+    `The records of the topic exceed the limit of ${MAX_RESULT_MIB} MiB as JSON. Read it with a consumer.`,
+  );
+}
+
+/** Returns the ids in the committed records from a position on. */
+export async function readIdPage(fill: Fill, from: Position): Promise<IdPage> {
+  const read = new TopicRead(from, ID_PAGE_MIB, ({ partition }, record): IdRecord => {
+    const { offset, key, value, headers } = record;
+    const fields = [key, value, ...headers.flatMap((each) => [Buffer.from(each.key), each.value])];
+    const { ids, checksum } = findIds(fields);
+    const isFirst = partition === from.partition && offset === from.offset;
+    return { partition, offset, ids, checksum, text: isFirst ? describe(record) : undefined };
+  });
+  await fill(read);
+  return { records: read.items, next: read.isFull ? read.next : null };
+}
+
+/** The progress of one reading of a topic. It takes the partitions in order, until its items exceed a size as JSON. */
+export class TopicRead<Item> {
+  items: Item[] = [];
+  next: Position;
+  readonly #itemOf: (id: PartitionId, record: LogRecord) => Item;
+  #freeBytes: number;
   /**
    * The offset up to which the next partition must be committed before it is read: the min log end offset that its
    * leaders have reported. The latest log end would not do, because traffic can keep it above the high watermark
@@ -41,12 +97,22 @@ export class TopicRead {
    */
   #endOffset = Infinity;
 
-  constructor(encoding: Encoding = "utf8") {
-    this.#encoding = encoding;
+  constructor(
+    from: Position,
+    maxMib: number,
+    itemOf: (id: PartitionId, record: LogRecord) => Item,
+  ) {
+    this.next = from;
+    this.#freeBytes = maxMib * 1024 * 1024;
+    this.#itemOf = itemOf;
+  }
+
+  get isFull(): boolean {
+    return this.#freeBytes < 0;
   }
 
   /**
-   * Adds all records of the next partition or none, so that the logs of two leaders are never mixed.
+   * Adds all records of the next partition that fit, or none, so that the logs of two leaders are never mixed.
    * `send` goes to the partition's leader, which the caller knows to be current.
    */
   async add(
@@ -54,11 +120,12 @@ export class TopicRead {
     send: SendRequest,
     view: PartitionMetadata,
   ): Promise<Pending | null> {
-    const reader = new CommittedReader(client, view.topic);
+    const { partition, offset } = this.next;
+    const reader = new CommittedReader(client, view.topic, new Map([[partition, offset]]));
     try {
       const { logEndOffset, highWatermark, lastStableOffset } = await reader.endOffsets(
         send,
-        view.partition,
+        partition,
       );
       this.#endOffset = Math.min(this.#endOffset, logEndOffset);
       if (highWatermark < this.#endOffset) {
@@ -67,16 +134,22 @@ export class TopicRead {
       }
       if (lastStableOffset < this.#endOffset) return openTransaction(view, lastStableOffset);
 
-      const batches: TopicRecord[][] = [];
-      let resultBytes = this.#resultBytes;
-      await reader.readPartition(send, view.partition, async (batch) => {
-        const records = (await recordsOf(batch)).map((each) => decode(view, each, this.#encoding));
-        resultBytes += Buffer.byteLength(JSON.stringify(records));
-        if (resultBytes > MAX_RESULT_MIB * 1024 * 1024) throw tooLarge(view.topic);
-        batches.push(records);
-      });
-      this.partitions.push(batches.flat());
-      this.#resultBytes = resultBytes;
+      const batches: Item[][] = [];
+      let freeBytes = this.#freeBytes;
+      let nextOffset = offset;
+      const visit = async (batch: ReadBatch): Promise<void> => {
+        if (freeBytes < 0) return;
+        const items = (await recordsOf(batch)).map((record) => this.#itemOf(view, record));
+        freeBytes -= Buffer.byteLength(JSON.stringify(items));
+        nextOffset = batch.nextOffset;
+        batches.push(items);
+      };
+      await reader.readPartition(send, partition, visit, () => freeBytes < 0);
+      this.items = this.items.concat(batches.flat());
+      this.#freeBytes = freeBytes;
+      this.next = this.isFull
+        ? { partition, offset: nextOffset }
+        : { partition: partition + 1, offset: 0 };
       this.#endOffset = Infinity;
       return null;
     } catch (error) {
@@ -131,9 +204,12 @@ function openTransaction(id: PartitionId, firstOffset: number): Pending {
   );
 }
 
-function tooLarge(topic: string): ClusterError {
-  return new ClusterError(
-    "INVALID_STATE",
-    `The records of topic ${topic} exceed the limit of ${MAX_RESULT_MIB} MiB as JSON. Use a new topic for each test, or read this one with a consumer.`,
-  );
+function describe({ key, value, headers }: LogRecord): string {
+  const texts = {
+    key: key && key.toString(),
+    value: value && value.toString(),
+    headers: headers.map((each) => [each.key, each.value && each.value.toString()]),
+  };
+  const limits = { maxStringLength: 200, maxArrayLength: 5 };
+  return inspect(texts, { ...limits, breakLength: Infinity, compact: true });
 }

@@ -1,13 +1,19 @@
 import type { AuditOptions } from "../harness/checks/types.ts";
+import type { WaitOptions } from "../harness/control/api/types.ts";
+import type { Traffic, TrafficEvidence } from "../harness/control/client/traffic.ts";
 import type { AuditReport } from "../harness/report/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../harness/report/assumptions.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 import { printableLines } from "../harness/report/text.ts";
+import { describeFailure } from "./traffic-failure.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
 export interface HoldfastMatchers {
   /**
-   * Asserts that the verdict of an audit is `passed`. For a cluster, it
+   * For a traffic, it stops it, and asserts that no id is lost and, with `failOn: ["duplicated"]`, that none is duplicated. It
+   * must be awaited. The failure message has the count, where the ids were last seen, and the audit's cause and fix.
+   *
+   * Otherwise it asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. For a report, it takes no options and asserts at once.
    * The failure message is the audit's summary.
    * A pass prints what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
@@ -16,7 +22,7 @@ export interface HoldfastMatchers {
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
    * A test in which writes fail must state their number in `failedWrites`.
    */
-  toHaveNoDataLoss(options?: AuditOptions): Promise<void> | undefined;
+  toHaveNoDataLoss(options?: AuditOptions & WaitOptions): Promise<void> | undefined;
 }
 
 /* oxlint-disable typescript/no-namespace, typescript/no-empty-object-type -- The runners define these extension points. */
@@ -54,15 +60,16 @@ const printedLines = new Set<string>();
 export function toHaveNoDataLoss(
   this: { readonly isNot?: boolean | undefined },
   received: unknown,
-  options?: AuditOptions,
+  options?: AuditOptions & WaitOptions,
 ): MatcherResult | Promise<MatcherResult> {
   const isNegated = this.isNot === true;
+  if (isTraffic(received)) return resultOfTraffic(received, options ?? {}, isNegated);
   if (isAuditable(received)) {
     return received.audit(options).then((report) => resultOf(report, isNegated));
   }
   if (!isReport(received)) {
     throw new TypeError(
-      "toHaveNoDataLoss() expects a cluster, or the awaited result of cluster.audit().",
+      "toHaveNoDataLoss() expects a traffic, a cluster, or the awaited result of cluster.audit().",
     );
   }
   if (options !== undefined) {
@@ -82,8 +89,47 @@ function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
   };
 }
 
+async function resultOfTraffic(
+  traffic: Traffic,
+  { failOn = [], timeoutMs, ...others }: AuditOptions & WaitOptions,
+  isNegated: boolean,
+): Promise<MatcherResult> {
+  if (Object.keys(others).length > 0 || !["", "duplicated"].includes(String(failOn))) {
+    throw new TypeError(
+      'For a traffic, toHaveNoDataLoss() takes only failOn: ["duplicated"] and timeoutMs. ' +
+        "For the audit's other options, such as a guarantee of order, also call it with the cluster.",
+    );
+  }
+  const checksDuplicates = failOn.length > 0;
+  const evidence = await traffic.stopWithEvidence({ timeoutMs }, checksDuplicates);
+  const { acknowledged, lost, duplicated } = evidence;
+  const failures = checksDuplicates ? duplicated : [];
+  if (lost.length + failures.length > 0) {
+    const message = await describeFailure(evidence, failures);
+    return { pass: false, message: () => message };
+  }
+  if (!isNegated) printOnce(caveatsOfTraffic(evidence));
+  const message = `Expected a loss, but all ${acknowledged.length} acknowledged ids have arrived.`;
+  return { pass: true, message: () => message };
+}
+
+function caveatsOfTraffic({ acknowledged, duplicated, audit }: TrafficEvidence): string[] {
+  // The ids show whether kafkajs has dropped a record.
+  const warnings = audit?.warnings.filter(({ code }) => code !== "kafkajs-skips-partition") ?? [];
+  const caveats = caveatsOf({ assumptions: audit?.assumptions ?? [], warnings });
+  if (duplicated.length === 0) return caveats;
+  return [
+    ...caveats,
+    `Warning: ${duplicated.length} of ${acknowledged.length} ids are duplicated. To fail on that, pass failOn: ["duplicated"]. ` +
+      "If each send has several outputs, pass recordsPerSend to keepSending(), or the loss of one goes unnoticed.",
+  ];
+}
+
 /** Returns the assumptions and warnings that limit what a pass shows. */
-function caveatsOf({ assumptions, warnings }: AuditReport): string[] {
+function caveatsOf({
+  assumptions,
+  warnings,
+}: Pick<AuditReport, "assumptions" | "warnings">): string[] {
   const assumed = describeAssumptions(assumptions, KAFKA_PROFILE.option);
   // The kafka profile assumes nothing, so only a warning says what acks=0 or 1 can lose.
   const warned = warnings.filter(
@@ -106,6 +152,10 @@ function printOnce(lines: readonly string[]): void {
     if (!printedLines.has(line)) process.stderr.write(`holdfast: ${printableLines(line)}\n`);
     printedLines.add(line);
   }
+}
+
+function isTraffic(value: unknown): value is Traffic {
+  return typeof value === "object" && value !== null && "stopWithEvidence" in value;
 }
 
 function isAuditable(value: unknown): value is Auditable {

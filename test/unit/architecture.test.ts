@@ -129,7 +129,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?zlib$/,
     files:
-      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/wire\/|run\/application\/)/,
+      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/wire\/|run\/application\/|client\/record-ids)/,
   },
   {
     module: /^(node:)?child_process$/,

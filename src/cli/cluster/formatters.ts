@@ -52,6 +52,8 @@ const FORMATTERS: Formatters = {
   createTopic: (_output, { topic }) => `Created topic ${topic}`,
   // One line of JSON for each record: a table could not show line breaks, or tell null from a string.
   readTopic: ({ records }) => records.map((record) => JSON.stringify(record)).join("\n"),
+  readIds: (page) => JSON.stringify(page),
+  readGroups: ({ groups }) => groups.map((group) => JSON.stringify(group)).join("\n"),
   diagnoseWrites: ({ sentences, oldLeaders }) =>
     [
       ...sentences.map(printable),

@@ -1,8 +1,11 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
 import type { SecurityInfo } from "../../harness/control/api/security.ts";
+import type { GroupMember, Membership, TopicPartitions } from "../../client/groups.ts";
 import type { ReplicaOffsets } from "../../client/replica-offsets.ts";
 import type { ClusterStatus, NodeRole, NodeState } from "../../harness/control/api/types.ts";
 import type { RecordedFault } from "../../harness/timeline/source.ts";
+
+export type { GroupMember, TopicPartitions };
 
 /** The cluster to which the server is attached. It does not change while the server runs. */
 export interface Session {
@@ -201,35 +204,8 @@ export interface GroupSummary {
 }
 
 /** A group with its members. */
-export interface GroupDetails extends GroupSummary {
-  /** The partition assignor, such as "range". Null if the group has none now. */
-  readonly assignor: string | null;
-  /** The group epoch, and the one for which the target assignment was computed (KIP-848). Null for a classic group. */
-  readonly epochs: { readonly group: number; readonly assignment: number } | null;
-  readonly members: readonly GroupMember[];
+export interface GroupDetails extends GroupSummary, Membership {
   readonly lagHistory: Series;
-}
-
-/** A member of a group. */
-export interface GroupMember {
-  readonly memberId: string;
-  /** `group.instance.id`, for a static member. */
-  readonly instanceId: string | null;
-  readonly clientId: string;
-  readonly clientHost: string;
-  readonly assignment: readonly TopicPartitions[];
-  /** The assignment that the member is converging to (KIP-848). Null in a classic group. */
-  readonly targetAssignment: readonly TopicPartitions[] | null;
-  /** Null in a classic group. */
-  readonly memberEpoch: number | null;
-  /** The member's `group.protocol`. A migrating group has both. Null if the broker does not report it. */
-  readonly protocol: "classic" | "consumer" | null;
-}
-
-/** Some partitions of one topic. */
-export interface TopicPartitions {
-  readonly topic: string;
-  readonly partitions: readonly number[];
 }
 
 /** A group's position in one partition. */

@@ -77,6 +77,12 @@ describe.for([
       return traffic;
     }
 
+    const differing = await sendFive("orders", (id) =>
+      write(`a ${id}`).then(() => write(`b ${id}`)),
+    );
+    await expect(differing.stop()).rejects.toMatchObject(
+      failure("INVALID_ARGUMENT", /offset 0 of partition 0: .*'a (.{36})'.* and offset 1 .*'b \1'/),
+    );
     const hashing = await sendFive("orders", (id) => write(createHash("md5").update(id).digest()));
     await expect(hashing.stop()).rejects.toMatchObject(
       failure("INVALID_ARGUMENT", /must not be hashed/),
@@ -91,6 +97,67 @@ describe.for([
     await cluster.node(1).wipeDisk();
     await cluster.node(1).start();
     expect((await traffic.stop()).lost).toEqual(acknowledged);
+  });
+
+  test("follows the ids through a consumer, and tells its loss from its stall", async () => {
+    const topics = { orders: { partitions: 2 }, invoices: {} };
+    const { cluster, write } = await start({ nodes: 1, topics });
+    const kafka = new kafkajs.Kafka({
+      brokers: cluster.brokers,
+      logLevel: kafkajs.logLevel.NOTHING,
+    });
+    const [consumer, producer] = [
+      kafka.consumer({ groupId: "billing", maxWaitTimeInMs: 100 }),
+      kafka.producer(),
+    ];
+    onTestFinished(() => consumer.disconnect().then(() => producer.disconnect()));
+    await producer.connect();
+    await consumer.subscribe({ topic: "orders", fromBeginning: true });
+    const dropped = new Set<string>();
+    await consumer.run({
+      async eachMessage({ message: { value } }) {
+        if (!dropped.has(String(value)))
+          await producer.send({ topic: "invoices", messages: [{ value }] });
+      },
+    });
+    const subject = await open(cluster);
+    async function sendFive(send: (id: string) => Promise<unknown>) {
+      const traffic = subject.keepSending("orders", send, { sink: "invoices" });
+      await traffic.waitForAcks(5);
+      return traffic;
+    }
+
+    expect(await (await sendFive(write)).stop()).toMatchObject({ lost: [], duplicated: [] });
+    const dropping = await sendFive((id) =>
+      write(dropped.size === 0 ? [...dropped.add(id)][0]! : id),
+    );
+    // Until the consumer has committed past the id, it counts as stalled.
+    const lostIn = () => dropping.stop({ timeoutMs: 100 }).then(({ lost }) => lost, String);
+    await expect.poll(lostIn, { timeout: 60_000 }).toEqual([...dropped]);
+
+    consumer.pause([{ topic: "orders" }]);
+    const stalled = await sendFive(write);
+    await expect
+      .poll(() => stalled.stop({ timeoutMs: 100 }).catch(String), { timeout: 60_000 })
+      .toMatch(/stalled, .*Group billing has a lag of \d+ in orders-\d.*still has a member/);
+  });
+
+  test("reads past the limit of readTopic(), and past the end of a page", async () => {
+    const { cluster, write } = await start({
+      nodes: 1,
+      profile: "kafka",
+      topics: { orders: { partitions: 2 } },
+    });
+    const producer = new kafkajs.Kafka({ brokers: cluster.brokers }).producer();
+    onTestFinished(() => producer.disconnect());
+    await producer.connect();
+    const filler = Array.from({ length: 1000 }, () => ({ value: "filler" }));
+    const traffic = (await open(cluster)).keepSending("orders", async (id) => {
+      await producer.send({ topic: "orders", messages: filler });
+      await write(id.padStart(1_000_000));
+    });
+    await traffic.waitForAcks(70);
+    expect(await traffic.stop()).toMatchObject({ failed: [], lost: [], duplicated: [] });
   });
 
   test("that begins in an outage does not take an older record for its own", async () => {

@@ -79,7 +79,7 @@ test("audits a cluster with the given options", async () => {
 test.each([[undefined], [{ ok: true }], [Promise.resolve(auditReport())]])(
   "rejects %o even when negated",
   (value) => {
-    expect(() => expect(value).not.toHaveNoDataLoss()).toThrow("expects a cluster");
+    expect(() => expect(value).not.toHaveNoDataLoss()).toThrow("expects a traffic");
   },
 );
 

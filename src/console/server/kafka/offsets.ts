@@ -4,10 +4,7 @@ import {
   EARLIEST_TIMESTAMP,
   LATEST_TIMESTAMP,
 } from "../../../protocol/messages/02-list-offsets.ts";
-import type { TopicPartitions } from "../../api/types.ts";
-
-/** Offsets by topic and partition. */
-export type OffsetTable = ReadonlyMap<string, ReadonlyMap<number, number>>;
+import type { OffsetTable, TopicPartitions } from "../../../client/groups.ts";
 
 /** The offset that ListOffsets looks up. */
 export interface OffsetQuery {

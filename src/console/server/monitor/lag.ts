@@ -1,5 +1,5 @@
 import type { GroupMember, GroupSummary, PartitionLag, PartitionSummary } from "../../api/types.ts";
-import type { Group } from "../kafka/groups.ts";
+import type { Group } from "../../../client/groups.ts";
 
 /** A group with its lag. */
 export interface SampledGroup {

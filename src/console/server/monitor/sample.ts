@@ -12,7 +12,7 @@ import type {
   TopicSummary,
 } from "../../api/types.ts";
 import { addressText } from "../../../base/address.ts";
-import type { Group } from "../kafka/groups.ts";
+import type { Group } from "../../../client/groups.ts";
 import { type SampledGroup, sampleGroup } from "./lag.ts";
 import type { Reading } from "./reader.ts";
 

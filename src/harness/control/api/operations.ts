@@ -69,6 +69,7 @@ export interface Operation {
 const { nodes } = schemaOf("kill");
 const { topic, partition } = schemaOf("move-leader");
 const nothing = input({});
+const position = z.object({ partition: count, offset: z.int() });
 const brokers = nodes.optional().describe("Default: all brokers");
 const faultId = count.describe("The fault's id, from the result of its injection");
 const successor = selector.optional().describe("The node to move to; default any other");
@@ -392,6 +393,43 @@ const TABLE = {
       ...wait,
     }),
     output: z.object({ records: z.array(topicRecord) }),
+    arguments: ["topic"],
+    example: { topic: "orders" },
+  },
+  readIds: {
+    group: "Topics and groups",
+    kind: "query",
+    summary: "Read the ids of keepSending() in a topic's committed records, one page at a time",
+    input: input({
+      topic,
+      partition: count.optional().describe("The partition in which the page begins; default 0"),
+      offset: z.int().min(0).optional().describe("The offset at which it begins; default 0"),
+      ...wait,
+    }),
+    output: z.object({
+      records: z.array(
+        position.extend({
+          ids: z.array(z.string()),
+          checksum: z.int(),
+          text: z.string().optional(),
+        }),
+      ),
+      next: position.nullable(),
+    }),
+    arguments: ["topic"],
+    example: { topic: "orders" },
+  },
+  readGroups: {
+    group: "Topics and groups",
+    kind: "query",
+    summary:
+      "List a topic's consumer groups and their offsets, as far as their coordinators respond",
+    input: input({ topic }),
+    output: z.object({
+      groups: z.array(
+        z.object({ group: z.string(), hasMembers: z.boolean(), offsets: z.array(position) }),
+      ),
+    }),
     arguments: ["topic"],
     example: { topic: "orders" },
   },

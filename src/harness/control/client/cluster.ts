@@ -266,6 +266,7 @@ export class Cluster {
   /**
    * Calls `send` again and again, each time with a new id, until {@link Traffic.stop} or {@link close}. `send` puts the id
    * anywhere in a record. `stop` then tells which acknowledged ids the topic lacks, so it also finds a loss inside the client.
+   * With {@link TrafficOptions.sink}, it follows the ids into a consumer's store.
    * The sends run in this process, on real timers. Throws `INVALID_STATE` under fake timers, and `INVALID_ARGUMENT`.
    *
    * @example
@@ -274,13 +275,17 @@ export class Cluster {
    * await traffic.waitForAcks(100);
    * await cluster.scenario("unreplicated-tail", { topic: "orders" });
    * await traffic.waitForAcks(100);
-   * expect((await traffic.stop()).lost).toEqual([]);
+   * await expect(traffic).toHaveNoDataLoss();
    */
   keepSending(topic: string, send: SendFunction, options: TrafficOptions = {}): Traffic {
     const cluster: TrafficCluster = {
       closed: this.#closed.signal,
       faults: this.#faults,
-      readTopic: (...args) => this.readTopic(...args),
+      readIds: (name, from, wait) =>
+        this.#connection.call("readIds", { topic: name, ...from, ...wait }),
+      readGroups: async (name) =>
+        (await this.#connection.call("readGroups", { topic: name })).groups,
+      audit: (topics) => this.audit({ topics }),
       partitionsOf: (name) => this.#partitionsOf(name),
       diagnose: (name, { durationMs }) =>
         this.#connection.call("diagnoseWrites", { topic: name, durationMs }),

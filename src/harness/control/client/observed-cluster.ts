@@ -69,7 +69,8 @@ export class ObservedCluster {
     const cluster: TrafficCluster = {
       closed: this.#observer.closed,
       faults: [],
-      readTopic: (...args) => this.readTopic(...args),
+      readIds: (name, from, { timeoutMs }) => this.#observer.readIds(name, from, timeoutMs),
+      readGroups: (name) => this.#observer.readGroups(name),
       partitionsOf: (name) => this.#observer.partitionsOf(name),
       diagnose: (name, { start }) => this.#observer.diagnose(name, start),
     };

@@ -1,12 +1,20 @@
 import { areTimersFake, delay, nextPoll, SystemClock } from "../../../base/clock.ts";
-import { groupBy } from "../../../base/group-by.ts";
+import { ignore } from "../../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import type { TopicGroup } from "../../../client/groups.ts";
+import { newId } from "../../../client/record-ids.ts";
+import type { Position } from "../../../client/topic-read.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
-import { Deadline, Pending } from "../../../client/wait.ts";
-import type { FaultInfo, ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
+import { Deadline, Pending, sleep } from "../../../client/wait.ts";
+import type { AuditReport } from "../../report/types.ts";
+import type { FaultInfo, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
+import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
+import { ConsumerWatch } from "./consumer-watch.ts";
 import type { Fault } from "./fault.ts";
-import { describeRecord, distinctRecords, idsIn, newId } from "./record-ids.ts";
+import type { IdTally } from "./id-tally.ts";
+import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
+import { functionSink, type ReadIds, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
 
 /**
  * Writes a record that contains `id`, the 36 characters of a UUID. That text may be anywhere in the key, the value or a
@@ -26,18 +34,24 @@ export interface TrafficOptions {
    * differ in their key, value or headers, because equal ones count as copies of one record. A retry must write an equal
    * record, or it counts as another one, and can hide a loss. The function may also get the id of a failed send.
    *
-   * Without this option, a send writes one record, and {@link Traffic.stop} rejects if an id is in records that differ.
+   * Without this option, a send writes one record, and {@link Traffic.stop} rejects if the topic has an id in records that differ.
+   * With a consumer's `sink`, it is the number of rows there, and further rows are duplicates even if they differ.
    */
   readonly recordsPerSend?: number | ((id: string) => number) | undefined;
+  /**
+   * Where the ids must arrive in the end: the name of a topic, or a function that returns the rows of a consumer's store.
+   * {@link Traffic.stop} then waits for them there. Name the traffic's own topic for a service that responds before it writes.
+   */
+  readonly sink?: string | SinkFunction | undefined;
 }
 
-/** The results of the client's sends, compared with the topic's records. The lists hold the sends' ids. */
+/** The results of the client's sends, compared with the topic's records, or with the sink's. The lists hold the sends' ids. */
 export interface TrafficResult {
   /** The ids whose send resolved, in that order. */
   readonly acknowledged: readonly string[];
   /** The ids whose send rejected. The topic may have them all the same. */
   readonly failed: readonly { readonly id: string; readonly error: unknown }[];
-  /** The acknowledged ids that no record of the topic has, or fewer different records than `recordsPerSend`. */
+  /** The acknowledged ids that no record has, or fewer different records than `recordsPerSend`. */
   readonly lost: readonly string[];
   /** The ids, acknowledged or failed, that two equal records have, or more records than `recordsPerSend`. */
   readonly duplicated: readonly string[];
@@ -52,7 +66,10 @@ export interface TrafficCluster {
   readonly closed: AbortSignal;
   /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
   readonly faults: readonly Pick<Fault, "info">[];
-  readonly readTopic: (topic: string, options: ReadTopicOptions) => Promise<readonly TopicRecord[]>;
+  readonly readIds: ReadIds;
+  readonly readGroups: (topic: string) => Promise<readonly TopicGroup[]>;
+  /** Absent if the brokers keep no ledger that can be read. */
+  readonly audit?: (topics: readonly string[]) => Promise<AuditReport>;
   /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
   readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;
   /** Describes the writes to a topic during a wait that has failed. `start` is from before the first send. */
@@ -62,12 +79,32 @@ export interface TrafficCluster {
   ) => Promise<WriteDiagnosis>;
 }
 
+/**
+ * What `toHaveNoDataLoss` needs to judge a traffic, and to say why it fails.
+ * @internal
+ */
+export interface TrafficEvidence extends TrafficResult {
+  readonly topic: string;
+  /** When the traffic began, in ms since the epoch. */
+  readonly startMs: number;
+  /** Null unless consumers write the sink. */
+  readonly consumers: {
+    readonly sinkName: string;
+    readonly sinkTopic: string | null;
+    readonly groups: readonly string[];
+    readonly readTopic: () => Promise<IdTally>;
+  } | null;
+  /** Null if there is none, or it has failed. */
+  readonly audit: AuditReport | null;
+}
+
 type Outcome = "in flight" | "acknowledged" | "failed";
 
 /** Ends a chain of causes that has a cycle. */
 const MAX_CAUSE_DEPTH = 5;
 /** The pause between look-ups of the topic, while the end offset of one of its partitions is unknown. */
 const LOOK_UP_INTERVAL_MS = 50;
+const GROUPS_INTERVAL_MS = 500;
 
 const clock = new SystemClock();
 
@@ -81,13 +118,20 @@ export class Traffic {
   readonly #cluster: TrafficCluster;
   readonly #topic: string;
   readonly #sendFunction: SendFunction;
-  readonly #recordsPerSend: TrafficOptions["recordsPerSend"];
+  readonly #sinkOption: TrafficOptions["sink"];
+  readonly #sink: Sink;
+  /** Null unless consumers write the sink. */
+  readonly #watch: ConsumerWatch | null;
+  readonly #startMs = Date.now();
+  readonly #sends: Sends;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
   /** The faults that were injected during this traffic. Null until it stops. */
   #faults: TrafficCluster["faults"] | null = null;
-  /** The outcome of each send by its id, in the order in which the sends began. */
-  readonly #outcomes = new Map<string, Outcome>();
+  /** The outcome of each send, in the order in which the sends began. */
+  readonly #outcomes: Outcome[] = [];
+  /** The index of each id in `#outcomes`. */
+  readonly #indexes = new Map<string, number>();
   readonly #acknowledged: string[] = [];
   readonly #failed: TrafficResult["failed"][number][] = [];
   /** The topic's partitions before the first send. A value that was unknown then is the first that has been read since. */
@@ -98,6 +142,8 @@ export class Traffic {
   /** Resumes `#run` while it is at the max concurrency. */
   #onSettled: (() => void) | null = null;
   #isStopped = false;
+  /** Ends with the first `stop`, during which a consumer may still join. */
+  #isWatching = true;
   #hasWarned = false;
   /** Set if the send function cannot tell success from failure, or if fake timers have stopped the sends. */
   #misuse: ClusterError | null = null;
@@ -110,18 +156,34 @@ export class Traffic {
         "keepSending: expected a function that sends one record, after the topic's name";
       throw new ClusterError("INVALID_ARGUMENT", message);
     }
-    checkOptionNames("keepSending", options, ["concurrency", "ratePerSecond", "recordsPerSend"]);
-    const { concurrency = 1, ratePerSecond = 200, recordsPerSend } = options;
+    checkOptionNames("keepSending", options, [
+      "concurrency",
+      "ratePerSecond",
+      "recordsPerSend",
+      "sink",
+    ]);
+    const { concurrency = 1, ratePerSecond = 200, recordsPerSend, sink = topic } = options;
     checkCount("keepSending: concurrency", concurrency, 1);
     checkCount("keepSending: ratePerSecond", ratePerSecond, 1);
     if (recordsPerSend !== undefined && typeof recordsPerSend !== "function")
       checkCount("keepSending: recordsPerSend", recordsPerSend, 1);
+    if (typeof sink !== "function")
+      checkTopicName("keepSending: sink, unless it is a function", sink);
     this.#throwIfMisused();
     this.#cluster = cluster;
     this.#earlierFaultCount = cluster.faults.length;
     this.#topic = topic;
     this.#sendFunction = send;
-    this.#recordsPerSend = recordsPerSend;
+    this.#sinkOption = options.sink;
+    this.#sink = typeof sink === "function" ? functionSink(sink) : this.#topicSink(sink);
+    this.#watch = sink === topic ? null : new ConsumerWatch(topic, () => cluster.readGroups(topic));
+    this.#sends = {
+      indexes: this.#indexes,
+      acknowledged: this.#acknowledged,
+      // A consumer's rows often differ only in a serial key or a time.
+      recordsPerSend: recordsPerSend ?? (sink === topic ? undefined : 1),
+    };
+    void this.#watchConsumers();
     void this.#run(concurrency, 1000 / ratePerSecond);
   }
 
@@ -146,17 +208,50 @@ export class Traffic {
   }
 
   /**
-   * Stops sending, waits for the sends in flight, and compares their results with {@link Cluster.readTopic}.
-   * Each of the two waits gets `timeoutMs`. Another call compares again, for example after a further fault.
+   * Stops sending, waits for the sends in flight, and compares their results with the topic's committed records, which it
+   * waits for as {@link Cluster.readTopic} does. Each wait gets `timeoutMs`. Another call compares again, for example after a
+   * further fault. A topic that has existed and is gone, as after the loss of all disks, has lost every id.
    *
-   * A topic that has existed and is gone, as after the loss of all disks, has lost every id.
+   * With {@link TrafficOptions.sink}, it waits for the ids to arrive there, by default for up to 90 seconds, and then for the
+   * last commits of the topic's consumer groups. It rejects with `TIMEOUT` and their lag if they stall, and with
+   * `INVALID_STATE` if the sink's function throws.
    *
-   * Rejects with `TIMEOUT` if a send does not settle, with `INVALID_STATE` if none was acknowledged, and as `readTopic` does.
+   * Rejects with `TIMEOUT` if a send does not settle, and with `INVALID_STATE` if none was acknowledged.
    * Rejects with `INVALID_STATE` if the test has injected request faults or disk faults during the traffic, and none has hit.
    * Rejects with `INVALID_ARGUMENT` if the ids cannot be seen: the topic has none of them, but has new records without any id.
-   * It also does so if an id is in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
+   * It also does so if the topic has an id in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
-  async stop(options: WaitOptions = {}): Promise<TrafficResult> {
+  stop(options: WaitOptions = {}): Promise<TrafficResult> {
+    return this.#stop(options, true).finally(() => (this.#isWatching = false));
+  }
+
+  /**
+   * Like `stop`, for `toHaveNoDataLoss`.
+   * @internal
+   */
+  async stopWithEvidence(
+    options: WaitOptions,
+    checksDuplicates: boolean,
+  ): Promise<TrafficEvidence> {
+    const result = await this.#stop(options, checksDuplicates).finally(
+      () => (this.#isWatching = false),
+    );
+    const topic = this.#topic;
+    const sinkTopic = typeof this.#sinkOption === "string" ? this.#sinkOption : null;
+    const consumers = this.#watch && {
+      sinkName: this.#sink.name,
+      sinkTopic,
+      groups: this.#watch.groups,
+      readTopic: () => this.#readTopic(options),
+    };
+    // The audit only explains the result.
+    const audit = this.#cluster
+      .audit?.([...new Set([topic, sinkTopic ?? topic])])
+      .catch(() => null);
+    return { ...result, topic, startMs: this.#startMs, consumers, audit: (await audit) ?? null };
+  }
+
+  async #stop(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
     this.#isStopped = true;
     const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
     const topic = this.#topic;
@@ -170,7 +265,16 @@ export class Traffic {
       throw new ClusterError("INVALID_STATE", message);
     }
     checkAnyHit(await Promise.all(faults.map((fault) => fault.info())));
-    return this.#compare(await this.#read(options));
+    const comparison = await this.#compare(options, checksDuplicates);
+    return { acknowledged: [...this.#acknowledged], failed: [...this.#failed], ...comparison };
+  }
+
+  async #watchConsumers(): Promise<void> {
+    while (this.#watch !== null && this.#isWatching && !this.#cluster.closed.aborted) {
+      // `stop` reads the groups again, and reports the errors.
+      await this.#watch.update().catch(ignore);
+      await sleep(GROUPS_INTERVAL_MS, this.#cluster.closed);
+    }
   }
 
   /** Begins the sends. It never rejects. */
@@ -231,12 +335,13 @@ export class Traffic {
 
   async #send(): Promise<void> {
     const id = newId();
-    this.#outcomes.set(id, "in flight");
+    const index = this.#outcomes.push("in flight") - 1;
+    this.#indexes.set(id, index);
     try {
       const result = this.#sendFunction(id) as Partial<PromiseLike<unknown>> | undefined;
       if (typeof result?.then === "function") {
         await (result as PromiseLike<unknown>);
-        this.#outcomes.set(id, "acknowledged");
+        this.#outcomes[index] = "acknowledged";
         this.#acknowledged.push(id);
         this.#lastAckMs = clock.nowMs();
       } else {
@@ -247,14 +352,14 @@ export class Traffic {
         );
       }
     } catch (error) {
-      this.#outcomes.set(id, "failed");
+      this.#outcomes[index] = "failed";
       this.#failed.push({ id, error });
     }
     this.#onSettled?.();
   }
 
   #countInFlight(): number {
-    return this.#outcomes.size - this.#acknowledged.length - this.#failed.length;
+    return this.#outcomes.length - this.#acknowledged.length - this.#failed.length;
   }
 
   async #waitFor(
@@ -263,12 +368,12 @@ export class Traffic {
     options: WaitOptions,
   ): Promise<void> {
     checkCount(`${method}: count`, count, 1);
-    const earlierCount = this.#outcomes.size;
+    const earlierCount = this.#outcomes.length;
     const outcome = method === "waitForAcks" ? "acknowledged" : "failed";
     const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic}`;
     await this.#deadlineOf(method, options).until(goal, () => {
       this.#throwIfMisused();
-      const later = [...this.#outcomes.values()].slice(earlierCount);
+      const later = this.#outcomes.slice(earlierCount);
       const total = later.filter((each) => each === outcome).length;
       const counted = outcome === "acknowledged" ? maxAcksInARow(later) : total;
       if (counted >= count) return null;
@@ -304,84 +409,60 @@ export class Traffic {
     ];
   }
 
-  async #read(options: WaitOptions): Promise<readonly TopicRecord[]> {
-    try {
-      const records = await this.#cluster.readTopic(this.#topic, {
-        ...options,
-        encoding: "base64",
-      });
-      this.#hasSeenTopic = true;
-      return records;
-    } catch (error) {
-      const isUnknown = error instanceof ClusterError && error.code === "NOT_FOUND";
-      if (isUnknown && this.#hasSeenTopic) return [];
-      throw error;
-    }
+  /** The traffic's own topic is empty if it has been seen, and is unknown now. */
+  #topicSink(name: string): Sink {
+    const readIds: ReadIds = async (...args) => {
+      try {
+        const page = await this.#cluster.readIds(...args);
+        this.#hasSeenTopic ||= name === this.#topic;
+        return page;
+      } catch (error) {
+        const isUnknown = error instanceof ClusterError && error.code === "NOT_FOUND";
+        if (isUnknown && name === this.#topic && this.#hasSeenTopic)
+          return { records: [], next: null };
+        throw error;
+      }
+    };
+    return topicSink(readIds, name);
   }
 
-  #compare(records: readonly TopicRecord[]): TrafficResult {
-    const occurrences = records
-      .flatMap((record) => Array.from(idsIn(record), (id) => ({ id, record })))
-      .filter(({ id }) => this.#outcomes.has(id));
-    if (occurrences.length === 0) this.#checkIdsAreVisible(records);
-    const complete = new Set<string>();
-    const duplicated: string[] = [];
-    for (const [id, ofId] of groupBy(occurrences, (each) => each.id)) {
-      // Equal copies count once, so that a duplicate of one record cannot cancel the loss of another.
-      const distinct = distinctRecords(ofId.map(({ record }) => record));
-      const expectedCount = this.#expectedCountOf(id, distinct);
-      if (distinct.length >= expectedCount) complete.add(id);
-      if (ofId.length > Math.min(distinct.length, expectedCount)) duplicated.push(id);
-    }
-    const acknowledged = [...this.#acknowledged];
-    const lost = acknowledged.filter((id) => !complete.has(id));
-    // This is no error, because a power loss can really take the end of a log, or all of it.
-    if (lost.at(-1) === acknowledged.at(-1) && !this.#hasWarned) {
-      this.#hasWarned = true;
-      const ofCount = ", in as many different records as recordsPerSend says";
-      process.stderr.write(
-        `holdfast: Topic ${this.#topic} lacks ${lost.length} of ${acknowledged.length} acknowledged ids, including the last. ` +
-          `Unless a fault has destroyed them, check that they go to this topic${this.#recordsPerSend === undefined ? "" : ofCount}. ` +
-          'If a service writes them later, wait for it and call stop() again: see "Send through your own service" in docs/testing/clusters.md.\n',
-      );
-    }
-    return { acknowledged, failed: [...this.#failed], lost, duplicated };
+  async #readTopic(options: WaitOptions): Promise<IdTally> {
+    return (await tallyOf(this.#topicSink(this.#topic), this.#sends, options)).tally;
   }
 
-  /** Returns how many records the send of `id` has written. Throws if the topic has several, and the user has given no number. */
-  #expectedCountOf(id: string, [first, second]: readonly TopicRecord[]): number {
-    const option = this.#recordsPerSend;
-    if (option === undefined && first !== undefined && second !== undefined) {
-      throw new ClusterError(
-        "INVALID_ARGUMENT",
-        `Topic ${this.#topic} has the id "${id}" in records that differ, so the loss of one of them would go unnoticed. ` +
-          `Two of them are ${describeRecord(first)} and ${describeRecord(second)}. ` +
-          "Pass recordsPerSend to keepSending(): the number of records in which a send puts its id, or a function of the id. " +
-          "Pass 1 only if they are attempts to write the same record. If another send's record, such as a tombstone, " +
-          "refers to this one, use a key of your own for that, and not the id.",
-      );
+  async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<Comparison> {
+    const watch = this.#watch;
+    const isNew = (position: Position): boolean => watch !== null || this.#isNew(position);
+    if (this.#sinkOption === undefined) {
+      const comparison = await compare(this.#sink, this.#sends, options, isNew);
+      this.#warnIfLastIsLost(comparison);
+      return comparison;
     }
-    if (typeof option !== "function") return option ?? 1;
-    const count = option(id);
-    checkCount(`keepSending: the result of recordsPerSend("${id}")`, count, 1);
-    return count;
+    const { timeoutMs = SINK_TIMEOUT_MS } = options;
+    return waitForSink({
+      sinkName: this.#sink.name,
+      compare: () => compare(this.#sink, this.#sends, { timeoutMs }, isNew),
+      readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
+      checksDuplicates,
+      timeoutMs,
+      closed: this.#cluster.closed,
+    });
   }
 
-  /** Throws if records that have none of this traffic's ids may hold them in a form that cannot be seen. */
-  #checkIdsAreVisible(records: readonly TopicRecord[]): void {
-    const example = records.find((record) => this.#isNew(record) && idsIn(record).size === 0);
-    if (example === undefined) return;
-    throw new ClusterError(
-      "INVALID_ARGUMENT",
-      `Topic ${this.#topic} has none of the ${this.#acknowledged.length} acknowledged ids, but it has new records without ` +
-        `any id, such as offset ${example.offset} of partition ${example.partition}: ${describeRecord(example)}. ` +
-        `Put the id's text, as in "${this.#acknowledged[0]}", in the record's key, its value or a header. ` +
-        "It must not be hashed or encoded.",
+  /** This is no error, because a power loss can really take the end of a log, or all of it. */
+  #warnIfLastIsLost({ lost }: Comparison): void {
+    if (lost.at(-1) !== this.#acknowledged.at(-1) || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const ofCount = ", in as many different records as recordsPerSend says";
+    process.stderr.write(
+      `holdfast: Topic ${this.#topic} lacks ${lost.length} of ${this.#acknowledged.length} acknowledged ids, including the last. ` +
+        `Unless a fault has destroyed them, check that they go to this topic${this.#sends.recordsPerSend === undefined ? "" : ofCount}. ` +
+        `If a service writes them later, pass { sink: "${this.#topic}" } to keepSending(), so that stop() waits for them.\n`,
     );
   }
 
   /** Returns whether a record is known to have been written after the traffic began. */
-  #isNew({ partition, offset }: TopicRecord): boolean {
+  #isNew({ partition, offset }: Position): boolean {
     if (this.#start === null) return false;
     // A partition that did not exist at the start has only new records.
     const { logEndOffset } = this.#start[partition] ?? { logEndOffset: 0 };

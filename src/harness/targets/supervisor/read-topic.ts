@@ -1,11 +1,15 @@
+import { readGroupsOfTopic } from "../../../client/groups.ts";
 import {
-  type Encoding,
-  TopicRead,
-  type TopicRecord,
+  type Fill,
+  readIdPage,
+  readRecords,
+  type TopicRead,
   Uncommitted,
 } from "../../../client/topic-read.ts";
 import { Blocked, Pending } from "../../../client/wait.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
+import type { InputOf, OutputOf } from "../../control/api/operations.ts";
+import type { SupervisedNode } from "../nodes/node.ts";
 import type { Admin } from "./admin.ts";
 import { checkCanCommit } from "./high-watermark.ts";
 import type { Snapshot } from "./snapshot.ts";
@@ -13,24 +17,49 @@ import type { Snapshot } from "./snapshot.ts";
 /** Returns a topic's committed records, as `Cluster.readTopic` documents. */
 export async function readTopic(
   admin: Admin,
+  { topic, encoding }: InputOf<"readTopic">,
+): Promise<OutputOf<"readTopic">> {
+  return { records: await readRecords(fillFrom(admin, topic), encoding) };
+}
+
+export function readIds(
+  admin: Admin,
+  { topic, partition = 0, offset = 0 }: InputOf<"readIds">,
+): Promise<OutputOf<"readIds">> {
+  return readIdPage(fillFrom(admin, topic), { partition, offset });
+}
+
+function fillFrom(admin: Admin, topic: string): Fill {
+  return (read) =>
+    admin.until(`the records of topic ${topic}`, async (snapshot) => {
+      // An isolated leader still serves reads after it has been replaced, without its successor's records.
+      const partitions = snapshot.checkCurrent() ?? snapshot.findPartitions(topic);
+      if (partitions instanceof Pending) return partitions;
+      for (const partition of partitions.slice(read.next.partition)) {
+        if (read.isFull) break;
+        const pending = await addPartition(read, admin, snapshot, partition);
+        if (pending !== null) return pending;
+      }
+      return null;
+    });
+}
+
+/** Returns the topic's groups, as far as the running brokers know them now. */
+export async function readGroups(
+  admin: Admin,
+  nodes: readonly SupervisedNode[],
   topic: string,
-  encoding?: Encoding,
-): Promise<TopicRecord[]> {
-  const read = new TopicRead(encoding);
-  return admin.until<TopicRecord[]>(`the records of topic ${topic}`, async (snapshot) => {
-    // An isolated leader still serves reads after it has been replaced, without its successor's records.
-    const partitions = snapshot.checkCurrent() ?? snapshot.findPartitions(topic);
-    if (partitions instanceof Pending) return partitions;
-    for (const partition of partitions.slice(read.partitions.length)) {
-      const pending = await addPartition(read, admin, snapshot, partition);
-      if (pending !== null) return pending;
-    }
-    return read.partitions.flat();
-  });
+): Promise<OutputOf<"readGroups">> {
+  const brokers = nodes
+    .filter(({ isBroker, state }) => isBroker && state === "running")
+    .map((node) => ({ nodeId: node.id, ...admin.connect(node) }));
+  const groups = await readGroupsOfTopic(brokers, topic);
+  for (const { client } of brokers) client.close();
+  return { groups };
 }
 
 async function addPartition(
-  read: TopicRead,
+  read: TopicRead<unknown>,
   admin: Admin,
   snapshot: Snapshot,
   partition: PartitionView,

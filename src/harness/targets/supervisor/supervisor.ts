@@ -36,7 +36,7 @@ import type { NodeListeners, SupervisedNode } from "../nodes/node.ts";
 import { partitionStatusesOf } from "./partition-status.ts";
 import { isLive } from "./quorum.ts";
 import { checkApi } from "./request-fault.ts";
-import { readTopic } from "./read-topic.ts";
+import { readGroups, readIds, readTopic } from "./read-topic.ts";
 import { rebalanceGroup } from "./rebalance.ts";
 import { RequestFaults } from "./request-faults.ts";
 import { RequestGate } from "../../wire/request-gate.ts";
@@ -283,9 +283,16 @@ export class Supervisor implements Operations {
     return { requests };
   }
 
-  async readTopic(input: InputOf<"readTopic">): Promise<OutputOf<"readTopic">> {
-    const admin = new Admin(() => this.#snapshot(), this.deadline(input));
-    return { records: await readTopic(admin, input.topic, input.encoding) };
+  readTopic(input: InputOf<"readTopic">): Promise<OutputOf<"readTopic">> {
+    return readTopic(new Admin(() => this.#snapshot(), this.deadline(input)), input);
+  }
+
+  readIds(input: InputOf<"readIds">): Promise<OutputOf<"readIds">> {
+    return readIds(new Admin(() => this.#snapshot(), this.deadline(input)), input);
+  }
+
+  readGroups({ topic }: InputOf<"readGroups">): Promise<OutputOf<"readGroups">> {
+    return readGroups(new Admin(() => this.#snapshot(), this.deadline({})), this.nodes, topic);
   }
 
   async diagnoseWrites(input: InputOf<"diagnoseWrites">): Promise<OutputOf<"diagnoseWrites">> {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
 import type { OpenTransaction } from "../../../../src/console/api/types.ts";
-import type { Group } from "../../../../src/console/server/kafka/groups.ts";
+import type { Group } from "../../../../src/client/groups.ts";
 import { changesBetween } from "../../../../src/console/server/monitor/events.ts";
 import { MAX_POINTS } from "../../../../src/console/server/monitor/history.ts";
 import { IDLE_MS, Monitor } from "../../../../src/console/server/monitor/monitor.ts";

@@ -24,6 +24,8 @@ test("the pages call every operation of the control API that they have no equiva
     "waitForScenario",
     "createTopic",
     "readTopic",
+    "readIds",
+    "readGroups",
     "diagnoseWrites",
     "waitForIsr",
     "waitForLeaderChange",

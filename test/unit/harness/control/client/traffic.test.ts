@@ -1,49 +1,13 @@
 import { setImmediate as nextTick } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as z from "zod";
-import type { TopicRecord } from "../../../../../src/client/topic-read.ts";
 import { ClusterError } from "../../../../../src/client/errors.ts";
-import {
-  type SendFunction,
-  Traffic,
-  type TrafficCluster,
-  type TrafficOptions,
+import type {
+  SendFunction,
+  TrafficCluster,
+  TrafficOptions,
 } from "../../../../../src/harness/control/client/traffic.ts";
-
-const UNLIMITED = { ratePerSecond: 1_000_000 };
-
-type Stored = string | Buffer | { key?: string; value?: string; header?: [string, string] };
-
-/** Starts traffic to a topic whose one partition is the array `stored`. */
-function start(
-  send: SendFunction,
-  stored: readonly Stored[] = [],
-  options: TrafficOptions = {},
-  overrides: Partial<TrafficCluster> = {},
-) {
-  const closed = new AbortController();
-  const close = () => closed.abort(new ClusterError("CLOSED", "The cluster has been closed"));
-  onTestFinished(close);
-  const cluster: TrafficCluster = {
-    closed: closed.signal,
-    faults: [],
-    readTopic: () => Promise.resolve(stored.map(recordOf)),
-    partitionsOf: () => Promise.resolve([{ leader: 1, logEndOffset: stored.length }]),
-    diagnose: () => Promise.resolve({ sentences: ["Node 1 is paused."], oldLeaders: [1, 1] }),
-    ...overrides,
-  };
-  return { traffic: new Traffic(cluster, "orders", send, { ...UNLIMITED, ...options }), close };
-}
-
-function recordOf(stored: Stored, offset: number): TopicRecord {
-  const base64 = (data?: string | Buffer) =>
-    data === undefined ? null : Buffer.from(data).toString("base64");
-  if (typeof stored === "string" || Buffer.isBuffer(stored))
-    return { partition: 0, offset, key: null, value: base64(stored), headers: [] };
-  const { key, value, header } = stored;
-  const headers = header === undefined ? [] : [{ key: header[0], value: base64(header[1]) }];
-  return { partition: 0, offset, key: base64(key), value: base64(value), headers };
-}
+import { failure, silenceWarnings, start, type Stored } from "./traffic-support.ts";
 
 /** Sends a few ids, stores the records that `write` returns for each, and compares. */
 async function compare(write: (id: string) => Stored[], stored: Stored[] = []) {
@@ -63,12 +27,6 @@ function useHiddenFakeTimers(): void {
   Reflect.deleteProperty(setTimeout, "clock");
 }
 
-function silenceWarnings() {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  return write;
-}
-
 /** Returns a send function whose calls stay in flight until the test resolves them. */
 function heldSends() {
   const calls: (() => void)[] = [];
@@ -79,10 +37,6 @@ function heldSends() {
 
 async function passTicks(): Promise<void> {
   for (let count = 0; count < 20; count += 1) await nextTick();
-}
-
-function failure(code: string, text: string) {
-  return { code, message: expect.stringContaining(text) as string };
 }
 
 describe("the comparison", () => {
@@ -140,7 +94,9 @@ describe("the comparison", () => {
     stored.pop();
     await traffic.stop();
     await traffic.stop();
-    expect(write).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("call stop() again"));
+    expect(write).toHaveBeenCalledExactlyOnceWith(
+      expect.stringContaining('pass { sink: "orders" }'),
+    );
   });
 
   test("includes the send that was in flight at stop(), and can be repeated", async () => {
@@ -295,7 +251,7 @@ describe.for<[string, TrafficCluster["partitionsOf"]]>([
 });
 
 describe("an unknown topic", () => {
-  const readTopic = () => Promise.reject(new ClusterError("NOT_FOUND", 'Unknown topic "orders"'));
+  const readIds = () => Promise.reject(new ClusterError("NOT_FOUND", 'Unknown topic "orders"'));
   const PARTITIONS = [{ leader: 1, logEndOffset: 0 }];
 
   test.for([
@@ -305,7 +261,7 @@ describe("an unknown topic", () => {
     silenceWarnings();
     const remaining = [...lookups];
     const partitionsOf = () => Promise.resolve(remaining.shift() ?? []);
-    const { traffic } = start(async () => {}, [], {}, { readTopic, partitionsOf });
+    const { traffic } = start(async () => {}, [], {}, { readIds, partitionsOf });
     await traffic.waitForAcks(3);
     const { acknowledged, lost } = await traffic.stop();
     expect(lost).toEqual(acknowledged);
@@ -313,7 +269,7 @@ describe("an unknown topic", () => {
 
   test("is an error if it has never existed", async () => {
     const partitionsOf = () => Promise.resolve([]);
-    const { traffic } = start(async () => {}, [], {}, { readTopic, partitionsOf });
+    const { traffic } = start(async () => {}, [], {}, { readIds, partitionsOf });
     await traffic.waitForAcks(3);
     await expect(traffic.stop()).rejects.toMatchObject({ code: "NOT_FOUND" });
   });
@@ -481,9 +437,10 @@ test("keeps to the rate", async () => {
 test.for([
   [
     { rate: 5 },
-    'unknown option "rate"; the options are concurrency, ratePerSecond, recordsPerSend',
+    'unknown option "rate"; the options are concurrency, ratePerSecond, recordsPerSend, sink',
   ],
   [{ recordsPerSend: 0 }, "recordsPerSend must be an integer of at least 1, but is 0"],
+  [{ sink: [] }, "sink, unless it is a function: expected a topic's name, but got []"],
   [{ concurrency: 0 }, "concurrency must be an integer of at least 1, but is 0"],
   [{ ratePerSecond: "5" }, "ratePerSecond must be an integer of at least 1, but is '5'"],
 ] as const)("rejects the options %j", ([options, message]) => {

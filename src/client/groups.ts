@@ -1,11 +1,12 @@
-import { APIS } from "../../../protocol/apis.ts";
-import { codecFor } from "../../../protocol/codec/codec.ts";
-import { ProtocolError } from "../../../protocol/errors/kafka-error.ts";
-import { consumerProtocolAssignment } from "../../../protocol/messages/internal/consumer-protocol.ts";
-import type { GroupDetails, TopicPartitions } from "../../api/types.ts";
-import type { Broker } from "../../../client/cluster-client.ts";
-import { checked } from "./errors.ts";
-import type { OffsetTable } from "./offsets.ts";
+import { APIS } from "../protocol/apis.ts";
+import { codecFor } from "../protocol/codec/codec.ts";
+import { errorName, ProtocolError } from "../protocol/errors/kafka-error.ts";
+import { consumerProtocolAssignment } from "../protocol/messages/internal/consumer-protocol.ts";
+import type { Broker } from "./cluster-client.ts";
+import { ClusterError } from "./errors.ts";
+
+/** Offsets by topic and partition. */
+export type OffsetTable = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 /** A group as its coordinator describes it. */
 export interface Group extends Membership {
@@ -16,7 +17,45 @@ export interface Group extends Membership {
   readonly committedOffsets: OffsetTable;
 }
 
-type Membership = Pick<GroupDetails, "assignor" | "epochs" | "members">;
+/** The members of a group, and how they got their partitions. */
+export interface Membership {
+  /** The partition assignor, such as "range". Null if the group has none now. */
+  readonly assignor: string | null;
+  /** The group epoch, and the one for which the target assignment was computed (KIP-848). Null for a classic group. */
+  readonly epochs: { readonly group: number; readonly assignment: number } | null;
+  readonly members: readonly GroupMember[];
+}
+
+/** A member of a group. */
+export interface GroupMember {
+  readonly memberId: string;
+  /** `group.instance.id`, for a static member. */
+  readonly instanceId: string | null;
+  readonly clientId: string;
+  readonly clientHost: string;
+  readonly assignment: readonly TopicPartitions[];
+  /** The assignment that the member is converging to (KIP-848). Null in a classic group. */
+  readonly targetAssignment: readonly TopicPartitions[] | null;
+  /** Null in a classic group. */
+  readonly memberEpoch: number | null;
+  /** The member's `group.protocol`. A migrating group has both. Null if the broker does not report it. */
+  readonly protocol: "classic" | "consumer" | null;
+}
+
+/** Some partitions of one topic. */
+export interface TopicPartitions {
+  readonly topic: string;
+  readonly partitions: readonly number[];
+}
+
+/** A group's part in one topic. */
+export interface TopicGroup {
+  readonly group: string;
+  /** Whether a member has been assigned one of its partitions. */
+  readonly hasMembers: boolean;
+  /** The committed offsets. */
+  readonly offsets: readonly { readonly partition: number; readonly offset: number }[];
+}
 
 const NO_MEMBERS: Membership = { assignor: null, epochs: null, members: [] };
 /** Indexed by the member type of ConsumerGroupDescribe (KIP-1099). */
@@ -25,14 +64,16 @@ const MEMBER_PROTOCOLS = ["classic", "consumer"] as const;
 /** Reads all groups that a broker coordinates, with at most four requests. Throws ClusterError. */
 export async function readGroups(broker: Broker): Promise<readonly Group[]> {
   const listing = await broker.send(APIS.listGroups, 5, { statesFilter: [], typesFilter: [] });
+  if (listing.errorCode !== 0) {
+    const message = `Cannot list the groups: ${errorName(listing.errorCode)}`;
+    throw new ClusterError("INVALID_STATE", message);
+  }
   // Before Kafka 3.8, all groups are classic and the response has no type.
-  const groups = checked("list the groups", listing).groups.map(
-    ({ groupId, groupState, groupType }) => ({
-      groupId,
-      state: groupState,
-      type: groupType.toLowerCase() || "classic",
-    }),
-  );
+  const groups = listing.groups.map(({ groupId, groupState, groupType }) => ({
+    groupId,
+    state: groupState,
+    type: groupType.toLowerCase() || "classic",
+  }));
   if (groups.length === 0) return [];
   const idsOf = (wanted: string) =>
     groups.filter(({ type }) => type === wanted).map(({ groupId }) => groupId);
@@ -48,6 +89,25 @@ export async function readGroups(broker: Broker): Promise<readonly Group[]> {
     ...group,
     ...(memberships.get(group.groupId) ?? NO_MEMBERS),
   }));
+}
+
+/** Returns the groups with members or offsets on a topic. It leaves out those of a broker that cannot tell now. */
+export async function readGroupsOfTopic(
+  brokers: readonly Broker[],
+  topic: string,
+): Promise<TopicGroup[]> {
+  const results = await Promise.allSettled(brokers.map(readGroups));
+  return results
+    .flatMap((result) => (result.status === "fulfilled" ? result.value : []))
+    .map(({ groupId, members, committedOffsets }) => ({
+      group: groupId,
+      hasMembers: members.some(({ assignment }) => assignment.some((each) => each.topic === topic)),
+      offsets: Array.from(committedOffsets.get(topic) ?? [], ([partition, offset]) => ({
+        partition,
+        offset,
+      })),
+    }))
+    .filter(({ hasMembers, offsets }) => hasMembers || offsets.length > 0);
 }
 
 async function describeClassicGroups(

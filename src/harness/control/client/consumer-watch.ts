@@ -1,0 +1,82 @@
+import type { TopicGroup } from "../../../client/groups.ts";
+import type { IdTally } from "./id-tally.ts";
+
+/** How far a topic's consumer groups have committed a traffic's records. */
+export interface Progress {
+  readonly groups: readonly string[];
+  /** The groups that have not committed past the last records. */
+  readonly behind: readonly {
+    /** Whether it has ever had an offset. Some consumers keep their position in their own store. */
+    readonly commits: boolean;
+    /** Its lag and its state, as sentences. */
+    readonly description: string;
+  }[];
+  /** Whether the topic has the id in a record that a group has not committed past. */
+  readonly isUnreached: (id: string) => boolean;
+}
+
+/** Follows the consumer groups of a topic: those that have had members on it during a traffic, or have committed its records. */
+export class ConsumerWatch {
+  readonly #topic: string;
+  readonly #readGroups: () => Promise<readonly TopicGroup[]>;
+  /** The groups, each with whether it has ever had a committed offset. */
+  readonly #commits = new Map<string, boolean>();
+
+  constructor(topic: string, readGroups: () => Promise<readonly TopicGroup[]>) {
+    this.#topic = topic;
+    this.#readGroups = readGroups;
+  }
+
+  get groups(): readonly string[] {
+    return [...this.#commits.keys()];
+  }
+
+  /** Reads the groups. `inTopic` reveals those that have come and gone between two readings, or that assign partitions themselves. */
+  async update(inTopic?: IdTally): Promise<readonly TopicGroup[]> {
+    const views = await this.#readGroups();
+    for (const { group, hasMembers, offsets } of views) {
+      const hasConsumed = offsets.some(
+        ({ partition, offset }) => offset > (inTopic?.ranges.get(partition)?.first ?? Infinity),
+      );
+      if (hasMembers || hasConsumed || this.#commits.has(group))
+        this.#commits.set(group, offsets.length > 0 || this.#commits.get(group) === true);
+    }
+    return views;
+  }
+
+  async progressIn(inTopic: IdTally): Promise<Progress> {
+    const all = await this.update(inTopic);
+    const behind = [...this.#commits].flatMap(([group, commits]) => {
+      // A group has no view while its coordinator does not respond, and two while a former coordinator still does.
+      const views = all.filter((each) => each.group === group);
+      const sorted = views.flatMap((each) => each.offsets).sort((a, b) => a.offset - b.offset);
+      const offsets = new Map(sorted.map(({ partition, offset }) => [partition, offset]));
+      const lags = [...inTopic.ranges].flatMap(([partition, { first, last }]) => {
+        const lag = last + 1 - Math.max(first, offsets.get(partition) ?? 0);
+        return lag > 0 ? `${lag} in ${this.#topic}-${partition}` : [];
+      });
+      if (lags.length === 0) return [];
+      return { commits, offsets, description: describe(group, commits, views, lags) };
+    });
+    const isUnreached = (id: string): boolean =>
+      inTopic
+        .copiesOf(id)
+        .some(({ partition, offset }) =>
+          behind.some(({ offsets }) => (offsets.get(partition) ?? 0) <= offset),
+        );
+    return { groups: this.groups, behind, isUnreached };
+  }
+}
+
+function describe(
+  group: string,
+  commits: boolean,
+  views: readonly TopicGroup[],
+  lags: readonly string[],
+): string {
+  if (views.length === 0 && commits) return `The offsets of group ${group} cannot be read.`;
+  const state = views.some(({ hasMembers }) => hasMembers)
+    ? "It still has a member on the topic, which is slow, is stuck or does not commit."
+    : "It has no member on the topic: its consumer has crashed, has stopped, or keeps rebalancing.";
+  return `Group ${group} ${commits ? "" : "has never committed, and "}has a lag of ${lags.join(", ")}. ${state}`;
+}

@@ -1,0 +1,130 @@
+// The message of `toHaveNoDataLoss` for a traffic: how many ids, where they were last seen, and the audit's cause and fix.
+import type { TrafficEvidence } from "../harness/control/client/traffic.ts";
+import type { FindingKind } from "../harness/checks/types.ts";
+import { distinctOf } from "../harness/control/client/id-tally.ts";
+import { formatLines, type Line, paragraph } from "../harness/report/layout.ts";
+import { formatCount } from "../harness/report/text.ts";
+import type { Finding } from "../harness/report/types.ts";
+import { groupFindings } from "../harness/report/verdict.ts";
+
+/** Some ids that have had the same fate. */
+interface Case {
+  readonly ids: readonly string[];
+  readonly fate: string;
+  readonly findings: readonly Finding[];
+  /** What to do if the audit has no finding. */
+  readonly hint?: string | undefined;
+}
+
+const SHOWN_IDS = 3;
+const SHOWN_CAUSES = 2;
+
+export async function describeFailure(
+  evidence: TrafficEvidence,
+  duplicated: readonly string[],
+): Promise<string> {
+  const { topic, acknowledged, lost, consumers } = evidence;
+  const inTopic = await consumers?.readTopic();
+  const copiesOf = (id: string) => inTopic?.copiesOf(id) ?? [];
+  const isRepeated = (id: string): boolean =>
+    inTopic === undefined || copiesOf(id).length > distinctOf(copiesOf(id)).length;
+  const cases: Case[] = [
+    absent(
+      evidence,
+      lost.filter((id) => copiesOf(id).length === 0),
+    ),
+    unprocessed(
+      evidence,
+      lost.filter((id) => copiesOf(id).length > 0),
+    ),
+    {
+      ids: duplicated.filter(isRepeated),
+      fate: `stored more than once in topic ${topic}`,
+      findings: findingsOf(evidence, topic, ["duplicated"]),
+    },
+    {
+      ids: duplicated.filter((id) => !isRepeated(id)),
+      fate: `stored once in topic ${topic}, but written to ${consumers?.sinkName} more than once`,
+      findings: findingsOf(evidence, consumers?.sinkTopic, ["duplicated"]),
+      hint:
+        "A consumer gets records again after a rebalance or a failed commit, and may repeat a write that had succeeded. Make the " +
+        "write idempotent or, between topics, use a transaction. If each send has several outputs, pass recordsPerSend.",
+    },
+  ];
+  const counts = [
+    lost.length > 0 ? `${formatCount(lost.length)} lost` : [],
+    duplicated.length > 0 ? `${formatCount(duplicated.length)} duplicated` : [],
+  ];
+  const headline = `${counts.flat().join(" and ")} of ${formatCount(acknowledged.length)} acknowledged ids`;
+  return formatLines([{ text: headline }, ...cases.flatMap(linesOf)]);
+}
+
+/** The ledger has no ids, so the number of records that the brokers have acknowledged and lost tells where these ended. */
+function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
+  const { topic, audit } = evidence;
+  const losses = findingsOf(evidence, topic, ["lost"]);
+  const count = losses.reduce((sum, each) => sum + each.count, 0);
+  if (count >= ids.length)
+    return { ids, fate: `stored in topic ${topic}, and then lost`, findings: losses };
+  const findings = [...losses, ...findingsOf(evidence, topic, ["abandoned"])];
+  const isBlind =
+    audit?.warnings.some(({ code }) => ["topic-deleted", "records-removed"].includes(code)) ?? true;
+  if (count > 0 || isBlind) return { ids, fate: `not in topic ${topic}`, findings };
+  const clientBug = audit?.warnings.find(({ code }) => code === "kafkajs-skips-partition");
+  const hint = clientBug
+    ? `${clientBug.message} ${clientBug.fix?.text ?? ""}`
+    : "The send has resolved although no broker had the record. Check that it waits for the delivery, and reports each error.";
+  return { ids, fate: `never stored in topic ${topic}`, findings, hint };
+}
+
+function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
+  const { topic, consumers } = evidence;
+  const { sinkName, sinkTopic, groups = [] } = consumers ?? {};
+  const skips = findingsOf(evidence, topic, ["skipped"]);
+  const findings = [...skips, ...findingsOf(evidence, sinkTopic, ["lost", "abandoned"])];
+  if (groups.length === 0) {
+    const hint = "No consumer group has had a member on the topic. Check that the consumer runs.";
+    return { ids, fate: `in topic ${topic}, but not in ${sinkName}`, findings, hint };
+  }
+  const verb = skips.length > 0 ? "committed" : "consumed";
+  return {
+    ids,
+    fate: `${verb} by group ${groups.join(", ")} without an output in ${sinkName}`,
+    findings,
+    hint: "Commit an offset only after its output is durable. Look for an error that the consumer catches, or a write that it does not wait for.",
+  };
+}
+
+/** On a shared cluster, earlier findings are those of other tests. */
+function findingsOf(
+  { audit, startMs }: TrafficEvidence,
+  topic: string | null | undefined,
+  kinds: readonly FindingKind[],
+): Finding[] {
+  return (audit?.findings ?? []).filter(
+    (each) =>
+      each.topic !== null &&
+      each.topic === topic &&
+      kinds.includes(each.kind) &&
+      each.endMs >= startMs,
+  );
+}
+
+function linesOf({ ids, fate, findings, hint }: Case): Line[] {
+  if (ids.length === 0) return [];
+  const causes = groupFindings(findings).slice(0, SHOWN_CAUSES);
+  return [
+    { text: "" },
+    paragraph(
+      "",
+      `${formatCount(ids.length)} ${ids.length === 1 ? "was" : "were"} ${fate}${ids.length > SHOWN_IDS ? ", such as" : ""}:`,
+    ),
+    ...ids.slice(0, SHOWN_IDS).map((id) => ({ text: `  ${id}` })),
+    ...causes.flatMap(({ findings: [{ message, cause, fix }] }) => [
+      paragraph("  Found: ", message),
+      paragraph("  Cause: ", cause),
+      paragraph("  Fix: ", fix.text),
+    ]),
+    ...(causes.length === 0 && hint !== undefined ? [paragraph("  Hint: ", hint)] : []),
+  ];
+}
