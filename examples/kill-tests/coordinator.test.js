@@ -12,13 +12,12 @@ test("a consumer gets every order although its coordinator is killed", async () 
   const coordinator = await cluster.coordinatorOf({ group: "shipping" });
   await consumer.subscribe({ topic: "orders", fromBeginning: true });
   await consumer.run({ eachMessage: async ({ message }) => received.add(String(message.value)) });
-  const traffic = startTraffic(cluster, await connectProducer(cluster), "orders");
+  const producer = await connectProducer(cluster);
+  const traffic = startTraffic(cluster, producer, "orders", { sink: () => received });
   await expect.poll(() => received.size).toBeGreaterThan(20);
 
   await coordinator.kill();
   await traffic.waitForAcks(20);
 
-  const { acknowledged } = await traffic.stop();
-  const missing = () => acknowledged.filter((id) => !received.has(id));
-  await expect.poll(missing).toEqual([]);
+  await expect(traffic).toHaveNoDataLoss({ timeoutMs: 30_000 });
 });

@@ -1,6 +1,9 @@
 import { startCluster } from "holdfast-kafka";
+import { toHaveNoDataLoss } from "holdfast-kafka/matchers";
 import { Kafka } from "kafkajs";
-import { onTestFinished } from "vitest";
+import { expect, onTestFinished } from "vitest";
+
+expect.extend({ toHaveNoDataLoss });
 
 /** Brokers 1 and 2, and a separate controller, which still elects leaders if both are down. */
 export const TWO_BROKERS = [
@@ -27,8 +30,9 @@ export async function connectProducer(cluster, options) {
 }
 
 /** Keeps sending to a topic, one record in each `send()`, with acks=all. */
-export function startTraffic(cluster, producer, topic) {
-  return cluster.keepSending(topic, (id) => producer.send({ topic, messages: [{ value: id }] }));
+export function startTraffic(cluster, producer, topic, options) {
+  const send = (id) => producer.send({ topic, messages: [{ key: id, value: id }] });
+  return cluster.keepSending(topic, send, options);
 }
 
 export async function valuesIn(cluster, topic) {

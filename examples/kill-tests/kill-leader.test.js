@@ -2,6 +2,7 @@ import { startCluster } from "holdfast-kafka";
 import { Kafka } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 
+expect.extend(await import("holdfast-kafka/matchers"));
 test("acknowledged orders survive kill -9 of the leader", { timeout: 120_000 }, async () => {
   const cluster = await startCluster({ topics: { orders: { partitions: 1 } } });
   onTestFinished(() => cluster.close());
@@ -9,11 +10,10 @@ test("acknowledged orders survive kill -9 of the leader", { timeout: 120_000 }, 
   const producer = kafka.producer({ idempotent: true });
   await producer.connect();
   onTestFinished(() => producer.disconnect());
-  const send = (value) => producer.send({ topic: "orders", acks: -1, messages: [{ value }] });
-  const traffic = cluster.keepSending("orders", (id) => send(JSON.stringify({ orderId: id })));
+  const send = (message) => producer.send({ topic: "orders", acks: -1, messages: [message] });
+  const traffic = cluster.keepSending("orders", (id) => send({ key: id, value: "one teapot" }));
   await traffic.waitForAcks(100);
-  // Cuts the leader off from its followers, lets it take more writes, kills it, and restarts it.
-  await cluster.scenario("unreplicated-tail", { topic: "orders" });
+  await cluster.scenario("unreplicated-tail"); // Kills the leader while its followers lack records.
   await traffic.waitForAcks(100); // A hundred more.
-  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+  await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });
 });

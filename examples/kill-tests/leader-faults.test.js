@@ -28,5 +28,5 @@ test.for([
   await cluster.waitForLeaderChange("orders", 0, { from: leader });
   await traffic.waitForAcks(50, { timeoutMs: 120_000 });
 
-  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+  await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });
 });

@@ -23,5 +23,5 @@ export async function startOrderService(producer) {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const url = `http://127.0.0.1:${server.address().port}/orders`;
-  return { url, drain: () => writes, close: () => server.close() };
+  return { url, close: () => server.close() };
 }

@@ -8,18 +8,17 @@ test("the orders that the service has accepted survive kill -9 of the leader", a
   const cluster = await startTestCluster({ config, topics: { orders: {} } });
   const service = await startOrderService(await connectProducer(cluster, { idempotent: true }));
   onTestFinished(() => service.close());
-  const traffic = cluster.keepSending("orders", async (id) => {
+  async function order(id) {
     const body = JSON.stringify({ orderId: id, customer: "ada" });
     const response = await fetch(service.url, { method: "POST", body });
     if (!response.ok) throw new Error(`HTTP ${response.status}`); // fetch() resolves for a 500 too.
-  });
+  }
+  const traffic = cluster.keepSending("orders", order, { sink: "orders" });
   await traffic.waitForAcks(100);
 
   // Cuts the leader off from its followers, lets it take more writes, kills it, and restarts it.
   await cluster.scenario("unreplicated-tail", { topic: "orders" });
   await traffic.waitForAcks(100);
 
-  await traffic.stop(); // Too early to compare: the service is still writing.
-  await service.drain();
-  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+  await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });
 });

@@ -69,7 +69,7 @@ export function toHaveNoDataLoss(
   }
   if (!isReport(received)) {
     throw new TypeError(
-      "toHaveNoDataLoss() expects a traffic, a cluster, or the awaited result of cluster.audit().",
+      "toHaveNoDataLoss() expects a traffic, a cluster, or the awaited result of cluster.audit() or run().",
     );
   }
   if (options !== undefined) {

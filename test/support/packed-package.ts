@@ -91,8 +91,9 @@ export class PackedProject {
   }
 }
 
-/** Matches the output of a Vitest test that expected `lost: []` from `traffic.stop()`, and got ids. */
-export const LOST_IDS = /^\+ +"lost": \[\n\+ +"[\da-f-]{36}",$/m;
+/** Matches the output of a Vitest test whose traffic has lost ids, from `toHaveNoDataLoss` or a comparison of `lost` with `[]`. */
+export const LOST_IDS =
+  /\d lost (and .* )?of [\d,]+ acknowledged ids|^\+ +"lost": \[\n\+ +"[\da-f-]{36}",$/m;
 
 interface RunOptions {
   /** The working directory, relative to the project. */

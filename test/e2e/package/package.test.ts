@@ -6,7 +6,7 @@ import { startCluster } from "../../../src/index.ts";
 import { ConsoleClient, expectPages, startConsole } from "../../support/console-client.ts";
 import { linksOf } from "../../support/markdown.ts";
 import { matcherUsage } from "../../support/matcher-usage.ts";
-import { LOST_IDS, PackedProject } from "../../support/packed-package.ts";
+import { PackedProject } from "../../support/packed-package.ts";
 import { outputOf } from "../../support/programs.ts";
 
 // The packed package, as a user gets it. All tests share one installation, which uses --engine-strict.
@@ -229,14 +229,16 @@ describe("the examples", () => {
     expect(await runTests(folder, "npm", ["test", "kill-leader"])).toMatch(/Tests +1 passed/);
   });
 
-  test("the README's kill test lists lost orders with acks=1", async () => {
+  test("the README's kill test explains the lost orders with acks=1", async () => {
     const folder = await project.copyExample("kill-tests");
     await project.edit(`${folder}/kill-leader.test.js`, {
       "acks: -1": "acks: 1",
       "idempotent: true": "idempotent: false",
     });
     const { stderr } = await project.run("npm", ["test", "kill-leader"], { folder });
-    expect(stderr).toMatch(LOST_IDS);
+    expect(stderr).toMatch(
+      /\d+ were stored in topic orders, and then lost, such as:\n( +[\da-f-]{36}\n){3}.*Cause: With acks=1.*Fix: Set acks=-1/s,
+    );
   });
 
   test.each([

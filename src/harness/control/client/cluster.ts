@@ -270,7 +270,7 @@ export class Cluster {
    * The sends run in this process, on real timers. Throws `INVALID_STATE` under fake timers, and `INVALID_ARGUMENT`.
    *
    * @example
-   * const send = (id) => producer.send({ topic: "orders", messages: [{ value: JSON.stringify({ id }) }] });
+   * const send = (id) => producer.send({ topic: "orders", messages: [{ key: id, value: "one teapot" }] });
    * const traffic = cluster.keepSending("orders", send);
    * await traffic.waitForAcks(100);
    * await cluster.scenario("unreplicated-tail", { topic: "orders" });

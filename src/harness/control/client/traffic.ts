@@ -348,7 +348,7 @@ export class Traffic {
         this.#misuse = new ClusterError(
           "INVALID_ARGUMENT",
           "keepSending: the send function returned no promise. Return one that settles with the client's " +
-            "result, as in (id) => producer.send({ topic, messages: [{ value: id }] }).",
+            "result, as in (id) => producer.send({ topic, messages: [{ key: id, value: id }] }).",
         );
       }
     } catch (error) {
