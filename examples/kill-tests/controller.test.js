@@ -8,9 +8,9 @@ test("a new controller replaces a leader that was also the active controller", a
   await cluster.createTopic("orders", { replicas: [controller.id, ...others] });
   const producer = await connectProducer(cluster, { idempotent: true });
 
-  await producer.send({ topic: "orders", messages: [{ value: "before" }] });
+  await producer.send({ topic: "orders", messages: [{ key: "a", value: "before" }] });
   await controller.kill();
-  await producer.send({ topic: "orders", messages: [{ value: "after" }] });
+  await producer.send({ topic: "orders", messages: [{ key: "a", value: "after" }] });
 
   expect(others).toContain((await cluster.controller()).id);
   expect(await valuesIn(cluster, "orders")).toEqual(["before", "after"]);

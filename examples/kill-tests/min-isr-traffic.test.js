@@ -1,8 +1,5 @@
-import { toHaveNoDataLoss } from "holdfast-kafka/matchers";
 import { expect, test } from "vitest";
 import { connectProducer, startTestCluster, TWO_BROKERS } from "./helpers.js";
-
-expect.extend({ toHaveNoDataLoss });
 
 test("below min ISR, sends fail and nothing acknowledged is lost", async () => {
   const orders = { replicas: [1, 2], config: { "min.insync.replicas": 2 } };

@@ -1,8 +1,5 @@
-import { toHaveNoDataLoss } from "holdfast-kafka/matchers";
 import { expect, test } from "vitest";
 import { connectProducer, startTestCluster, TWO_BROKERS, valuesIn } from "./helpers.js";
-
-expect.extend({ toHaveNoDataLoss });
 
 test("min ISR 2 rejects the write that min ISR 1 loses", async () => {
   const cluster = await startTestCluster({ nodes: TWO_BROKERS });

@@ -16,5 +16,5 @@ test("every line of an acknowledged order survives kill -9 of a leader", async (
   await cluster.scenario("unreplicated-tail", { topic: "orders" });
   await traffic.waitForAcks(50);
 
-  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+  await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });
 });

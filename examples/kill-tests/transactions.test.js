@@ -25,5 +25,5 @@ test("committed transactions survive kill -9 of their coordinator", async () => 
   await coordinator.kill();
   await traffic.waitForAcks(10, { timeoutMs: 120_000 });
 
-  expect(await traffic.stop()).toMatchObject({ lost: [], duplicated: [] });
+  await expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] });
 });
