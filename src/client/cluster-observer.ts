@@ -132,7 +132,7 @@ export class ClusterObserver {
   }
 
   readTopic(topic: string, encoding?: Encoding, timeoutMs?: number): Promise<TopicRecord[]> {
-    return readRecords(this.#fillFrom(topic, timeoutMs), encoding);
+    return readRecords(topic, this.#fillFrom(topic, timeoutMs), encoding);
   }
 
   readIds(topic: string, from: Position, timeoutMs?: number): Promise<IdPage> {

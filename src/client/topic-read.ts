@@ -59,7 +59,11 @@ const MAX_RESULT_MIB = 64;
 const ID_PAGE_MIB = 1;
 
 /** Returns a topic's committed records, as `Cluster.readTopic` documents. */
-export async function readRecords(fill: Fill, encoding: Encoding = "utf8"): Promise<TopicRecord[]> {
+export async function readRecords(
+  topic: string,
+  fill: Fill,
+  encoding: Encoding = "utf8",
+): Promise<TopicRecord[]> {
   const read = new TopicRead({ partition: 0, offset: 0 }, MAX_RESULT_MIB, (id, record) =>
     decode(id, record, encoding),
   );
@@ -67,7 +71,7 @@ export async function readRecords(fill: Fill, encoding: Encoding = "utf8"): Prom
   if (!read.isFull) return read.items;
   throw new ClusterError(
     "INVALID_STATE",
-    `The records of the topic exceed the limit of ${MAX_RESULT_MIB} MiB as JSON. Read it with a consumer.`,
+    `The records of topic ${topic} exceed the limit of ${MAX_RESULT_MIB} MiB as JSON. Read it with a consumer.`,
   );
 }
 

@@ -44,7 +44,7 @@ export async function describeFailure(
     },
     {
       ids: duplicated.filter((id) => !isRepeated(id)),
-      fate: `stored once in topic ${topic}, but written to ${consumers?.sinkName} more than once`,
+      fate: `written to ${consumers?.sinkName} more than once, although topic ${topic} has no equal copy`,
       findings: findingsOf(evidence, consumers?.sinkTopic, ["duplicated"]),
       hint:
         "A consumer gets records again after a rebalance or a failed commit, and may repeat a write that had succeeded. Make the " +
@@ -73,18 +73,29 @@ function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const clientBug = audit?.warnings.find(({ code }) => code === "kafkajs-skips-partition");
   const hint = clientBug
     ? `${clientBug.message} ${clientBug.fix?.text ?? ""}`
-    : "The send has resolved although no broker had the record. Check that it waits for the delivery, and reports each error.";
+    : "The send has resolved without a committed record. Check that it waits for the delivery, or for the commit of its transaction, and reports each error.";
   return { ids, fate: `never stored in topic ${topic}`, findings, hint };
 }
 
 function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { topic, consumers } = evidence;
-  const { sinkName, sinkTopic, groups = [] } = consumers ?? {};
+  const { sinkName, sinkTopic, groups = [], hasParts } = consumers ?? {};
   const skips = findingsOf(evidence, topic, ["skipped"]);
   const findings = [...skips, ...findingsOf(evidence, sinkTopic, ["lost", "abandoned"])];
   if (groups.length === 0) {
-    const hint = "No consumer group has had a member on the topic. Check that the consumer runs.";
+    const hint =
+      "No consumer group has had a member on the topic. Check that the consumer runs, and that the user of observeCluster() may describe its group.";
     return { ids, fate: `in topic ${topic}, but not in ${sinkName}`, findings, hint };
+  }
+  if (hasParts === true) {
+    const hint =
+      "Compare their records in the topic with their rows, to see whether the producer or the consumer has dropped one.";
+    return {
+      ids,
+      fate: `in topic ${topic}, but have fewer rows in ${sinkName} than recordsPerSend`,
+      findings,
+      hint,
+    };
   }
   const verb = skips.length > 0 ? "committed" : "consumed";
   return {

@@ -6,6 +6,7 @@ export interface Progress {
   readonly groups: readonly string[];
   /** The groups that have not committed past the last records. */
   readonly behind: readonly {
+    readonly group: string;
     /** Whether it has ever had an offset. Some consumers keep their position in their own store. */
     readonly commits: boolean;
     /** Its lag and its state, as sentences. */
@@ -56,7 +57,7 @@ export class ConsumerWatch {
         return lag > 0 ? `${lag} in ${this.#topic}-${partition}` : [];
       });
       if (lags.length === 0) return [];
-      return { commits, offsets, description: describe(group, commits, views, lags) };
+      return { group, commits, offsets, description: describe(group, commits, views, lags) };
     });
     const isUnreached = (id: string): boolean =>
       inTopic

@@ -7,7 +7,9 @@ import type { Progress } from "./consumer-watch.ts";
 
 export interface SinkWait {
   readonly sinkName: string;
-  readonly compare: () => Promise<Comparison>;
+  readonly acknowledgedCount: number;
+  /** Only if the sink `isFinal` do rows without any id show that the ids cannot be seen. Before, they may precede the first output. */
+  readonly compare: (isFinal: boolean) => Promise<Comparison>;
   /** Null if the sink is the topic itself, so that no consumer writes it. */
   readonly readProgress: (() => Promise<Progress>) | null;
   /** Whether the caller relies on an empty list of duplicates. */
@@ -27,9 +29,8 @@ interface Round {
 
 /** After a coordinator's kill, kafkajs can pause for 30 seconds. */
 export const SINK_TIMEOUT_MS = 90_000;
-/** How long a group without any offset has for its first commit: twice the default `auto.commit.interval.ms`. */
-const FIRST_COMMIT_MS = 10_000;
 const MIN_PAUSE_MS = 100;
+const NO_GROUPS: Pick<Progress, "groups" | "behind"> = { groups: [], behind: [] };
 
 const clock = new SystemClock();
 
@@ -39,8 +40,6 @@ const clock = new SystemClock();
  */
 export async function waitForSink(wait: SinkWait): Promise<Comparison> {
   const endMs = clock.nowMs() + wait.timeoutMs;
-  /** When the sink last lacked an id. */
-  let incompleteMs = clock.nowMs();
   let needsProgress = false;
   for (;;) {
     wait.closed.throwIfAborted();
@@ -49,31 +48,36 @@ export async function waitForSink(wait: SinkWait): Promise<Comparison> {
     // The sink is read last, so that it has the output of each record that the groups are known to have committed.
     const progress = needsProgress || isLast ? await wait.readProgress?.() : undefined;
     const round: Round = { wait, progress, isLast };
-    const result = await wait.compare().catch((error: unknown) => throwIfFinal(error, round));
-    const isIncomplete = result !== null && result.lost.length > 0;
-    if (isIncomplete && isLast) return checkNoStall(result, round);
-    if (isIncomplete) incompleteMs = startMs;
-    else if (result && isSettled(result, round, startMs - incompleteMs)) return result;
-    needsProgress = !isIncomplete;
+    const result = await compareIn(round);
+    if (result !== null && isSettled(result, round)) return result;
+    // While the sink fills, only the timeout can end the wait.
+    needsProgress = [0, wait.acknowledgedCount].includes(result?.lost.length ?? 0);
     // A large sink gets a pause as long as its reading, so that the consumers can go on writing it.
     const pauseMs = Math.max(MIN_PAUSE_MS, clock.nowMs() - startMs);
     await sleep(Math.max(0, Math.min(pauseMs, endMs - clock.nowMs())), wait.closed);
   }
 }
 
-/** A sink may be unreadable only for now, as before its writer has created the table or the topic. */
-function throwIfFinal(error: unknown, { wait, progress, isLast }: Round): null {
-  if (!(error instanceof ClusterError)) throw error;
-  const isDone =
-    progress !== undefined && progress.groups.length > 0 && progress.behind.length === 0;
-  const isFinal = wait.readProgress === null ? error.code !== "NOT_FOUND" : isDone;
-  if (!isFinal && !isLast) return null;
-  throw new ClusterError(error.code, withLag(error.message, progress), { cause: error.cause });
+/** Returns null if the sink is unreadable only for now, as before its writer has created the table or the topic. */
+async function compareIn({ wait, progress, isLast }: Round): Promise<Comparison | null> {
+  const { groups, behind } = progress ?? NO_GROUPS;
+  const isDone = groups.length > 0 && behind.length === 0;
+  try {
+    return await wait.compare(isDone || (isLast && !behind.some(({ commits }) => commits)));
+  } catch (error) {
+    if (!(error instanceof ClusterError)) throw error;
+    const isFinal = wait.readProgress === null ? error.code !== "NOT_FOUND" : isDone;
+    if (!isFinal && !isLast && error.code !== "TIMEOUT") return null;
+    throw new ClusterError(error.code, withLag(error.message, progress), { cause: error.cause });
+  }
 }
 
-function checkNoStall(result: Comparison, round: Round): Comparison {
+/** Returns whether a result can be reported. Throws if the time is up, and the groups have not done their work. */
+function isSettled(result: Comparison, round: Round): boolean {
+  if (result.lost.length === 0) return areDuplicatesKnown(result, round);
+  if (!round.isLast) return false;
   const unreached = result.lost.filter((id) => round.progress?.isUnreached(id) === true);
-  if (unreached.length === 0) return result;
+  if (unreached.length === 0) return true;
   throw timedOut(
     round,
     `the consumers. Of the ${result.lost.length} acknowledged ids that ${round.wait.sinkName} lacks, they have not ` +
@@ -81,12 +85,14 @@ function checkNoStall(result: Comparison, round: Round): Comparison {
   );
 }
 
-/** Returns whether the result of a sink that has been complete for `completeMs` can be reported. */
-function isSettled({ duplicated }: Comparison, round: Round, completeMs: number): boolean {
+/**
+ * Returns whether the duplicates in a complete sink can be reported. A group without any offset gets the whole timeout: its member
+ * may have been killed before its first commit, and the successor repeats everything once that member's session has expired.
+ */
+function areDuplicatesKnown({ duplicated }: Comparison, round: Round): boolean {
   const { wait, progress, isLast } = round;
   if (wait.readProgress === null || !wait.checksDuplicates || duplicated.length > 0) return true;
-  const mayBegin = completeMs < FIRST_COMMIT_MS && !isLast;
-  if (progress?.behind.some(({ commits }) => commits || mayBegin) === false) return true;
+  if (progress?.behind.some(({ commits }) => commits || !isLast) === false) return true;
   if (!isLast) return false;
   throw timedOut(
     round,
@@ -101,5 +107,12 @@ function timedOut({ wait, progress }: Round, goal: string): ClusterError {
 }
 
 function withLag(message: string, progress: Progress | undefined): string {
-  return [message, ...(progress?.behind ?? []).map(({ description }) => description)].join(" ");
+  const { groups, behind } = progress ?? NO_GROUPS;
+  const others = groups.filter((group) => behind.every((each) => each.group !== group));
+  const sentences = behind.map(({ description }) => description);
+  if (behind.length > 0 && others.length > 0)
+    sentences.push(
+      `Group ${others.join(", ")} has committed all records. If only that writes the sink, stop the other consumers before the traffic.`,
+    );
+  return [message, ...sentences].join(" ");
 }

@@ -1,9 +1,9 @@
 // The places in which a traffic looks for its ids: a topic, or the rows that a function returns.
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { findIds } from "../../../client/record-ids.ts";
 import type { IdPage, IdRecord, Position } from "../../../client/topic-read.ts";
-import { DEFAULT_TIMEOUT_MS, within } from "../../../client/wait.ts";
+import { sleep } from "../../../client/wait.ts";
 import type { WaitOptions } from "../api/types.ts";
 
 /**
@@ -24,6 +24,8 @@ export interface Sink {
   readonly describe: (position: Position) => Promise<string>;
 }
 
+const MIN_READ_MS = 1_000;
+
 export function topicSink(readIds: ReadIds, topic: string): Sink {
   return {
     name: `topic ${topic}`,
@@ -41,13 +43,15 @@ export function topicSink(readIds: ReadIds, topic: string): Sink {
   };
 }
 
-export function functionSink(readRows: SinkFunction): Sink {
+export function functionSink(readRows: SinkFunction, closed: AbortSignal): Sink {
   let rows: readonly Buffer[] = [];
   return {
     name: "the sink",
     async read(visit, { timeoutMs = 0 }) {
-      const limitMs = Math.max(timeoutMs, DEFAULT_TIMEOUT_MS);
-      const read = await within(limitMs, rowsOf(readRows));
+      const limitMs = Math.max(timeoutMs, MIN_READ_MS);
+      const settled = new AbortController();
+      const limit = sleep(limitMs, AbortSignal.any([closed, settled.signal]));
+      const read = await Promise.race([rowsOf(readRows), limit]).finally(() => settled.abort());
       if (read === undefined)
         throw new ClusterError("TIMEOUT", `The sink function has not settled in ${limitMs} ms.`);
       rows = read;
@@ -77,7 +81,8 @@ function bytesOf(row: unknown): Buffer {
 
 /** Keeps the text in a buffer visible, which its `toJSON` has turned into numbers in `value`. */
 function toJsonValue(this: Record<string, unknown>, key: string, value: unknown): unknown {
-  const own = this[key];
+  const own = types.isArrayBuffer(this[key]) ? new Uint8Array(this[key]) : this[key];
+  if (types.isSet(own) || types.isMap(own)) return [...own];
   if (ArrayBuffer.isView(own))
     return Buffer.from(own.buffer, own.byteOffset, own.byteLength).toString("latin1");
   return typeof value === "bigint" ? String(value) : value;

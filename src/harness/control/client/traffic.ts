@@ -1,3 +1,4 @@
+import { setMaxListeners } from "node:events";
 import { areTimersFake, delay, nextPoll, SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
@@ -92,6 +93,8 @@ export interface TrafficEvidence extends TrafficResult {
     readonly sinkName: string;
     readonly sinkTopic: string | null;
     readonly groups: readonly string[];
+    /** Whether a send may have several records or rows, of which only some are missing. */
+    readonly hasParts: boolean;
     readonly readTopic: () => Promise<IdTally>;
   } | null;
   /** Null if there is none, or it has failed. */
@@ -175,7 +178,8 @@ export class Traffic {
     this.#topic = topic;
     this.#sendFunction = send;
     this.#sinkOption = options.sink;
-    this.#sink = typeof sink === "function" ? functionSink(sink) : this.#topicSink(sink);
+    this.#sink =
+      typeof sink === "function" ? functionSink(sink, cluster.closed) : this.#topicSink(sink);
     this.#watch = sink === topic ? null : new ConsumerWatch(topic, () => cluster.readGroups(topic));
     this.#sends = {
       indexes: this.#indexes,
@@ -183,6 +187,8 @@ export class Traffic {
       // A consumer's rows often differ only in a serial key or a time.
       recordsPerSend: recordsPerSend ?? (sink === topic ? undefined : 1),
     };
+    // Each traffic listens to the signal while it waits.
+    setMaxListeners(0, cluster.closed);
     void this.#watchConsumers();
     void this.#run(concurrency, 1000 / ratePerSecond);
   }
@@ -242,6 +248,7 @@ export class Traffic {
       sinkName: this.#sink.name,
       sinkTopic,
       groups: this.#watch.groups,
+      hasParts: this.#sends.recordsPerSend !== 1,
       readTopic: () => this.#readTopic(options),
     };
     // The audit only explains the result.
@@ -441,7 +448,9 @@ export class Traffic {
     const { timeoutMs = SINK_TIMEOUT_MS } = options;
     return waitForSink({
       sinkName: this.#sink.name,
-      compare: () => compare(this.#sink, this.#sends, { timeoutMs }, isNew),
+      acknowledgedCount: this.#acknowledged.length,
+      compare: (isFinal) =>
+        compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
       readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
       checksDuplicates,
       timeoutMs,

@@ -19,7 +19,7 @@ export async function readTopic(
   admin: Admin,
   { topic, encoding }: InputOf<"readTopic">,
 ): Promise<OutputOf<"readTopic">> {
-  return { records: await readRecords(fillFrom(admin, topic), encoding) };
+  return { records: await readRecords(topic, fillFrom(admin, topic), encoding) };
 }
 
 export function readIds(

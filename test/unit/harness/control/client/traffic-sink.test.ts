@@ -84,6 +84,8 @@ describe("a row", () => {
     ["a buffer", (id) => Buffer.from(`\xff${id}`, "latin1")],
     ["an object with a BigInt and a Date", (id, n) => ({ n: BigInt(n), at: new Date(n), id })],
     ["an object with a bytea", (id) => ({ payload: Buffer.from(id) })],
+    ["an object with an ArrayBuffer", (id) => ({ blob: new TextEncoder().encode(id).buffer })],
+    ["an object with a Set", (id) => ({ orders: new Set([id]) })],
     ["an array that has the id twice", (id) => [id, { id }]],
   ])("may be %s", async ([, rowOf]) => {
     const { traffic, state, ids } = await sendAndConsume();
@@ -166,6 +168,21 @@ describe("an id that the sink lacks", () => {
   });
 });
 
+describe("a row without an id", () => {
+  test("does not turn a stall into an error about the ids", async () => {
+    const { traffic, state } = await sendAndConsume();
+    Object.assign(state, { rows: ["seed"], committed: 0 });
+    await expect(settled(traffic.stop())).rejects.toMatchObject(failure("TIMEOUT", "are stalled"));
+  });
+
+  test("may precede a service's first write to the topic", async () => {
+    const { traffic, state, ids } = await sendAndConsume({ sink: "orders" });
+    state.topic.splice(0, 10, "heartbeat");
+    const result = await settled(traffic.stop(), { 5000: () => state.topic.push(...ids) });
+    expect(result).toMatchObject(CLEAN);
+  });
+});
+
 describe("a complete sink", () => {
   test.for([9, null])(
     "shows a duplicate that arrives last, with the committed offset %s",
@@ -181,7 +198,7 @@ describe("a complete sink", () => {
         state.rows.push(ids[9]);
         groups[0]!.offsets = [{ partition: 0, offset: 10 }];
       };
-      expect((await settled(traffic.stop(), { 5000: redeliver })).duplicated).toEqual([ids[9]]);
+      expect((await settled(traffic.stop(), { 45_000: redeliver })).duplicated).toEqual([ids[9]]);
     },
   );
 
@@ -198,9 +215,7 @@ describe("a complete sink", () => {
   test("passes if the group never commits", async () => {
     const groups = [{ group: "billing", hasMembers: true, offsets: [] }];
     const { traffic } = await sendAndConsume({}, { readGroups: () => Promise.resolve(groups) });
-    const result = traffic.stop();
-    expect(await settle(result)).toBeLessThan(15_000);
-    expect(await result).toMatchObject(CLEAN);
+    expect(await settled(traffic.stop())).toMatchObject(CLEAN);
   });
 
   test("passes the matcher without the last commits, unless duplicates fail it", async () => {
@@ -297,7 +312,9 @@ describe("the matcher", () => {
     expect(message).toContain("1 lost and 2 duplicated of 10 acknowledged ids");
     expect(message).toContain(`consumed by group billing without an output in the sink: ${ids[0]}`);
     expect(message).toContain(`stored more than once in topic orders: ${ids[1]} Found:`);
-    expect(message).toContain(`but written to the sink more than once: ${ids[2]}`);
+    expect(message).toContain(
+      `written to the sink more than once, although topic orders has no equal copy: ${ids[2]}`,
+    );
   });
 
   test("warns of duplicates that do not fail it, and says what a pass has assumed", async () => {
