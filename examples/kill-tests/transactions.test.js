@@ -9,7 +9,7 @@ test("committed transactions survive kill -9 of their coordinator", async () => 
     try {
       producer ??= await connectProducer(cluster, options);
       const transaction = await producer.transaction();
-      await transaction.send({ topic: "orders", messages: [{ value: id }] });
+      await transaction.send({ topic: "orders", messages: [{ key: id, value: id }] });
       await transaction.commit();
     } catch (error) {
       producer = null; // The next producer ends the open transaction.
