@@ -63,7 +63,7 @@ export async function describeFailure(
 function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { topic, audit } = evidence;
   const losses = findingsOf(evidence, topic, ["lost"]);
-  const count = losses.reduce((sum, each) => sum + each.count, 0);
+  const count = countOf(losses);
   if (count >= ids.length)
     return { ids, fate: `stored in topic ${topic}, and then lost`, findings: losses };
   const findings = [...losses, ...findingsOf(evidence, topic, ["abandoned"])];
@@ -81,7 +81,12 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { topic, consumers } = evidence;
   const { sinkName, sinkTopic, groups = [], hasParts } = consumers ?? {};
   const skips = findingsOf(evidence, topic, ["skipped"]);
-  const findings = [...skips, ...findingsOf(evidence, sinkTopic, ["lost", "abandoned"])];
+  const losses = findingsOf(evidence, sinkTopic, ["lost"]);
+  if (countOf(losses) >= ids.length) {
+    const fate = `consumed, and their outputs were stored in ${sinkName}, and then lost`;
+    return { ids, fate, findings: losses };
+  }
+  const findings = [...skips, ...losses, ...findingsOf(evidence, sinkTopic, ["abandoned"])];
   if (groups.length === 0) {
     const hint =
       "No consumer group has had a member on the topic. Check that the consumer runs, and that the user of observeCluster() may describe its group.";
@@ -119,6 +124,10 @@ function findingsOf(
       kinds.includes(each.kind) &&
       each.endMs >= startMs,
   );
+}
+
+function countOf(findings: readonly Finding[]): number {
+  return findings.reduce((sum, each) => sum + each.count, 0);
 }
 
 function linesOf({ ids, fate, findings, hint }: Case): Line[] {

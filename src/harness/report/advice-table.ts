@@ -388,8 +388,8 @@ export const GENERAL_CHANGES: Readonly<Record<GeneralChange, Recipe | string>> =
 
 const BEFORE_IDEMPOTENCE = {
   kafkajs:
-    "Give each record a key or a partition, give each send() the records of one partition only, and wait for each send to a partition " +
-    "before you start the next. Otherwise, kafkajs loses records with idempotence or transactions.",
+    "With idempotence or transactions, kafkajs loses records unless you do three things. Give each record a key or a partition, " +
+    "give each send() the records of one partition only, and wait for each send to a partition before you start the next.",
   platformatic: "Make the sends one at a time: with idempotence, 1.35 loses concurrent ones.",
   librdkafka:
     "Wait for the delivery of the first record to each partition before you send more to it: with idempotence, librdkafka can lose a first batch (KAFKA-15591).",

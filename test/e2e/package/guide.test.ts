@@ -102,7 +102,7 @@ test("the consumer's test finds duplicates if the table has no unique key", asyn
   const { DATABASE_URL } = await startPostgres(onTestFinished);
   const args = ["test", "--", "invoicing", "--testNamePattern=coordinator-stays-down"];
   const { stderr } = await project.run("npm", args, { folder, env: { DATABASE_URL } });
-  expect(stderr).toContain("stored once in topic orders, but written to the sink more than once");
+  expect(stderr).toContain("written to the sink more than once, although topic orders");
 });
 
 test("the test of the service between two topics explains lost shipments with acks=1", async () => {
@@ -114,7 +114,9 @@ test("the test of the service between two topics explains lost shipments with ac
     "toHaveNoDataLoss()": "toHaveNoDataLoss({ timeoutMs: 30_000 })",
   });
   const { stderr } = await project.run("npm", ["test", "shipping"], { folder });
-  expect(stderr).toMatch(/without an output in topic shipments.*Cause: With acks=1/s);
+  expect(stderr).toMatch(
+    /their outputs were stored in topic shipments, and then lost.*Cause: With acks=1/s,
+  );
 });
 
 test("the test of the order fails if the sends are concurrent", async () => {

@@ -62,7 +62,11 @@ const TRAPS: Record<string, Exposure[]> = {
   "The default retries end too soon": [],
   "Batches to several partitions": SKIPPED_PARTITION,
   "Concurrent sends with idempotence": [
-    ["kafkajs", ["idempotence", "transactions"], /^Give each record a key or a partition/],
+    [
+      "kafkajs",
+      ["idempotence", "transactions"],
+      /^With idempotence .* Give each record a key or a partition/,
+    ],
     [
       "kafkajs",
       ["idempotence", "transactions", "one-partition-per-send", "retries", "delivery-timeout"],
