@@ -5,6 +5,7 @@ import type { AuditReport } from "../harness/report/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../harness/report/assumptions.ts";
 import { formatSummary } from "../harness/report/summary.ts";
 import { printableLines } from "../harness/report/text.ts";
+import { groupFindings } from "../harness/report/verdict.ts";
 import { describeFailure } from "./traffic-failure.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion. */
@@ -16,7 +17,7 @@ export interface HoldfastMatchers {
    * Otherwise it asserts that the verdict of an audit is `passed`. For a cluster, it
    * runs `cluster.audit(options)` and must be awaited. For a report, it takes no options and asserts at once.
    * The failure message is the audit's summary.
-   * A pass prints what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
+   * A pass prints its findings and what it has assumed, and warns of acks=0 or 1, of a `flush.ms` without effect, and of
    * records that kafkajs may have dropped at a leader change. A test file prints each line once.
    *
    * With `.not`, it asserts that the verdict is `failed`. An `inconclusive` audit satisfies neither.
@@ -81,7 +82,13 @@ export function toHaveNoDataLoss(
 }
 
 function resultOf(report: AuditReport, isNegated: boolean): MatcherResult {
-  if (!isNegated && report.ok) printOnce(caveatsOf(report));
+  if (!isNegated && report.ok) {
+    const found = groupFindings(report.findings).map(
+      ({ severity, title }) =>
+        `Passed with ${severity === "known" ? "a known finding" : "a warning"}: ${title}.`,
+    );
+    printOnce([...found, ...caveatsOf(report)]);
+  }
   if (!isNegated) return { pass: report.ok, message: () => formatSummary(report) };
   return {
     pass: report.verdict !== "failed",

@@ -6,9 +6,14 @@ import { Script } from "../harness/checks/support/script.ts";
 
 expect.extend({ toHaveNoDataLoss });
 
-test("passes for a report that has only warnings", () => {
+test("passes for a report that has only warnings, and prints them", ({ onTestFinished }) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
   const report = auditReport({ findings: [DUPLICATED] });
   void expect(report).toHaveNoDataLoss();
+  expect(write).toHaveBeenCalledWith(
+    expect.stringMatching(/with a warning: \d+ records? duplicated/),
+  );
   expect(() => expect(report).not.toHaveNoDataLoss()).toThrow(
     "Expected the audit to find an error",
   );

@@ -64,7 +64,10 @@ export interface ClusterSpec {
    * nodes of the cluster in `dataDir`, or else 3.
    */
   readonly nodes?: number | readonly NodeOptions[] | undefined;
-  /** Default: the profile of the cluster in `dataDir`, or else `"kafka"`. The target `"kafka"` has only the profile `"kafka"`. */
+  /**
+   * Default: the profile of the cluster in `dataDir`, or else `"kafka"` for `startCluster` and `"durable"` for `run` and `explore`.
+   * The target `"kafka"` has only the profile `"kafka"`.
+   */
   readonly profile?: ClusterProfile | undefined;
   /**
    * Broker configs for all nodes. They override those of the profile: three replicas and,
