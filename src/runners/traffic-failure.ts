@@ -41,6 +41,9 @@ export async function describeFailure(
       ids: duplicated.filter(isRepeated),
       fate: `stored more than once in topic ${topic}`,
       findings: findingsOf(evidence, topic, ["duplicated"]),
+      hint:
+        "A write that had taken effect was repeated. Idempotence covers only the client's own retries, and not a second send " +
+        "by your code, as after a timeout of its own. Leave the retries to the client, or let consumers skip duplicates by their id.",
     },
     {
       ids: duplicated.filter((id) => !isRepeated(id)),

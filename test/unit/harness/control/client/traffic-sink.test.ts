@@ -317,6 +317,13 @@ describe("the matcher", () => {
     );
   });
 
+  test("gives a hint for a duplicate that the audit cannot explain", async () => {
+    const { traffic, state, ids } = await sendAndConsume({ sink: undefined }, auditWith([]));
+    state.topic.push(ids[1]!);
+    const message = await messageOf(expect(traffic).toHaveNoDataLoss({ failOn: ["duplicated"] }));
+    expect(message).toMatch(/Hint: .*not a second send by your code/);
+  });
+
   test("warns of duplicates that do not fail it, and says what a pass has assumed", async () => {
     const write = silenceWarnings();
     const report = auditReport({
