@@ -34,8 +34,9 @@ librdkafka=$PWD/deps/librdkafka
   make libs
 )
 # The include paths are part of CXX so that they precede those of a librdkafka in /usr/include.
+# node-gyp prefers npm's config, which may name the headers of another Node, to its own --nodedir.
 BUILD_LIBRDKAFKA=0 CXX="g++ -I$librdkafka/src -I$librdkafka/src-cpp" CXXFLAGS="-O0 -w" \
   LDFLAGS="-L$librdkafka/src -L$librdkafka/src-cpp -Wl,--disable-new-dtags,-rpath,$librdkafka/src:$librdkafka/src-cpp" \
-  npm exec --call "node-gyp rebuild --nodedir $(node -p 'path.resolve(process.execPath, "../..")')"
+  npm_config_nodedir=$(node -p 'path.resolve(process.execPath, "../..")') npm exec --call "node-gyp rebuild"
 
 echo "$wanted" > "$folder/.done"
