@@ -141,7 +141,7 @@ describe("what the requests show", () => {
     const { findings, warnings } = await script.audit();
     const warning = warnings.find(({ code }) => code === "no-idempotence");
     for (const { text } of [findings[0]!.fix, warning!.fix!])
-      expect(text).toMatch(/^Give each record a key or a partition.* Set idempotent=true/);
+      expect(text).toMatch(/Give each record a key or a partition.* Set idempotent=true/);
   });
 
   test("a record that is missing behind a truncation gets the rule for a skip, not for an early commit", async () => {

@@ -103,5 +103,5 @@ async function valuesFrom(first: Leader, later: Leader): Promise<string> {
     } as unknown as Snapshot);
   };
   const admin = new Admin(takeSnapshot, new Deadline(new AbortController().signal));
-  return (await readTopic(admin, topic)).map(({ value }) => value).join("");
+  return (await readTopic(admin, { topic })).records.map(({ value }) => value).join("");
 }
