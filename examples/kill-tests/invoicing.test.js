@@ -19,7 +19,7 @@ test("each order gets one invoice if the service dies", { timeout: 900_000 }, as
     faults: ["quick"],
     failOn: ["duplicated"],
   });
-  expect(report).toHaveNoDataLoss();
+  await expect(report).toHaveNoDataLoss();
 });
 
 test.for(consumerScenarios)("each order gets one invoice in %s", async (name) => {

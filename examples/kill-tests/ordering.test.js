@@ -12,5 +12,5 @@ test("the events of an order stay in order although a send is retried", async ()
   for (const event of events) await send(event);
 
   await fault.waitForHit();
-  expect(await cluster.audit({ guarantee: ["ordered"] })).toHaveNoDataLoss();
+  await expect(await cluster.audit({ guarantee: ["ordered"] })).toHaveNoDataLoss();
 });
