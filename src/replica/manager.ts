@@ -47,6 +47,7 @@ import {
   logEndOf,
   offlineLogEnd,
 } from "./partition/log-ends.ts";
+import { LeadershipWaiters } from "./leadership-waiters.ts";
 import { RoleChanges } from "./role-changes.ts";
 import { RecordDeletions } from "./record-deletions.ts";
 import type {
@@ -56,7 +57,7 @@ import type {
 } from "./partition/readable-partition.ts";
 import { isStorageError } from "./partition/errors.ts";
 import type { ReplicationReceivers } from "./stream/replication-receivers.ts";
-import type { ReplicationSources } from "./stream/replication-ports.ts";
+import type { ExpectedLeader, Follower, ReplicationSources } from "./stream/replication-ports.ts";
 import { addTraffic, noTraffic, type TrafficCounters } from "./partition/traffic.ts";
 import type { BrokerIncarnations } from "./partition/isr-state.ts";
 
@@ -127,6 +128,7 @@ export class ReplicaManager implements ReplicationSources {
   /** Accumulated traffic of replicas that have been removed or replaced. */
   readonly #pastTraffic = noTraffic();
   readonly #roleChanges = new RoleChanges(this.#pastTraffic);
+  readonly #leadershipWaiters = new LeadershipWaiters();
   #isClosed = false;
 
   constructor(dependencies: {
@@ -353,11 +355,14 @@ export class ReplicaManager implements ReplicationSources {
     return new DelayedFetch(dependencies, partitions, options);
   }
 
-  /**
-   * Returns the leader partition for a replication stream, or the error to send to the follower.
-   */
-  replicationSource(topicId: Uuid, partitionIndex: number): LeaderPartition | ErrorName {
-    return this.find(this.topicById(topicId), partitionIndex, true);
+  replicationSource(follower: Follower, expected: ExpectedLeader): LeaderPartition | undefined {
+    const partition = this.partitionById(expected.topicId, expected.partitionIndex);
+    if (partition === undefined || partition.leaderEpoch < expected.leaderEpoch) return undefined;
+    return partition.replicas.includes(follower.brokerId) ? partition : undefined;
+  }
+
+  waitForLeadership(expected: ExpectedLeader, wake: () => void): () => void {
+    return this.#leadershipWaiters.add(expected, wake);
   }
 
   /**
@@ -429,6 +434,7 @@ export class ReplicaManager implements ReplicationSources {
           hosted.hasLostRecords && assignment.leaderEpoch > hosted.leaderEpoch;
         if (!needsNewPartition) {
           hosted.updateLeadership(assignment, configOf(assignment));
+          this.#leadershipWaiters.wakeAll(assignment);
           return hosted;
         }
         this.#stopLeader(hosted);
@@ -608,6 +614,7 @@ export class ReplicaManager implements ReplicationSources {
     // anything.
     if (this.#isClosed) partition.resign();
     this.#topics.set(assignment, partition);
+    this.#leadershipWaiters.wakeAll(assignment);
     return partition;
   }
 

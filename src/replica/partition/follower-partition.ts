@@ -199,8 +199,7 @@ export class FollowerPartition implements FollowerLog {
       case "outOfRange":
         return await this.#restartAt(reason.logStartOffset);
       case "rejected":
-        // The leader may not have learned of its election yet, or its disk may be full, so retry
-        // unless our epoch is stale.
+        // The leader's disk may be full, or its log may be moving, so retry unless our epoch is stale.
         return reason.error === "FENCED_LEADER_EPOCH" ? "never" : "later";
     }
   }

@@ -43,6 +43,8 @@ export class OutboundSession {
   /** The offsets in the follower's last progress report. */
   #receivedOffset = 0;
   #safeOffset = 0;
+  #followerStartOffset: number | undefined;
+  #hasProgress = false;
   /** Sizes of the frames that have been sent but that the follower has not yet written. */
   readonly #inFlight = new SizesByOffset();
 
@@ -116,8 +118,11 @@ export class OutboundSession {
     return !hasSpareReplica || logStartOffset !== this.#sentLogStartOffset;
   }
 
+  /** Starts the session, and passes on any progress that the follower has reported meanwhile. */
   begin(session: FollowerSession): void {
     this.#session = session;
+    if (!this.#hasProgress) return;
+    session.reportProgress(this.#receivedOffset, this.#safeOffset, this.#followerStartOffset);
   }
 
   /**
@@ -213,6 +218,8 @@ export class OutboundSession {
     }
     this.#receivedOffset = receivedOffset;
     this.#safeOffset = safeOffset;
+    this.#followerStartOffset = logStartOffset ?? this.#followerStartOffset;
+    this.#hasProgress = true;
     this.isThrottled = isThrottled;
     this.#inFlight.takeUpTo(receivedOffset);
     this.#updateWindow();

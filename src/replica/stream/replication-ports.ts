@@ -1,7 +1,12 @@
 import type { Uuid } from "../../base/ids.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { LogReadOptions, LogReadResult } from "../../storage/log/log.ts";
-import type { SessionEndReason, Frame, ReplicaPosition } from "./replication-messages.ts";
+import type {
+  FetchPosition,
+  SessionEndReason,
+  Frame,
+  ReplicaPosition,
+} from "./replication-messages.ts";
 
 /** A follower broker, identified by its id and the epoch of its registration. */
 export interface Follower {
@@ -73,13 +78,21 @@ export interface ReplicationSource {
   ): FollowerSession | SessionEndReason;
 }
 
+/** The leader that a follower expects: that of one partition, in one leader epoch. */
+export type ExpectedLeader = Pick<FetchPosition, "topicId" | "partitionIndex" | "leaderEpoch">;
+
 /** Looks up the partitions that this broker leads. */
 export interface ReplicationSources {
   /**
-   * Returns the leader partition, or UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION,
-   * NOT_LEADER_OR_FOLLOWER or KAFKA_STORAGE_ERROR.
+   * Returns the leader partition. Returns undefined unless this broker is its leader, in the
+   * expected epoch or a later one, and knows the follower as one of its replicas.
    */
-  replicationSource(topicId: Uuid, partitionIndex: number): ReplicationSource | ErrorName;
+  replicationSource(follower: Follower, expected: ExpectedLeader): ReplicationSource | undefined;
+  /**
+   * Calls `wake` once, when `replicationSource` may next have a different result. It runs
+   * synchronously, so it should only schedule work. Returns a function that cancels the wait.
+   */
+  waitForLeadership(expected: ExpectedLeader, wake: () => void): () => void;
 }
 
 /** A follower replica, as seen by a ReplicationReceiver. */

@@ -13,7 +13,7 @@ import type {
   Progress,
   FetchPosition,
 } from "./replication-messages.ts";
-import type { Follower, FollowerSession, ReplicationSources } from "./replication-ports.ts";
+import type { Follower, ReplicationSources } from "./replication-ports.ts";
 import { OutboundSession } from "./outbound-session.ts";
 import type { Throttle } from "./throttle.ts";
 
@@ -81,6 +81,8 @@ export class ReplicationSender {
    * not count, because the follower cannot write them before it has the rest.
    */
   #nextFetchBytes = 0;
+  /** Sessions that wait for this broker to become the leader, each with the function that cancels the wait. */
+  readonly #waiting = new Map<OutboundSession, () => void>();
   /** Sessions whose partition may have new records or watermarks. */
   readonly #updated = new Set<OutboundSession>();
   /**
@@ -183,33 +185,42 @@ export class ReplicationSender {
       this.#windowOf(position.directory % MAX_WINDOWS),
     );
     this.#slots.set(slot, outbound);
-    const outcome = this.#openAtPartition(outbound, position);
+    this.#beginOrWait(outbound, position);
+    return null;
+  }
+
+  /**
+   * Starts the session, or waits until this broker is the leader that the follower expects. Brokers
+   * receive new metadata in any order, and a rejected follower would back off while an acks=all write
+   * waits for it. If the follower's metadata is the stale one, it drops the slot once it catches up.
+   */
+  #beginOrWait(outbound: OutboundSession, position: FetchPosition): void {
+    const { clock, partitions } = this.#dependencies;
+    const partition = partitions.replicationSource(this.#follower, position);
+    if (partition === undefined) {
+      const retry = (): void => {
+        if (this.#waiting.delete(outbound)) this.#beginOrWait(outbound, position);
+      };
+      const cancel = partitions.waitForLeadership(position, () => clock.afterPoll(retry));
+      this.#waiting.set(outbound, cancel);
+      return;
+    }
+    const outcome = partition.openSession(this.#follower, position, {
+      onUpdate: () => this.#onUpdate(outbound),
+      onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "rejected", error }),
+    });
     if ("kind" in outcome) {
       this.#endSession(outbound, outcome);
-      return null;
+      return;
     }
     outbound.begin(outcome);
     this.#onUpdate(outbound);
-    return null;
   }
 
   #windowOf(directory: number): DirectoryWindow<OutboundSession> {
     const window = this.#windows.get(directory) ?? new DirectoryWindow();
     this.#windows.set(directory, window);
     return window;
-  }
-
-  #openAtPartition(
-    outbound: OutboundSession,
-    position: FetchPosition,
-  ): FollowerSession | SessionEndReason {
-    const { topicId, partitionIndex } = position;
-    const partition = this.#dependencies.partitions.replicationSource(topicId, partitionIndex);
-    if (typeof partition === "string") return { kind: "rejected", error: partition };
-    return partition.openSession(this.#follower, position, {
-      onUpdate: () => this.#onUpdate(outbound),
-      onEnd: (error: ErrorName) => this.#endSession(outbound, { kind: "rejected", error }),
-    });
   }
 
   #onUpdate(outbound: OutboundSession): void {
@@ -243,7 +254,7 @@ export class ReplicationSender {
       return `reported progress for session ${session} of slot ${slot}, whose current session is ${outbound.session}`;
     }
     // Ignore progress sent before the follower learned that the session had ended.
-    if (outbound.isEnded) return null;
+    if (outbound.isEnded && !this.#waiting.has(outbound)) return null;
     if (outbound.isThrottled && progress.isThrottled !== true) this.#resume(outbound);
     return outbound.applyProgress(progress);
   }
@@ -258,6 +269,8 @@ export class ReplicationSender {
   }
 
   #finish(outbound: OutboundSession): void {
+    this.#waiting.get(outbound)?.();
+    this.#waiting.delete(outbound);
     outbound.end()?.release?.();
     outbound.window.dequeue(outbound);
     const sets = [

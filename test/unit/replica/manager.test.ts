@@ -37,6 +37,27 @@ describe("ReplicaManager", () => {
     );
   });
 
+  test.each([
+    ["the topic", null],
+    ["the leader epoch", { leaderEpoch: 3, replicas: [1, 2] }],
+    ["the follower", { leaderEpoch: 4, replicas: [1] }],
+  ])("wakes a follower's waiting session when it learns of %s", async (_, before) => {
+    const node = new Node();
+    if (before !== null) await node.lead(before);
+    const follower = { brokerId: 2, brokerEpoch: 20 };
+    const expected = { topicId: TOPIC_ID, partitionIndex: 0, leaderEpoch: 4 };
+    expect(node.replicas.replicationSource(follower, expected)).toBeUndefined();
+    const wake = vi.fn();
+    const cancelled = vi.fn();
+    node.replicas.waitForLeadership(expected, wake);
+    node.replicas.waitForLeadership(expected, cancelled)();
+    const partition = await node.lead({ leaderEpoch: 4, replicas: [1, 2] });
+    expect(node.replicas.replicationSource(follower, expected)).toBe(partition);
+    await node.lead({ leaderEpoch: 5, replicas: [1, 2] });
+    expect(wake).toHaveBeenCalledOnce();
+    expect(cancelled).not.toHaveBeenCalled();
+  });
+
   test("applies a new epoch and config to an existing leader, keeping its log", async () => {
     const node = new Node();
     const partition = await node.lead({ leaderEpoch: 3 });

@@ -233,7 +233,7 @@ class Chaos {
       );
       if (!isTrue) this.problems.push(`Broker ${brokerId} reported records that it does not have`);
     };
-    this.#leaders.get(leaderId)!.partitions.byTopic.set(topicOf(partition), led);
+    this.#leaders.get(leaderId)!.partitions.lead(topicOf(partition), led);
   }
 
   /**
@@ -243,9 +243,7 @@ class Chaos {
   #elect(partition: number): void {
     const { leaderId, led } = this.#leaderPartitions[partition]!;
     const nextId = this.#pick(LEADERS);
-    this.#leaders
-      .get(leaderId)!
-      .partitions.byTopic.set(topicOf(partition), "NOT_LEADER_OR_FOLLOWER");
+    this.#leaders.get(leaderId)!.partitions.byTopic.delete(topicOf(partition));
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
     const next = new TestLeaderPartition(led.leaderEpoch + 1, led.log);
     next.highWatermark = led.highWatermark;

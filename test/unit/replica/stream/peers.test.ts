@@ -210,6 +210,42 @@ describe("a leader with a scripted follower", () => {
     expect(leader.warnings).toEqual([]);
   });
 
+  test.each([
+    ["a new topic", 2, 0],
+    ["a new leader epoch", 0, 1],
+  ])("starts a session as soon as it learns of %s, without a retry", async (_, slot, epoch) => {
+    const follower = connect();
+    const position = { leaderEpoch: epoch, fetchOffset: 10, lastFetchedEpoch: 0 };
+    follower.send({
+      fetchPositions: [fetchPosition(slot, 1, position)],
+      progress: [progress(slot, 1, 10, 9)],
+    });
+    await world.nodes.runFor(60_000);
+    expect(follower.received).toEqual([]);
+    const elected = new TestLeaderPartition(epoch, led.log);
+    elected.append();
+    leader.partitions.lead(topicOf(slot), elected);
+    await world.nodes.runFor(20);
+    expect(elected.progress.get(2)).toEqual({ received: 10, safe: 9 });
+    expect(leader.wire.recordBytes).toBe(100);
+    expect(follower.received.flatMap(({ sessionEnds }) => sessionEnds)).toEqual([]);
+  });
+
+  test.each<[string, (follower: RawFollower) => void, number[]]>([
+    ["dropped", (follower) => follower.send({ droppedSlots: [2] }), []],
+    ["lost with its stream", (follower) => follower.stream.destroy(), []],
+    ["replaced", (follower) => follower.send({ fetchPositions: [fetchPosition(2, 2)] }), [0]],
+  ])("does not start a waiting session that was %s", async (_, act, fetchOffsets) => {
+    const follower = connect();
+    follower.send({ fetchPositions: [fetchPosition(2, 1, { fetchOffset: 5 })] });
+    await world.nodes.runFor(20);
+    act(follower);
+    await world.nodes.runFor(20);
+    leader.partitions.lead(topicOf(2), led);
+    await world.nodes.runFor(20);
+    expect(led.fetchPositions.map(({ fetchOffset }) => fetchOffset)).toEqual(fetchOffsets);
+  });
+
   test("counts progress only from a session whose fetch position matches", async () => {
     const follower = connect();
     const past = { fetchOffset: 20, lastFetchedEpoch: 0 };

@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
 import { REPLICATION_SERVICE } from "../../../../src/replica/stream/replication-codec.ts";
@@ -26,7 +26,7 @@ describe("replication streams", () => {
   });
 
   function lead(topic: number, led = new TestLeaderPartition(), at = leader): TestLeaderPartition {
-    at.partitions.byTopic.set(topicOf(topic), led);
+    at.partitions.lead(topicOf(topic), led);
     return led;
   }
 
@@ -465,10 +465,12 @@ describe("replication streams", () => {
   });
 
   test("resets the retry backoff after a successful session", async () => {
-    const led = new TestLeaderPartition();
+    const led = lead(0);
+    const rejection = { kind: "rejected", error: "KAFKA_STORAGE_ERROR" } as const;
+    const openSession = vi.spyOn(led, "openSession").mockReturnValue(rejection);
     const followed = follow(0);
     await world.nodes.runFor(10_000);
-    lead(0, led);
+    openSession.mockRestore();
     await world.nodes.runFor(2_000);
     expect(led.sessions.size).toBe(1);
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
@@ -703,18 +705,6 @@ describe("replication streams", () => {
     expectEqual(led, followed);
   });
 
-  test("retries an unknown partition with backoff until it exists", async () => {
-    const followed = follow(0);
-    await world.nodes.runFor(60_000);
-    expect(followed.sessionEnds[0]).toMatchObject({ kind: "rejected", error: "UNKNOWN_TOPIC_ID" });
-    expect(followed.sessionEnds.length).toBeGreaterThan(50);
-    expect(followed.sessionEnds.length).toBeLessThan(66);
-    const led = lead(0);
-    led.append();
-    await world.nodes.runFor(1_100);
-    expectEqual(led, followed);
-  });
-
   test("reports lost leadership, after which the follower may stop retrying", async () => {
     const led = lead(0);
     led.append();
@@ -722,7 +712,7 @@ describe("replication streams", () => {
     await world.nodes.runFor(50);
     followed.retryAfterRejection = "never";
     led.endSessions("NOT_LEADER_OR_FOLLOWER");
-    leader.partitions.byTopic.set(topicOf(0), "NOT_LEADER_OR_FOLLOWER");
+    leader.partitions.byTopic.delete(topicOf(0));
     await world.nodes.runFor(10_000);
     expect(followed.sessionEnds).toMatchObject([
       { kind: "rejected", error: "NOT_LEADER_OR_FOLLOWER" },

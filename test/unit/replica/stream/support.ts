@@ -1,12 +1,14 @@
 import { type Clock, delay } from "../../../../src/base/clock.ts";
 import { type Uuid, uuidFromBytes } from "../../../../src/base/ids.ts";
 import { type ErrorName, KafkaError } from "../../../../src/protocol/errors/kafka-error.ts";
+import { LeadershipWaiters } from "../../../../src/replica/leadership-waiters.ts";
 import type {
   SessionEndReason,
   Frame,
   ReplicaPosition,
 } from "../../../../src/replica/stream/replication-messages.ts";
 import type {
+  ExpectedLeader,
   FollowerLog,
   Follower,
   FollowerSession,
@@ -168,7 +170,6 @@ export class TestLeaderPartition implements ReplicationSource {
     this.fetchPositions.push(position);
     const { leaderEpoch, fetchOffset, lastFetchedEpoch } = position;
     if (leaderEpoch < this.leaderEpoch) return { kind: "rejected", error: "FENCED_LEADER_EPOCH" };
-    if (leaderEpoch > this.leaderEpoch) return { kind: "rejected", error: "UNKNOWN_LEADER_EPOCH" };
     const { logStartOffset, logEndOffset } = this.log;
     if (lastFetchedEpoch !== -1 && fetchOffset > logStartOffset) {
       const end = this.log.endOfEpoch(lastFetchedEpoch);
@@ -273,11 +274,21 @@ export class TestLeaderPartition implements ReplicationSource {
 
 /** The fake leader partitions of one broker, one per topic, all with index 0. */
 export class TestLeaderPartitions implements ReplicationSources {
-  readonly byTopic = new Map<Uuid, TestLeaderPartition | ErrorName>();
+  readonly byTopic = new Map<Uuid, TestLeaderPartition>();
+  readonly #waiters = new LeadershipWaiters();
 
-  replicationSource(topicId: Uuid, partitionIndex: number): ReplicationSource | ErrorName {
-    if (partitionIndex !== 0) return "UNKNOWN_TOPIC_OR_PARTITION";
-    return this.byTopic.get(topicId) ?? "UNKNOWN_TOPIC_ID";
+  lead(topicId: Uuid, led: TestLeaderPartition): void {
+    this.byTopic.set(topicId, led);
+    this.#waiters.wakeAll({ topicId, partitionIndex: 0 });
+  }
+
+  replicationSource(_follower: Follower, expected: ExpectedLeader): ReplicationSource | undefined {
+    const led = expected.partitionIndex === 0 ? this.byTopic.get(expected.topicId) : undefined;
+    return led !== undefined && led.leaderEpoch >= expected.leaderEpoch ? led : undefined;
+  }
+
+  waitForLeadership(expected: ExpectedLeader, wake: () => void): () => void {
+    return this.#waiters.add(expected, wake);
   }
 }
 
