@@ -18,6 +18,8 @@ export interface Plan {
   readonly throughput: Interval;
   /** The records that the consumer reads. Both systems get the same count, because a short read is slower per byte. */
   readonly consumerRecords: number;
+  /** The share of their full numbers of repetitions that a test's operations get. */
+  readonly operationsShare: number;
 }
 
 /** The published benchmark. It has to fit in 20 minutes on two cores. */
@@ -28,6 +30,7 @@ export const FULL_PLAN: Plan = {
   latency: { unmeasuredSeconds: 5, measuredSeconds: 20 },
   throughput: { unmeasuredSeconds: 2, measuredSeconds: 6 },
   consumerRecords: 400_000,
+  operationsShare: 1,
 };
 
 /** Shows that every workload runs. Its figures mean nothing. */
@@ -38,6 +41,7 @@ export const SMOKE_PLAN: Plan = {
   latency: { unmeasuredSeconds: 0, measuredSeconds: 1 },
   throughput: { unmeasuredSeconds: 1, measuredSeconds: 1 },
   consumerRecords: 20_000,
+  operationsShare: 0.1,
 };
 
 /** Returns the order in which the systems run. It alternates, so that neither always follows the other. */

@@ -9,6 +9,7 @@ import {
 } from "./cluster.ts";
 import { measureFailover } from "./failover.ts";
 import { measureLatency } from "./latency.ts";
+import { measureOperations } from "./operations.ts";
 import { alternatingRounds, type Plan } from "./plan.ts";
 import { addRound, type Metrics, type Row, type System, type Workload } from "./results.ts";
 import { measureConsumer, measureProducer } from "./throughput.ts";
@@ -88,6 +89,9 @@ async function runOnWarmCluster(cluster: Cluster, plan: Plan, report: Report): P
   // At the lowest priority, a node may have missed heartbeats. A fenced broker would lead none of the next topic's partitions.
   await delay(plan.idleSeconds * 1000);
   await untilAllBrokersAreLive(cluster.nodes);
+  await measureOperations(cluster, plan.operationsShare, (workload, metrics) =>
+    report({ table: "operations", workload }, metrics),
+  );
   report(WORKLOADS.laterLoad, await measureLatency(cluster, plan.latency));
 
   const fsynced = await createTopic(cluster, { partitions: 3, minIsr: 2, hasFsync: true });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { maxGap, median } from "../../bench/statistics.ts";
+import { maxGap, median, percentile } from "../../bench/statistics.ts";
 
 describe("median", () => {
   test.each([
@@ -13,6 +13,14 @@ describe("median", () => {
   test("rejects an empty list", () => {
     expect(() => median([])).toThrow("at least one value");
   });
+});
+
+test.each([
+  { count: 200, expected: 198 },
+  { count: 20, expected: 20 },
+])("the p99 of the numbers up to $count is $expected", ({ count, expected }) => {
+  const descending = Array.from({ length: count }, (_, index) => count - index);
+  expect(percentile(descending, 99)).toBe(expected);
 });
 
 describe("maxGap", () => {
