@@ -138,7 +138,7 @@ export class Segment implements Unloadable {
   #whenUnused: (() => void)[] = [];
   /** Set while the segment is frozen. New users wait for `opened`. */
   #gate: { readonly opened: Promise<void>; readonly open: () => void } | null = null;
-  /** The max timestamp that the time index had when it was first loaded. */
+  /** The max timestamp of all indexes that were loaded or rebuilt. It is kept when they are unloaded. */
   #indexedTimestampMs: number | null = null;
   #verification: SegmentVerification;
   #hasUnlocatedCorruption = false;
@@ -519,10 +519,12 @@ export class Segment implements Unloadable {
 
   /** Reads the max timestamp from the time index, unless that is unnecessary. Throws DiskError. */
   async loadMaxTimestamp(): Promise<void> {
-    if (this.isVerified) return;
-    this.#indexedTimestampMs ??= await this.use(({ indexes }) =>
-      Promise.resolve(indexes.maxTimestamp.timestampMs),
-    );
+    if (this.isVerified || this.#indexedTimestampMs !== null) return;
+    this.#noteMaxTimestamp(await this.use(({ indexes }) => Promise.resolve(indexes)));
+  }
+
+  #noteMaxTimestamp({ maxTimestamp }: SegmentIndexes): void {
+    this.#indexedTimestampMs = Math.max(this.#indexedTimestampMs ?? -1, maxTimestamp.timestampMs);
   }
 
   /**
@@ -675,6 +677,7 @@ export class Segment implements Unloadable {
       this.#sizeBytes = this.#writtenBytes = this.#flushedBytes = sizeBytes;
       this.#file = file;
       this.#indexes = loaded.indexes;
+      this.#noteMaxTimestamp(loaded.indexes);
       this.#hasUnlocatedCorruption ||= loaded.hasSkippedBytes;
       return { file, indexes: loaded.indexes };
     } catch (error) {
@@ -705,6 +708,7 @@ export class Segment implements Unloadable {
       this.#hasUnlocatedCorruption = false;
       indexes.addTail(older, scan.endPosition, scan.nextOffset);
       this.#indexes = indexes;
+      this.#noteMaxTimestamp(indexes);
       if (this.#state === "inactive") await this.storeIndexes(true);
     });
   }

@@ -1,5 +1,5 @@
 import type { Clock } from "../../base/clock.ts";
-import { clampInt64, maxInt64, type WideInt64 } from "../../base/int64.ts";
+import { clampInt64, maxInt64, toWideInt64, type WideInt64 } from "../../base/int64.ts";
 import type { Offload } from "../../base/offload.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import {
@@ -60,6 +60,8 @@ export async function findFirstAtOrAfter(
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   for (const segment of segmentsIn(segments, range)) {
+    await segment.loadMaxTimestamp();
+    if (isAllBefore(segment, timestampMs)) continue;
     const found = await withRebuild(dependencies, segment, (view) =>
       searchSegment(dependencies, segment, view, timestampMs, range),
     );
@@ -79,10 +81,14 @@ export async function findMaxTimestamp(
   range: SearchRange,
 ): Promise<TimestampedOffset | null> {
   let best: TimestampedOffset | null = null;
-  // Search newest first. The max is usually there, and the indexes then rule out the older
-  // segments.
-  for (const segment of segmentsIn(segments, range).reverse()) {
-    const minMs: WideInt64 = best === null ? 0 : best.timestampMs;
+  const candidates = segmentsIn(segments, range);
+  for (const segment of candidates) await segment.loadMaxTimestamp();
+  // The first segment in this order usually has the result, which rules out the others.
+  for (const segment of candidates.sort((a, b) => b.maxTimestampMs - a.maxTimestampMs)) {
+    let minMs: WideInt64 = best === null ? 0 : best.timestampMs;
+    // Of two records with the same timestamp, the one with the lower offset wins.
+    if (best !== null && best.offset < segment.baseOffset) minMs = toWideInt64(BigInt(minMs) + 1n);
+    if (isAllBefore(segment, minMs)) continue;
     const found: TimestampedOffset | null = await withRebuild(dependencies, segment, (view) =>
       searchMaxTimestamp(dependencies, segment, view, minMs, range),
     );
@@ -90,6 +96,15 @@ export async function findMaxTimestamp(
     if (found !== null) best = found;
   }
   return best;
+}
+
+/**
+ * Whether the segment's remembered max timestamp rules out a record at or after `timestampMs`. Opening
+ * each segment instead would evict from the SegmentCache what the next lookup needs.
+ */
+function isAllBefore(segment: Segment, timestampMs: WideInt64): boolean {
+  const isCorrupt = segment.hasUnlocatedCorruption || segment.corruptRanges.all.length > 0;
+  return !isCorrupt && segment.maxTimestampMs < clampInt64(timestampMs);
 }
 
 /**
