@@ -42,11 +42,16 @@ export function parseProperties(text: string): readonly Property[] {
   const properties = tryParse(text);
   if (properties !== null) return properties.map(propertyOf);
   // The library's error has no line number, and quotes the value, which may be a password.
+  // Without its \u escapes the text has the same entries, whose own lines can then be parsed one entry at a time.
   const lines = text.split(/\r\n|\n|\r/);
-  const validCount = lines.findLastIndex(
-    (_, end) => tryParse(lines.slice(0, end).join("\n")) !== null,
+  const malformed = tryParse(text.replaceAll("\\u", "\\U"))?.find(
+    ({ startingLineNumber: line, rawLines }) =>
+      tryParse(lines.slice(line - 1, line - 1 + rawLines.length).join("\n")) === null,
   );
-  throw new PropertiesError(validCount + 1, "\\u must be followed by four hexadecimal digits");
+  throw new PropertiesError(
+    malformed?.startingLineNumber ?? 1,
+    "\\u must be followed by four hexadecimal digits",
+  );
 }
 
 type Entry = ReturnType<Properties["getProperties"]>[number];
