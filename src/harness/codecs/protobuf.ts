@@ -1,4 +1,4 @@
-import protobuf, { type Field, type NamespaceBase, type Root, type Type } from "protobufjs";
+import protobuf, { type Field, type NamespaceBase, type Type } from "protobufjs";
 import type { Schema } from "../timeline/run-events.ts";
 import { integerOf, isObject, mapValues, Mismatch, type ParsedSchema } from "./codec.ts";
 import { referencesOf } from "./references.ts";
@@ -11,9 +11,9 @@ export function parse(schema: Schema): ParsedSchema {
   for (const name of WELL_KNOWN)
     root.addJSON(protobuf.common.get(`google/protobuf/${name}.proto`)?.nested ?? {});
   for (const { name, schema: imported } of referencesOf(schema))
-    if (protobuf.common.get(name) === null) add(root, imported.text);
+    if (protobuf.common.get(name) === null) parseProtoFile(imported.text, root);
   const foreign = new Set(messagesIn(root));
-  add(root, schema.text);
+  parseProtoFile(schema.text, root);
   // These extend descriptor.proto with custom options, which do not affect the encoding.
   root.deferred = [];
   root.resolveAll();
@@ -47,9 +47,31 @@ export function parse(schema: Schema): ParsedSchema {
   };
 }
 
-function add(root: Root, text: string): void {
-  protobuf.parse(text, root, { keepCase: true });
+/** Parses the text of a .proto file into `root`. Throws an Error if it is invalid. */
+export function parseProtoFile(text: string, root = new protobuf.Root()): protobuf.IParserResult {
+  try {
+    return protobuf.parse(text, root, { keepCase: true });
+  } catch (cause) {
+    // The library's message does not name its limits.
+    if (!String(cause).endsWith("max depth exceeded")) throw cause;
+    const { nestingLimit, recursionLimit } = protobuf.util;
+    const limits = `${nestingLimit} levels of messages, or ${recursionLimit} of packages or options`;
+    throw new Error(`Its nesting exceeds the limit of ${limits}`, { cause });
+  }
 }
+
+// To find a repeated field number, protobufjs rebuilds a message's table of numbers for each field that it adds, which
+// takes 16 s for 10,000 fields. It has no option against that, so this keeps the table. The bundles have their own copy
+// of the library.
+// oxlint-disable-next-line typescript/unbound-method -- It is called with its `this` below.
+const { add } = protobuf.Type.prototype;
+protobuf.Type.prototype.add = function (this: Type, member: protobuf.ReflectionObject): Type {
+  const { fieldsById } = this;
+  add.call(this, member);
+  if (member instanceof protobuf.Field && this.fields[member.name] === member)
+    fieldsById[member.id] = member;
+  return Object.assign(this, { _fieldsById: fieldsById });
+};
 
 /** Returns the outermost messages in a package or message, in the order of their declaration. */
 function messagesIn({ nestedArray }: NamespaceBase): Type[] {

@@ -3,6 +3,8 @@
 // kind registers, the other must be able to read. Only the messages and enums are converted.
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor/index.js";
+import { groupBy } from "../../../base/group-by.ts";
+import { parseProtoFile } from "../../codecs/protobuf.ts";
 
 // The parts of descriptor.proto that define the encoding of a message.
 interface Scope {
@@ -31,10 +33,11 @@ interface Field {
   readonly oneofIndex?: number | undefined;
   readonly proto3Optional?: boolean | undefined;
 }
+type FieldType = Pick<Field, "type" | "typeName">;
 
 /** Each field repeats the full name of its type, so that needs a limit besides the request's. */
 const MAX_NAME_LENGTH = 512;
-/** The time to parse or print a message grows with the square of its declarations. */
+/** The supervisor serves no call while it parses a schema. */
 const MAX_DECLARATIONS = 10_000;
 const BASE64 = /^[\w+/]+=*$/;
 /** The options from which Java's deserializer derives the class of a message. */
@@ -65,20 +68,28 @@ function canonicalOf(file: File): string {
 
 function fileOf(text: string, referenced: readonly string[]): File {
   checkDeclarations(text.match(/[={]/g)?.length ?? 0);
-  const { root, package: name, imports = [] } = protobuf.parse(text, { keepCase: true });
+  const { root, package: name, imports = [] } = parseProtoFile(text);
   const scope = root.define(name?.split(".") ?? []);
   // The references come second, because they may add to the same package.
   const own = [...scope.nestedArray];
-  for (const each of referenced) protobuf.parse(each, root, { keepCase: true });
+  for (const each of referenced) parseProtoFile(each, root);
+  const declared = new Set(namesIn(root));
   return {
     // A registry does not know the name of a file. This is Confluent's.
     name: "default",
     syntax: /\bsyntax\s*=\s*["']proto3/.test(text) ? "proto3" : "proto2",
     package: name,
     dependency: imports,
-    messageType: own.filter((each) => each instanceof protobuf.Type).map(messageOf),
+    messageType: own
+      .filter((each) => each instanceof protobuf.Type)
+      .map((each) => messageOf(each, declared)),
     enumType: enumsIn(own),
   };
+}
+
+function namesIn(member: protobuf.ReflectionObject): string[] {
+  const nested = member instanceof protobuf.Namespace ? member.nestedArray : [];
+  return [member.name, ...nested.flatMap(namesIn)];
 }
 
 function enumsIn(members: readonly protobuf.ReflectionObject[]): Scope["enumType"] {
@@ -90,17 +101,20 @@ function enumsIn(members: readonly protobuf.ReflectionObject[]): Scope["enumType
     }));
 }
 
-function messageOf(type: protobuf.Type): Message {
+function messageOf(type: protobuf.Type, declared: ReadonlySet<string>): Message {
   const { name, fieldsArray, nestedArray } = type;
   // An optional field of proto3 has a oneof to itself, which must follow the declared ones.
   const oneofs = type.oneofsArray.toSorted(
     (a, b) => Number(isOptional(a.fieldsArray[0])) - Number(isOptional(b.fieldsArray[0])),
   );
-  const nestedType = nestedArray.filter((each) => each instanceof protobuf.Type).map(messageOf);
+  const nestedType = nestedArray
+    .filter((each) => each instanceof protobuf.Type)
+    .map((each) => messageOf(each, declared));
+  const resolve = (typeName: string): FieldType => typeOf(typeName, type, declared);
   const fieldOf = (field: protobuf.Field): Field => {
     const common = { name: field.name, number: field.id };
     if (field instanceof protobuf.MapField) {
-      const entry = entryOf(field, type);
+      const entry = entryOf(field, resolve);
       nestedType.push(entry);
       const typeName = `${fullNameOf(type)}.${entry.name}`;
       return { ...common, label: "LABEL_REPEATED", type: "TYPE_MESSAGE", typeName };
@@ -109,7 +123,7 @@ function messageOf(type: protobuf.Type): Message {
     return {
       ...common,
       label: `LABEL_${rule.toUpperCase()}`,
-      ...typeOf(field.type, type),
+      ...resolve(field.type),
       oneofIndex: field.partOf === null ? undefined : oneofs.indexOf(field.partOf),
       proto3Optional: isOptional(field) || undefined,
     };
@@ -128,13 +142,16 @@ function isOptional(field: protobuf.Field | undefined): boolean {
 }
 
 /** Returns the message that protoc generates for the entries of a map. */
-function entryOf({ name, keyType, type }: protobuf.MapField, scope: protobuf.Type): Message {
+function entryOf(
+  { name, keyType, type }: protobuf.MapField,
+  resolve: (name: string) => FieldType,
+): Message {
   const label = "LABEL_OPTIONAL";
   return {
     name: `${name.replace(/(?:^|_)+(.)/g, (_, first: string) => first.toUpperCase())}Entry`,
     field: [
-      { name: "key", number: 1, label, ...typeOf(keyType, scope) },
-      { name: "value", number: 2, label, ...typeOf(type, scope) },
+      { name: "key", number: 1, label, ...resolve(keyType) },
+      { name: "value", number: 2, label, ...resolve(type) },
     ],
     nestedType: [],
     enumType: [],
@@ -143,9 +160,11 @@ function entryOf({ name, keyType, type }: protobuf.MapField, scope: protobuf.Typ
   };
 }
 
-function typeOf(name: string, scope: protobuf.Type): Pick<Field, "type" | "typeName"> {
+function typeOf(name: string, scope: protobuf.Type, declared: ReadonlySet<string>): FieldType {
   if (Object.hasOwn(protobuf.types.basic, name)) return { type: `TYPE_${name.toUpperCase()}` };
-  const found = scope.lookup(name, [protobuf.Type, protobuf.Enum]);
+  // For a name that is not declared, the library would search all messages.
+  const isDeclared = name.split(".").every((part) => declared.has(part));
+  const found = isDeclared ? scope.lookup(name, [protobuf.Type, protobuf.Enum]) : null;
   return {
     type: found instanceof protobuf.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE",
     // Clients bring the types of Google and Confluent themselves, so those need no reference.
@@ -181,12 +200,13 @@ function textOf(file: File): string {
 
 function messageLinesOf(message: Message, isProto2: boolean): string[] {
   checkDeclarations(message.field.length + message.nestedType.length);
-  const entries = message.nestedType.filter(({ options }) => options?.mapEntry === true);
+  const isEntry = ({ options }: Message): boolean => options?.mapEntry === true;
+  const entries = groupBy(message.nestedType.filter(isEntry), ({ name }) => `.${name}`);
   const oneofOf = ({ oneofIndex = -1, proto3Optional }: Field) =>
     proto3Optional === true ? undefined : message.oneofDecl[oneofIndex];
   const lineOf = (field: Field): string => {
     const label = field.label.replace("LABEL_", "").toLowerCase();
-    const entry = entries.find(({ name }) => field.typeName?.endsWith(`.${name}`) === true);
+    const entry = entries.get(field.typeName?.slice(field.typeName.lastIndexOf(".")) ?? "")?.[0];
     const isLabelled = label === "repeated" || isProto2 || field.proto3Optional === true;
     const prefix = isLabelled && oneofOf(field) === undefined ? `${label} ` : "";
     const type =
@@ -195,15 +215,16 @@ function messageLinesOf(message: Message, isProto2: boolean): string[] {
         : `map<${entry.field.map(typeNameOf).join(", ")}>`;
     return `${type} ${field.name} = ${field.number};`;
   };
+  const oneofs = groupBy(message.field, oneofOf);
   return block(`message ${message.name}`, [
     ...message.field.flatMap((field) => {
       const oneof = oneofOf(field);
       if (oneof === undefined) return lineOf(field);
-      const members = message.field.filter((each) => oneofOf(each) === oneof);
+      const members = oneofs.get(oneof) ?? [];
       return field === members[0] ? block(`oneof ${oneof.name}`, members.map(lineOf)) : [];
     }),
     ...message.nestedType
-      .filter((nested) => !entries.includes(nested))
+      .filter((nested) => !isEntry(nested))
       .flatMap((nested) => messageLinesOf(nested, isProto2)),
     ...enumLinesOf(message),
   ]);
