@@ -1,6 +1,7 @@
 import type * as z from "zod";
 // `z.core.toDotPath` would put that whole namespace into the bundles, with each of zod's locales.
 import { toDotPath } from "zod/v4/core";
+import { firstFew } from "../base/first-few.ts";
 import { ClusterError } from "./errors.ts";
 
 /** Validates a value. Throws ClusterError with the code INVALID_ARGUMENT, and names `subject`. */
@@ -10,7 +11,7 @@ export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown):
   const problems = result.error.issues.flatMap((issue) => describeIssue(issue, []));
   throw new ClusterError(
     "INVALID_ARGUMENT",
-    `${subject}: ${problems.join(". ").replaceAll("?. ", "? ")}`,
+    `${subject}: ${firstFew(problems).join(". ").replaceAll("?. ", "? ")}`,
   );
 }
 

@@ -1,4 +1,5 @@
 // The tables that the cluster commands print.
+import { firstFew } from "../../base/first-few.ts";
 import { kebabCase } from "../../harness/control/api/names.ts";
 import type {
   ClusterStatus,
@@ -12,7 +13,6 @@ import { sections, table } from "../common/output.ts";
 
 /** A topic with more partitions than this is shown as one summary line. */
 const MAX_ROWS_PER_TOPIC = 12;
-const MAX_PROBLEMS = 5;
 
 /** Formats the output of `status`. */
 export function statusText(status: ClusterStatus): string {
@@ -122,9 +122,7 @@ function summaryText(
 
 function healthText(problems: readonly string[]): string {
   if (problems.length === 0) return "The cluster is healthy";
-  const shown = problems.slice(0, MAX_PROBLEMS);
-  if (problems.length > MAX_PROBLEMS) shown.push(`and ${problems.length - MAX_PROBLEMS} more`);
-  return ["The cluster is not healthy:", ...shown].join("\n  ");
+  return ["The cluster is not healthy:", ...firstFew(problems)].join("\n  ");
 }
 
 function byTopic(partitions: readonly PartitionStatus[]): Map<string, PartitionStatus[]> {

@@ -1,6 +1,7 @@
 // The runtime form of the inputs in ../api.
 import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
+import { newPartitionCount } from "../../harness/control/api/schemas.ts";
 import type { ConsoleInput, ConsoleOperationName } from "../api/operations.ts";
 
 /** Kafka's strings have an int16 length in bytes, and a character takes up to three. */
@@ -47,7 +48,7 @@ export const INPUTS: { readonly [Name in ConsoleOperationName]: z.ZodType<Consol
   }),
   createTopic: input({
     topic: name,
-    partitions: partition.min(1).optional(),
+    partitions: newPartitionCount.optional(),
     replicationFactor: count.min(1).max(0x7fff).optional(),
     config: z.record(name, text).optional(),
   }),

@@ -9,6 +9,9 @@ import type { StructValue } from "./values.ts";
 /** Max entries in a request: the elements of all its arrays, at any depth. */
 export const MAX_ENTRIES = 100_000;
 
+/** Max partitions that one request creates. The controller, like Kafka's, rejects more without naming the number. */
+export const MAX_NEW_PARTITIONS = 10_000;
+
 /** Max bytes of a request's strings on the wire. The reader enforces it, because decoding them is slow. */
 export const MAX_TEXT_BYTES = 16 * 1024 * 1024;
 

@@ -1,6 +1,7 @@
 import * as z from "zod";
 import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
 import { APIS } from "../../../protocol/apis.ts";
+import { MAX_NEW_PARTITIONS } from "../../../protocol/codec/limits.ts";
 import { diskRule, requestActionWith } from "../../faults/fault-schemas.ts";
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { input, oneOf } from "../../../base/schema-builders.ts";
@@ -47,8 +48,12 @@ export const addresses = z
 export const wait = {
   timeoutMs: count.optional().describe("Time limit in milliseconds; default 30000"),
 };
+export const newPartitionCount = positive.max(
+  MAX_NEW_PARTITIONS,
+  `at most ${MAX_NEW_PARTITIONS} partitions can be created at once`,
+);
 export const topicOptions = {
-  partitions: positive.optional().describe("Number of partitions"),
+  partitions: newPartitionCount.optional().describe("Number of partitions"),
   replicationFactor: positive.max(32_767).optional().describe("Number of replicas"),
   replicas: z
     .array(nodeId)

@@ -3,15 +3,19 @@ import { isIP, type Socket } from "node:net";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import * as z from "zod";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { parse } from "../../../client/validate.ts";
 import type { ControlOptions } from "../../control/api/types.ts";
 import { checkHostIsLoopback, isLoopback, isSameSecret } from "../../control/server/access.ts";
 import { type HttpServer, startHttpServer } from "../../control/server/http.ts";
+import { checkNesting, punctuationOf } from "../../control/server/json-limits.ts";
 import { ERROR_STATUSES } from "../../control/server/routes.ts";
 import { RegistryError } from "./errors.ts";
 import { SCHEMA_TYPES } from "./formats.ts";
 import { definitionSchema, type Schema, SchemaStore, type Version } from "./store.ts";
 
 export const MAX_REQUEST_BYTES = 2 * 1024 ** 2;
+/** Validation takes far more memory for an invalid value than its text has. A schema is one value. */
+const MAX_REQUEST_VALUES = 10_000;
 
 const LIMITS =
   "Holdfast's schema registry serves only what serializers and deserializers call. It does not check compatibility, and has no deletion, modes or contexts.";
@@ -83,7 +87,12 @@ function schemaRoutesOf(store: SchemaStore): Record<string, Handler> {
 
 function subjectRoutesOf(store: SchemaStore): Record<string, Handler> {
   const versionOf = ({ params }: Request) => store.version(params.subject, params.version);
-  const definitionOf = (request: Request) => bodyOf(request, definitionSchema, "invalidSchema");
+  const definitionOf = (request: Request) => {
+    const definition = bodyOf(request, definitionSchema, "invalidSchema");
+    // The store does not check this, because it must load every schema that it has saved.
+    if (definition.schemaType !== "PROTOBUF") checkNesting("The schema", definition.schema);
+    return definition;
+  };
   return {
     "GET /subjects": (request) => store.subjects.filter((each) => hasPrefix(each, request)),
     "POST /subjects/:subject": async (request) =>
@@ -155,11 +164,15 @@ function bodyOf<Body>(
   schema: z.ZodType<Body>,
   code: "invalidSchema" | "invalidCompatibility",
 ): Body {
+  const text = String(body);
+  checkNesting("The request body", text);
   try {
-    return schema.parse(JSON.parse(String(body)));
+    if (punctuationOf(text).split(",").length > MAX_REQUEST_VALUES)
+      throw new Error(`it exceeds the limit of ${MAX_REQUEST_VALUES} JSON values`);
+    return parse("The request body is invalid", schema, JSON.parse(text));
   } catch (error) {
-    const problem = error instanceof z.ZodError ? z.prettifyError(error) : messageOf(error);
-    throw new RegistryError(code, `The request body is invalid: ${problem}`);
+    const prefix = error instanceof ClusterError ? "" : "The request body is invalid: ";
+    throw new RegistryError(code, prefix + messageOf(error));
   }
 }
 

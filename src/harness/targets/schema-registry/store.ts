@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, readFileSync, truncateSync } from "node:fs";
 import * as z from "zod";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
+import { parse as validate } from "../../../client/validate.ts";
 import { RegistryError } from "./errors.ts";
 import { formatOf, SCHEMA_TYPES, sortKeys, type Spellings } from "./formats.ts";
 
@@ -65,7 +66,7 @@ export class SchemaStore {
     const store = new SchemaStore();
     try {
       for (const line of path === null ? [] : completeLinesOf(path)) {
-        const change = changeSchema.parse(JSON.parse(line));
+        const change = validate("invalid line", changeSchema, JSON.parse(line));
         if ("definition" in change) await store.register(change.subject, change.definition);
         else store.setCompatibility(change.subject, change.compatibility);
       }

@@ -2,6 +2,7 @@ import { groupBy } from "../../../base/group-by.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { type Api, APIS } from "../../../protocol/apis.ts";
+import { MAX_ENTRIES } from "../../../protocol/codec/limits.ts";
 import type { Encodable, Infer, Message } from "../../../protocol/codec/schema.ts";
 import { errorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
@@ -321,7 +322,8 @@ export function pendingIfFailed(outcome: Outcome | Pending): Pending | null {
 }
 
 /** CreateTopics takes either the two counts or an assignment. A count of -1 is the brokers' default. */
-function placementOf(topic: string, { partitions, replicationFactor, replicas }: TopicOptions) {
+function placementOf(topic: string, options: TopicOptions) {
+  const { partitions, replicationFactor, replicas, config = {} } = options;
   if (replicas === undefined) {
     return {
       numPartitions: partitions ?? -1,
@@ -332,6 +334,12 @@ function placementOf(topic: string, { partitions, replicationFactor, replicas }:
   if (replicationFactor !== undefined) {
     const message = "give either replicas or replicationFactor, not both";
     throw createTopicError(topic, new KafkaError("INVALID_REQUEST", message));
+  }
+  // A broker closes the connection instead of responding, so the request would be repeated until the deadline.
+  const entryCount = 1 + Object.keys(config).length + (partitions ?? 1) * (1 + replicas.length);
+  if (entryCount > MAX_ENTRIES) {
+    const message = `its partitions, replicas and configs exceed the limit of ${MAX_ENTRIES} entries in a request`;
+    throw createTopicError(topic, new KafkaError("POLICY_VIOLATION", message));
   }
   const assignments = Array.from({ length: partitions ?? 1 }, (_, partitionIndex) => ({
     partitionIndex,

@@ -1,8 +1,10 @@
 // The changes that operators make to topics that are in use.
 import { isDeepStrictEqual } from "node:util";
+import { parse } from "../../../client/validate.ts";
 import { Pending } from "../../../client/wait.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
+import { newPartitionCount } from "../../control/api/schemas.ts";
 import type { Injected } from "../../faults/table.ts";
 import { type Admin, pendingIfFailed } from "./admin.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
@@ -20,6 +22,7 @@ type TopicOverrides = Readonly<Record<string, string | null>>;
 
 /** Adds partitions, and resolves with the topic's partition count when all brokers know their leaders. */
 export async function addPartitions(admin: Admin, topic: string, added: number): Promise<number> {
+  parse(`Cannot add partitions to topic ${topic}`, newPartitionCount, added);
   const goal = `new partitions of topic ${topic}`;
   let wanted: number | undefined;
   return admin.until<number>(goal, async (snapshot) => {

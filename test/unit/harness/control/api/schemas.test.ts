@@ -24,6 +24,7 @@ describe("the options of a cluster", () => {
     ],
     [{ topics: { orders: { partition: 3 } } }, 'topics.orders: unknown option "partition"'],
     [{ config: { "num.partitions": [1] } }, "must be a string, a number or a boolean"],
+    [{ topics: { orders: { partitions: 10_001 } } }, "at most 10000 partitions"],
     [{ advertise: { 1: "localhost" } }, "advertise.1: must be host:port"],
   ])("%j is rejected with the valid choices", (spec, message) => {
     expect(() => parseSpec(spec)).toThrow(invalid(message));
@@ -31,7 +32,15 @@ describe("the options of a cluster", () => {
 });
 
 describe("the input of an operation", () => {
+  test("is rejected with only its first few problems", () => {
+    const replicas = Array.from({ length: 1000 }, () => "one");
+    expect(() => parseInput("createTopic", { topic: "orders", replicas })).toThrow(
+      /^createTopic: (replicas\[[0-4]\]: [^.]+\. ){5}and 995 more$/,
+    );
+  });
+
   test.each<[OperationName, unknown, string]>([
+    ["createTopic", { topic: "t", partitions: 200_000, replicas: [1] }, "at most 10000 partitions"],
     [
       "kill",
       { nodes: ["leader"] },

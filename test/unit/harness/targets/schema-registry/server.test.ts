@@ -137,6 +137,36 @@ test("rejects a large request before it reads the body", async () => {
   expect(await call("POST /subjects/a", undefined, headers)).toMatchObject({ error_code: 413 });
 });
 
+/** Wraps the Avro type int in `depth` lists. */
+const nested = (depth: number): string => `${"[".repeat(depth)}"int"${"]".repeat(depth)}`;
+const invalidReferences = (length: number) => ({
+  ...STRING,
+  references: Array.from({ length }, () => ({})),
+});
+
+test.for<[string, number, object]>([
+  ["and 2995 more", 42_201, invalidReferences(1000)],
+  ["limit of 10000 JSON values", 42_201, invalidReferences(50_000)],
+  ["limit of 1000 levels", 400, { ...STRING, ruleSet: { a: JSON.parse(nested(999)) as unknown } }],
+  ["limit of 1000 levels", 400, { schema: nested(1001) }],
+  ["limit of 1000 levels", 400, { schemaType: "JSON", schema: nested(100_000) }],
+  ["limit of 32 levels", 42_201, { schemaType: "PROTOBUF", schema: "message M {".repeat(40) }],
+])("rejects a registration with a short error: %s (%i)", async ([text, code, input]) => {
+  const { call } = await start();
+  const { error_code: errorCode, message } = await call("POST /subjects/a/versions", input);
+  expect([errorCode, message]).toEqual([code, expect.stringContaining(text)]);
+  expect(String(message).length).toBeLessThan(1000);
+});
+
+test("accepts a body and a schema at the limit of nesting", async () => {
+  const { idOf } = await start();
+  const ruleSet = { a: JSON.parse(nested(998)) as unknown };
+  expect(await idOf({ schema: nested(1000), ruleSet })).toBe(1);
+  // Brackets and commas in a string do not count.
+  const doc = `\\"${"[{,".repeat(20_000)}`;
+  expect(await idOf({ schema: JSON.stringify({ type: "int", doc }) })).toBe(2);
+});
+
 test("rejects further schemas when it is full", async () => {
   const store = new SchemaStore(40_000);
   const doc = "x".repeat(10_000);
