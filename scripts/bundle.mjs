@@ -1,6 +1,6 @@
 // npm run bundle: builds the JavaScript in dist (decisions 0007 and 0021).
 //
-//   dist/bin      the programs, and the parts of the library that it loads lazily. They share their chunks.
+//   dist/bin      the programs, and the parts of the library that it loads lazily. They form two builds.
 //   dist/lib      the library's entry points, which run in the user's process
 //   dist/console  the web console's pages, which run in a browser
 //
@@ -28,11 +28,17 @@ const PROGRAMS = {
   "lab-worker": "src/cli/lab/worker.ts",
 };
 
+/**
+ * The entry points that contain the broker. They get a build of their own, because esbuild makes a chunk for each set of
+ * entry points that share code: with the tools, a node would load over 50 files, and not 15.
+ */
+const BROKER_ENTRIES = new Set(["broker", "embedded-broker", "lab-worker"]);
+
 /** The packages that a library loads on demand, for a feature that Holdfast does not use. */
 const UNUSED_PACKAGES = [
   // grpc-js: channelz and ORCA load reports.
   "@grpc/proto-loader",
-  // fastify: routes with a JSON schema (see src/base/fastify-options.ts), and `inject()`.
+  // fastify: routes with a JSON schema (see src/harness/control/server/http.ts), and `inject()`.
   "@fastify/ajv-compiler",
   "@fastify/fast-json-stringify-compiler",
   "light-my-request",
@@ -55,7 +61,8 @@ rmSync("dist/lib", { recursive: true, force: true });
 
 const [consoleFiles, ...bundles] = await Promise.all([
   bundleConsole(),
-  bundlePrograms(),
+  bundlePrograms((name) => BROKER_ENTRIES.has(name)),
+  bundlePrograms((name) => !BROKER_ENTRIES.has(name)),
   bundleForwarder(),
   bundleLibrary(),
 ]);
@@ -66,13 +73,14 @@ const bundledPackages = packageFoldersOf([
 writeFileSync("dist/bin/THIRD-PARTY-NOTICES.txt", thirdPartyNotices(bundledPackages));
 writeFileSync(BUNDLED_PACKAGES_FILE, JSON.stringify(bundledPackages));
 
-function bundlePrograms() {
+/** Builds the programs and lazy modules whose names `isIncluded` selects. */
+function bundlePrograms(isIncluded) {
   return build({
     ...common,
     entryPoints: [
       ...Object.entries(PROGRAMS).map(([out, source]) => ({ in: source, out })),
       ...Array.from(LAZY_MODULES, ([source, out]) => ({ in: source, out })),
-    ],
+    ].filter(({ out }) => isIncluded(out)),
     outdir: "dist/bin",
     format: "esm",
     // Code that two programs use goes to a shared chunk, and that of a dynamic import to a lazy one. A dynamic

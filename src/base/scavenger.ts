@@ -11,7 +11,7 @@
 //   24     56 -> 3            13.4 -> 10.7   49 -> 58
 //   26     50 -> 1            12.2 -> 8.7    54 -> 72
 //
-// It does not replace --heap-growing-percent in bin/broker. Without that flag, there were 61 to 237 full collections.
+// It does not replace HEAP_GROWTH_FLAG. Without that flag, there were 61 to 237 full collections.
 //
 // The heap belongs to the process, so this module has one state, and is not a port.
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
@@ -21,6 +21,13 @@ import { runInNewContext } from "node:vm";
 const CHECK_INTERVAL_BYTES = 1024 * 1024;
 /** The growth of the external memory that starts a scavenge. */
 const MAX_GROWTH_BYTES = 16 * 1024 * 1024;
+
+/**
+ * Lets the heap grow to four times its live size between full garbage collections. V8 counts short-lived message
+ * buffers as heap growth, and the broker's heap is small. Measured under replication without this flag: eight full
+ * collections per second, which took half of the CPU time. Identical runs differ by about 5 %.
+ */
+const HEAP_GROWTH_FLAG = "--heap-growing-percent=300";
 
 /** The operations of V8 that a Scavenger uses. */
 export interface Heap {
@@ -53,8 +60,13 @@ export class Scavenger {
 
 let scavenger: Scavenger | null = null;
 
-/** Turns the scavenges on for this process. Only bin/broker does: an embedded broker leaves its host's V8 alone. */
-export function enableScavenges(): void {
+/**
+ * Turns the scavenges on for this process, and makes full collections rarer. Only bin/broker does: an embedded broker
+ * leaves its host's V8 alone. Call it late, because after a flag has changed, V8 rejects the precompiled code of Node's
+ * own modules.
+ */
+export function tuneGarbageCollection(): void {
+  setFlagsFromString(HEAP_GROWTH_FLAG);
   let collect: NodeJS.GCFunction | undefined;
   scavenger = new Scavenger({
     externalBytes: () => getHeapStatistics().external_memory,

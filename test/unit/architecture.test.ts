@@ -139,7 +139,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?http$/,
     files:
-      /^src\/(server\/(http\/limited-server|security\/sasl\/jwks)\.ts|harness\/(control|targets)\/|run\/application\/)/,
+      /^src\/(server\/(http\/(limited-server|admin-http)|security\/sasl\/jwks)\.ts|harness\/(control|targets)\/|run\/application\/)/,
   },
   {
     module: /^(node:)?https$/,

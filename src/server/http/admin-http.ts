@@ -1,7 +1,7 @@
-import type { FastifyInstance } from "fastify";
+import { once } from "node:events";
+import type { IncomingMessage, Server } from "node:http";
 import { assert } from "../../base/assert.ts";
 import { type Clock, nextPoll } from "../../base/clock.ts";
-import { WITHOUT_SCHEMAS } from "../../base/fastify-options.ts";
 import { ignore } from "../../base/ignore.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { HealthCheck } from "./health.ts";
@@ -21,60 +21,48 @@ export interface ObservedBroker {
  */
 const LIMITS = { maxConnections: 64, timeoutMs: 10_000 };
 
+/** The content type of Prometheus's text format. */
+const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
+
+interface AdminResponse {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string | Buffer;
+}
+
 /**
  * The admin HTTP server: `/livez` (the process is responsive), `/readyz` (the broker can serve
  * clients, with the result of each check) and `/metrics`, which `?prefix=` limits to the metrics whose
  * names start with it.
  *
- * Loading its dependencies blocks the event loop, for over a second on a busy machine. The server is
- * therefore loaded before the broker starts, and bound once it has started or is joining the quorum.
+ * It uses no web framework, because every start of a node would wait for one to load.
  */
 export class AdminHttp {
-  readonly #server: FastifyInstance;
+  readonly #broker: () => ObservedBroker;
+  readonly #scrape: (prefix: string) => Promise<Buffer>;
+  readonly #server: Server;
 
-  private constructor(server: FastifyInstance) {
-    this.#server = server;
-  }
-
-  /** Loads all dependencies and builds the server. `broker` is not called before `listen`. */
-  static async load(broker: () => ObservedBroker, clock: Clock): Promise<AdminHttp> {
-    const { default: fastify } = await import("fastify");
-    const { default: promClient } = await import("prom-client");
-    const server = fastify({
-      ...WITHOUT_SCHEMAS,
-      serverFactory: (handle) => createLimitedServer(handle, LIMITS),
-      bodyLimit: 1,
-      forceCloseConnections: true,
-    });
+  /** `broker` is not called before `listen`. */
+  constructor(broker: () => ObservedBroker, clock: Clock) {
+    this.#broker = broker;
     // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
     // times a second.
     let opening: Promise<(text: MetricsText) => Promise<void>> | undefined;
-    const scrape = coalesced(async (prefix) => {
-      const writeProcessMetrics = await (opening ??= openProcessMetrics(promClient, clock));
+    this.#scrape = coalesced(async (prefix) => {
+      const writeProcessMetrics = await (opening ??= openProcessMetrics(clock));
       const text = new MetricsText(prefix);
       await broker().writeMetrics(text);
       await writeProcessMetrics(text);
       return text.toBuffer();
     }, clock);
-    server.get("/livez", () => ({ status: "alive" }));
-    server.get("/readyz", (_request, reply) => {
-      const checks = broker().health();
-      const isReady = checks.every(({ status }) => status !== "failed");
-      const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
-      void reply.code(isReady ? 200 : 503);
-      return {
-        status: isReady ? readiness : "not ready",
-        checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
-      };
-    });
-    server.get<{ Querystring: { prefix?: string | string[] } }>("/metrics", (request, reply) => {
-      const { prefix = "" } = request.query;
-      if (typeof prefix !== "string") return reply.code(400).send("Give at most one prefix\n");
-      void reply.type(promClient.prometheusContentType);
-      return scrape(prefix);
-    });
-    await server.ready();
-    return new AdminHttp(server);
+    this.#server = createLimitedServer((request, response) => {
+      void this.#respond(request)
+        .catch((error: unknown) => json(500, { message: String(error) }))
+        .then(({ status, type, body }) => {
+          const headers = { "content-type": type, "content-length": Buffer.byteLength(body) };
+          response.writeHead(status, headers).end(body);
+        });
+    }, LIMITS);
   }
 
   /**
@@ -82,14 +70,8 @@ export class AdminHttp {
    * address cannot be bound.
    */
   async listen(address: { readonly host: string; readonly port: number }): Promise<number> {
-    const server = this.#server;
-    try {
-      await server.listen({ host: address.host, port: address.port });
-    } catch (error) {
-      await server.close();
-      throw error;
-    }
-    const bound = server.server.address();
+    await once(this.#server.listen(address), "listening");
+    const bound = this.#server.address();
     assert(
       bound !== null && typeof bound === "object",
       "the admin server must be bound to a TCP port",
@@ -99,8 +81,41 @@ export class AdminHttp {
 
   /** Stops the server and closes its connections. Idempotent. */
   async close(): Promise<void> {
-    await this.#server.close();
+    const closed = new Promise((resolve) => this.#server.close(resolve));
+    this.#server.closeAllConnections();
+    await closed;
   }
+
+  async #respond({ method, url = "" }: IncomingMessage): Promise<AdminResponse> {
+    const { pathname, searchParams } = new URL(url, "http://localhost");
+    const route = `${method === "HEAD" ? "GET" : method} ${pathname}`;
+    switch (route) {
+      case "GET /livez":
+        return json(200, { status: "alive" });
+      case "GET /readyz":
+        return readinessOf(this.#broker().health());
+      case "GET /metrics": {
+        const [prefix = "", ...others] = searchParams.getAll("prefix");
+        if (others.length > 0) return json(400, { message: "Give at most one prefix" });
+        return { status: 200, type: METRICS_TYPE, body: await this.#scrape(prefix) };
+      }
+      default:
+        return json(404, { message: `No route ${route}. Use GET /livez, /readyz or /metrics.` });
+    }
+  }
+}
+
+function readinessOf(checks: readonly HealthCheck[]): AdminResponse {
+  const isReady = checks.every(({ status }) => status !== "failed");
+  const readiness = checks.every(({ status }) => status === "ok") ? "ready" : "degraded";
+  return json(isReady ? 200 : 503, {
+    status: isReady ? readiness : "not ready",
+    checks: checks.map(({ name, status, detail }) => ({ name, ok: status === "ok", detail })),
+  });
+}
+
+function json(status: number, value: object): AdminResponse {
+  return { status, type: "application/json; charset=utf-8", body: JSON.stringify(value) };
 }
 
 /**

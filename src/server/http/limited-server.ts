@@ -1,8 +1,5 @@
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
-
-// From Node 22 on, an `import` of node:http also loads undici, for the export WebSocket. That takes a
-// tenth of a node's start.
-const { createServer } = process.getBuiltinModule("node:http");
+import { createHttpServer } from "../../base/http-server.ts";
 
 type Socket = IncomingMessage["socket"];
 
@@ -20,7 +17,7 @@ export function createLimitedServer(
   handle: RequestListener,
   { maxConnections, timeoutMs }: HttpLimits,
 ): Server {
-  const server = createServer(
+  const server = createHttpServer(
     { requestTimeout: timeoutMs, keepAliveTimeout: timeoutMs },
     withoutPipelining(handle),
   );

@@ -1,5 +1,4 @@
 import { performance } from "node:perf_hooks";
-import type PromClient from "prom-client";
 import { type Clock, delay } from "../../base/clock.ts";
 import type { MetricsText } from "./text.ts";
 
@@ -22,9 +21,9 @@ const IDLE_METRICS = [
  * include prom-client's defaults: memory, CPU, open files, garbage collection and event loop delay.
  */
 export async function openProcessMetrics(
-  { collectDefaultMetrics, Registry }: typeof PromClient,
   clock: Clock,
 ): Promise<(text: MetricsText) => Promise<void>> {
+  const { collectDefaultMetrics, Registry } = (await import("prom-client")).default;
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   await delay(clock, FIRST_SAMPLES_MS);

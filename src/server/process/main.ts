@@ -2,6 +2,7 @@ import { isatty } from "node:tty";
 import { must } from "../../base/assert.ts";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
+import { tuneGarbageCollection } from "../../base/scavenger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { QuorumStateError } from "../../raft/log/quorum-state.ts";
 import { FaultRuleError } from "../../storage/disk/fault-file.ts";
@@ -48,6 +49,8 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
     logger,
     supervision,
   );
+  // The ports have loaded Node's modules for TLS and HTTP/2 by now.
+  tuneGarbageCollection();
   // If fault files are configured, SIGHUP means "reload them", unless the terminal has really hung
   // up.
   const isHangUp = (): boolean =>
@@ -74,7 +77,7 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   };
   const directory = metadataLogDirOf(config);
   try {
-    const openAdmin = await loadAdmin(ports, config, lifecycle);
+    const openAdmin = adminOpenerOf(ports, config, lifecycle);
     // A liveness probe must not kill a node that waits for its vote.
     const onJoiningQuorum = (): void => void openAdmin();
     const broker = await startWhenDiskHasSpace(
@@ -98,14 +101,14 @@ export async function main(command: CommandLine & { readonly kind: "run" }): Pro
   }
 }
 
-/** Loads the admin server, if it is enabled. Returns an idempotent function that opens its port. */
-async function loadAdmin(
+/** Returns an idempotent function that opens the port of the admin server, if that is enabled. */
+function adminOpenerOf(
   { clock, logger }: NodePorts["ports"],
   { "holdfast.admin.address": address }: BrokerConfig,
   lifecycle: ProcessLifecycle,
-): Promise<() => Promise<void>> {
+): () => Promise<void> {
   if (address === "") return () => Promise.resolve();
-  const admin = await AdminHttp.load(() => lifecycle.broker, clock);
+  const admin = new AdminHttp(() => lifecycle.broker, clock);
   let opening: Promise<void> | undefined;
   return () => (opening ??= openAdminPort(admin, address, logger));
 }

@@ -1,5 +1,4 @@
 import { whyPlatformIsUnsupported } from "../../base/platform.ts";
-import { enableScavenges } from "../../base/scavenger.ts";
 import { allDirectoriesOf } from "../config/directories.ts";
 import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";
@@ -21,6 +20,5 @@ export async function run(commandLine: readonly string[]): Promise<void> {
   }
   const directoryCount = allDirectoriesOf(command.loaded.config).length;
   process.env["UV_THREADPOOL_SIZE"] ??= String(8 * directoryCount + 8);
-  enableScavenges();
   await main(command);
 }

@@ -82,49 +82,35 @@ test("a single node loads only the listed packages", async () => {
   const packages = urls.filter((url) => url.includes("/dist/bin/")).flatMap(packagesIn);
   expect([...new Set(packages)].sort()).toMatchInlineSnapshot(`
     [
-      "@fastify",
-      "@opentelemetry",
       "@pinojs",
       "@protobufjs",
-      "abstract-logging",
       "atomic-sleep",
-      "avvio",
-      "bintrees",
-      "fast-decode-uri-component",
-      "fast-deep-equal",
-      "fast-json-stringify",
-      "fast-querystring",
-      "fastify",
-      "fastq",
-      "find-my-way",
       "hysnappy",
-      "ipaddr.js",
       "leven",
       "long",
       "on-exit-leak-free",
       "pino",
       "pino-std-serializers",
-      "process-warning",
-      "prom-client",
       "properties-file",
       "protobufjs",
       "quick-format-unescaped",
       "re2js",
-      "ret",
-      "reusify",
-      "rfdc",
-      "safe-regex2",
       "safe-stable-stringify",
-      "secure-json-parse",
-      "semver",
       "sonic-boom",
-      "tdigest",
       "thread-stream",
-      "toad-cache",
     ]
   `);
+  expect(urls.filter((url) => url.includes("/dist/bin/")).length).toBeLessThan(25);
   expect(urls).toContain("node:http");
   expect(urls.filter((url) => /^node:.*undici/.test(url))).toEqual([]);
+});
+
+test("no program loads fastify before an HTTP request needs it", () => {
+  const names = readdirSync("dist/bin").filter((name) => name.endsWith(".js"));
+  const textOf = (name: string) => readFileSync(join("dist/bin", name), "utf8");
+  const fastify = names.find((name) => textOf(name).includes("node_modules/fastify/fastify.js"));
+  expect(fastify).toBeDefined();
+  expect(names.filter((name) => textOf(name).includes(` "./${fastify}";`))).toEqual([]);
 });
 
 test("the bundle has only zod's English locale", () => {

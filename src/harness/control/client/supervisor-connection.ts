@@ -6,7 +6,7 @@ import { type BirpcReturn, createBirpc } from "birpc";
 import type { EvidenceDestination } from "../../timeline/files.ts";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
-import { inheritedNodeOptions } from "../../../base/node-options.ts";
+import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../../base/node-options.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
 import type { Arguments, RemoteObject, SupervisorCalls, SupervisorEvents } from "../api/ipc.ts";
@@ -22,7 +22,12 @@ type Channel = Record<keyof SupervisorCalls, (args: Arguments) => unknown>;
 function supervisorArguments(): string[] {
   const manifest = createRequire(import.meta.url).resolve("holdfast-kafka/package.json");
   const root = dirname(manifest);
-  return ["--require", join(root, "bin/compile-cache.js"), join(root, "dist/bin/supervisor.js")];
+  return [
+    ...QUICK_START_ARGUMENTS,
+    "--require",
+    join(root, "bin/compile-cache.js"),
+    join(root, "dist/bin/supervisor.js"),
+  ];
 }
 
 /**

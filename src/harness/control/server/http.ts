@@ -1,7 +1,9 @@
-import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from "fastify";
+import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import { once } from "node:events";
+import type { Server } from "node:http";
 import { isIPv6 } from "node:net";
-import { assert } from "../../../base/assert.ts";
-import { WITHOUT_SCHEMAS } from "../../../base/fastify-options.ts";
+import { assert, InvariantError } from "../../../base/assert.ts";
+import { createHttpServer } from "../../../base/http-server.ts";
 import { ClusterError, errorBodyOf } from "../../../client/errors.ts";
 import type { ControlOptions } from "../api/types.ts";
 import {
@@ -54,6 +56,8 @@ export const MAX_BODY_BYTES = 64 * 1024;
 export const MAX_CONNECTIONS = 256;
 /** Max time that a client may take to send a request. The time to respond has no limit. */
 const REQUEST_TIMEOUT_MS = 10_000;
+/** How long an idle connection stays open. It is Fastify's default, and longer than a client's pool keeps one. */
+const KEEP_ALIVE_MS = 72_000;
 const CLOSE_GRACE_MS = 1000;
 const DEFAULT_HOST = "127.0.0.1";
 /** The status with which Fastify rejects a malformed Content-Type, before any route sees the request. */
@@ -91,6 +95,8 @@ export async function startProtectedServer(
 /**
  * Starts a server with the limits of the control API, and with the routes that `addRoutes` adds.
  * Rejects with START_FAILED if the address cannot be bound.
+ *
+ * The first request loads Fastify and calls `addRoutes`. Most test clusters get no HTTP request, and all would wait for that.
  */
 export async function startHttpServer(
   name: ServerName,
@@ -98,18 +104,49 @@ export async function startHttpServer(
   addRoutes: (app: FastifyInstance) => void,
   rules: ServerRules,
 ): Promise<HttpServer> {
+  const server = createHttpServer({
+    requestTimeout: REQUEST_TIMEOUT_MS,
+    headersTimeout: REQUEST_TIMEOUT_MS,
+    connectionsCheckingInterval: REQUEST_TIMEOUT_MS,
+    keepAliveTimeout: KEEP_ALIVE_MS,
+  });
+  server.maxConnections = MAX_CONNECTIONS;
+  let loading: Promise<FastifyInstance> | undefined;
+  server.on("request", (request, response) => {
+    (loading ??= loadApp(server, name, addRoutes, rules)).then(
+      (app) => app.routing(request, response),
+      (error: unknown) => {
+        response.writeHead(ERROR_STATUSES.INTERNAL, { "content-type": "application/json" });
+        response.end(JSON.stringify(errorBodyOf(error)));
+      },
+    );
+  });
+  const close = gracefulCloseOf(server);
+  // "localhost" may resolve to the IPv6 address, which not every client tries.
+  const url = await listen(server, name, host === "localhost" ? DEFAULT_HOST : host, port);
+  return { url, close };
+}
+
+/** Builds the Fastify application that handles the requests of `server`. */
+async function loadApp(
+  server: Server,
+  name: ServerName,
+  addRoutes: (app: FastifyInstance) => void,
+  rules: ServerRules,
+): Promise<FastifyInstance> {
+  const { default: fastify } = await import("fastify");
   const app = fastify({
-    ...WITHOUT_SCHEMAS,
+    serverFactory: () => server,
+    // The default compilers would load ajv and fast-json-stringify, and no route has a JSON schema.
+    schemaController: {
+      compilersFactory: { buildValidator: rejectSchema, buildSerializer: rejectSchema },
+    },
     bodyLimit: rules.maxBodyBytes,
     rewriteUrl: ({ url = "/" }) => rules.rewriteUrl?.(url) ?? url,
     routerOptions: { maxParamLength: MAX_PARAMETER_LENGTH },
-    requestTimeout: REQUEST_TIMEOUT_MS,
-    http: { headersTimeout: REQUEST_TIMEOUT_MS, connectionsCheckingInterval: REQUEST_TIMEOUT_MS },
     // Fastify's own responses do not have the form of a ClusterErrorBody.
-    return503OnClosing: false,
     frameworkErrors: rules.sendError,
   });
-  app.server.maxConnections = MAX_CONNECTIONS;
   app.addHook("onRequest", (request, _reply, done) => {
     rules.checkClient(request);
     checkSameOrigin(name, request.headers.origin, request.headers.host);
@@ -118,9 +155,12 @@ export async function startHttpServer(
   acceptOnlyJson(app);
   addRoutes(app);
   app.setErrorHandler(rules.sendError);
-  const close = gracefulCloseOf(app);
-  // Given "localhost", Fastify would add a second server for IPv6, without the limits above.
-  return { url: await listen(app, name, host === "localhost" ? DEFAULT_HOST : host, port), close };
+  await app.ready();
+  return app;
+}
+
+function rejectSchema(): never {
+  throw new InvariantError("a server without schema compilers has no route with a schema");
 }
 
 /**
@@ -166,8 +206,7 @@ function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply)
 }
 
 /** Returns the function that implements {@link HttpServer.close}. */
-function gracefulCloseOf(app: FastifyInstance): () => Promise<void> {
-  const { server } = app;
+function gracefulCloseOf(server: Server): () => Promise<void> {
   let closing: Promise<void> | undefined;
   let inFlightCount = 0;
   const maybeDisconnect = (): void => {
@@ -195,13 +234,13 @@ function gracefulCloseOf(app: FastifyInstance): () => Promise<void> {
 
 /** Binds the address and returns the base URL. */
 async function listen(
-  app: FastifyInstance,
+  server: Server,
   name: ServerName,
   host: string,
   port: number,
 ): Promise<string> {
   try {
-    await app.listen({ host, port });
+    await once(server.listen({ host, port }), "listening");
   } catch (error) {
     throw new ClusterError(
       "START_FAILED",
@@ -209,7 +248,7 @@ async function listen(
       { cause: error },
     );
   }
-  const bound = app.server.address();
+  const bound = server.address();
   assert(bound !== null && typeof bound === "object", "the server is bound to a TCP port");
   const address = ["0.0.0.0", "::"].includes(bound.address) ? "127.0.0.1" : bound.address;
   return `http://${isIPv6(address) ? `[${address}]` : address}:${bound.port}`;

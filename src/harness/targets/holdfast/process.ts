@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
-import { inheritedNodeOptions } from "../../../base/node-options.ts";
+import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../../base/node-options.ts";
 import { OVERRIDES_VARIABLE } from "../../../server/config/environment.ts";
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import {
@@ -222,6 +222,7 @@ export class NodeExitedError extends Error {
 
 function argumentsOf({ file, overrides }: NodeProcessOptions): string[] {
   return [
+    ...QUICK_START_ARGUMENTS,
     brokerProgram(),
     ...(file === undefined ? [] : [file]),
     ...Object.entries(overrides)

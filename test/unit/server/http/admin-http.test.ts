@@ -39,7 +39,7 @@ beforeAll(async () => {
   );
   const { ports } = await nodePorts(config, SILENT_LOGGER);
   broker = await createBroker(ports, config);
-  admin = await AdminHttp.load(() => broker, ports.clock);
+  admin = new AdminHttp(() => broker, ports.clock);
   adminPort = await admin.listen({ host: "127.0.0.1", port: 0 });
   expect(await get("/readyz")).toMatchObject({ status: 503 });
   await broker.start();
