@@ -14,6 +14,7 @@ import {
   type ServerName,
   withoutToken,
 } from "./access.ts";
+import { checkNesting } from "./json-limits.ts";
 import { ERROR_STATUSES } from "./routes.ts";
 
 declare module "fastify" {
@@ -135,6 +136,14 @@ async function loadApp(
   rules: ServerRules,
 ): Promise<FastifyInstance> {
   const { default: fastify } = await import("fastify");
+  // Fastify's messages do not name the limits.
+  const onError: ServerRules["sendError"] = (error, request, reply) => {
+    if (error instanceof fastify.errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)
+      error.message = `The request body is too large: the limit is ${rules.maxBodyBytes} bytes`;
+    if (error instanceof fastify.errorCodes.FST_ERR_MAX_PARAM_LENGTH)
+      error.message = `A parameter in the path is too long: the limit is ${MAX_PARAMETER_LENGTH} characters`;
+    rules.sendError(error, request, reply);
+  };
   const app = fastify({
     serverFactory: () => server,
     // The default compilers would load ajv and fast-json-stringify, and no route has a JSON schema.
@@ -145,7 +154,7 @@ async function loadApp(
     rewriteUrl: ({ url = "/" }) => rules.rewriteUrl?.(url) ?? url,
     routerOptions: { maxParamLength: MAX_PARAMETER_LENGTH },
     // Fastify's own responses do not have the form of a ClusterErrorBody.
-    frameworkErrors: rules.sendError,
+    frameworkErrors: onError,
   });
   app.addHook("onRequest", (request, _reply, done) => {
     rules.checkClient(request);
@@ -154,7 +163,7 @@ async function loadApp(
   });
   acceptOnlyJson(app);
   addRoutes(app);
-  app.setErrorHandler(rules.sendError);
+  app.setErrorHandler(onError);
   await app.ready();
   return app;
 }
@@ -176,6 +185,7 @@ function acceptOnlyJson(app: FastifyInstance): void {
 export function inputOf({ body, headers }: FastifyRequest): unknown {
   if (typeof body !== "string" || body === "") return {};
   if (!/^application\/json\s*(;|$)/i.test(headers["content-type"] ?? "")) throw notJson(headers);
+  checkNesting("The request body", body);
   try {
     return JSON.parse(body);
   } catch (error) {

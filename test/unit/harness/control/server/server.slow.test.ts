@@ -123,7 +123,14 @@ describe("operations", () => {
     ["malformed JSON", "/v1/heal", "{", 400, "not JSON"],
     ["null", "/v1/heal", "null", 400, "expected object"],
     ["a malformed path", "/v1/%zz", "{}", 400, "%zz"],
-    ["an oversized body", "/v1/heal", "{}".padEnd(MAX_BODY_BYTES + 1), 413, "too large"],
+    ["an oversized body", "/v1/heal", "{}".padEnd(MAX_BODY_BYTES + 1), 413, "limit is 65536 bytes"],
+    [
+      "deep nesting",
+      "/v1/kill",
+      `{"nodes":${"[".repeat(30_000)}${"]".repeat(30_000)}}`,
+      400,
+      "1000 levels",
+    ],
   ])("rejects %s", async (_case, path, body, status, text) => {
     const { calls, send } = await serve();
     expect(await send(path, { headers: JSON_TYPE, body })).toEqual(

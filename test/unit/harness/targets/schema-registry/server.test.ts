@@ -134,7 +134,18 @@ test.for<[string, object | undefined, number]>([
 test("rejects a large request before it reads the body", async () => {
   const { call } = await start();
   const headers = { "content-length": MAX_REQUEST_BYTES + 1, "content-type": "application/json" };
-  expect(await call("POST /subjects/a", undefined, headers)).toMatchObject({ error_code: 413 });
+  expect(await call("POST /subjects/a", undefined, headers)).toEqual({
+    error_code: 413,
+    message: "The request body is too large: the limit is 2097152 bytes",
+  });
+});
+
+test("names the limit on the length of a subject", async () => {
+  const { call } = await start();
+  expect(await call(`GET /subjects/${"a".repeat(1025)}/versions`)).toEqual({
+    error_code: 414,
+    message: "A parameter in the path is too long: the limit is 1024 characters",
+  });
 });
 
 /** Wraps the Avro type int in `depth` lists. */
