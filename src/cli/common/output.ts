@@ -1,4 +1,3 @@
-import { createLogUpdate } from "log-update";
 import { printable, printableLines } from "../../harness/report/text.ts";
 
 /** Work that finishes within this time shows no progress. */
@@ -6,8 +5,13 @@ const QUIET_MS = 1_000;
 /** The interval between progress lines when stderr is a file or a pipe. */
 const LOGGED_PROGRESS_INTERVAL_MS = 10_000;
 
-/** To hide the cursor, the library would install signal handlers beside those of the commands. */
-const progress = createLogUpdate(process.stderr, { showCursor: true });
+/**
+ * The progress line. Only a terminal has one, and a script would wait for the library's Unicode tables in each command.
+ * To hide the cursor, the library would install signal handlers beside those of the commands.
+ */
+const progress = process.stderr.isTTY
+  ? (await import("log-update")).createLogUpdate(process.stderr, { showCursor: true })
+  : null;
 
 /** A command's result in both output formats. */
 export interface Result {
@@ -28,13 +32,13 @@ export function printReport({ json, text }: Result, isJson: boolean): void {
 
 /** Prints a line on stdout. */
 export function print(text: string): void {
-  progress.clear();
+  progress?.clear();
   process.stdout.write(`${text}\n`);
 }
 
 /** Prints a line on stderr. */
 export function printDiagnostic(text: string): void {
-  progress.clear();
+  progress?.clear();
   process.stderr.write(`${text}\n`);
 }
 
@@ -47,8 +51,8 @@ export function liveColumns(): number | null {
 
 /** Shows text that the next output replaces, or removes it for "". Does nothing unless stderr is a terminal. */
 export function showProgress(text: string): void {
-  if (text === "") progress.clear();
-  else if (liveColumns() !== null) progress(text);
+  if (text === "") progress?.clear();
+  else if (liveColumns() !== null) progress?.(text);
 }
 
 /** Waits for the work, and meanwhile shows on stderr what it is and how long it has taken. */
@@ -79,7 +83,7 @@ export function showActivity(activity: string | (() => string)): () => void {
   );
   return () => {
     clearInterval(timer);
-    progress.clear();
+    progress?.clear();
   };
 }
 

@@ -1,4 +1,3 @@
-import { request } from "node:http";
 import { must } from "../../../base/assert.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import { QUERIES, WAITING_MUTATIONS } from "../api/catalog.ts";
@@ -96,6 +95,8 @@ export class HttpConnection implements Connection {
       "content-type": "application/json",
       ...(this.#token === undefined ? {} : { authorization: `Bearer ${this.#token}` }),
     };
+    // From Node 22 on, an `import` of node:http also loads undici, which would delay each command of the CLI.
+    const { request } = process.getBuiltinModule("node:http");
     return new Promise((resolve, reject) => {
       const fail = (cause: Error): void => {
         const message = `Cannot reach the control API at ${this.#url.origin} (${cause.message}). Check that the cluster is running.`;
