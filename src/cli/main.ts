@@ -1,14 +1,24 @@
 // The entry point of bin/holdfast.
+import type { Command } from "commander";
 import { whyPlatformIsUnsupported } from "../base/platform.ts";
+import { auditCommand } from "./cluster/audit.ts";
+import { clusterCommand } from "./cluster/command.ts";
 import { ignoreClosedOutput } from "./common/output.ts";
 import { runCommandLine } from "./common/run.ts";
-import { holdfastProgram } from "./program.ts";
+import { rootCommand } from "./root-command.ts";
 
 ignoreClosedOutput();
 const unsupported = whyPlatformIsUnsupported();
 if (unsupported === null) {
-  await runCommandLine(holdfastProgram(), process.argv.slice(2));
+  await runCommandLine(await programFor(process.argv[2]), process.argv.slice(2));
 } else {
   process.stderr.write(`${unsupported}\n`);
   process.exitCode = 1;
+}
+
+/** A test runs `cluster` and `audit` again and again, so these two do not wait for the other commands to load. */
+async function programFor(name: string | undefined): Promise<Command> {
+  if (name === "cluster") return rootCommand().addCommand(clusterCommand());
+  if (name === "audit") return rootCommand().addCommand(auditCommand());
+  return (await import("./program.ts")).holdfastProgram();
 }

@@ -1,6 +1,5 @@
-import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
-import { Command } from "commander";
+import type { Command } from "commander";
 import { auditCommand } from "./cluster/audit.ts";
 import { clusterCommand } from "./cluster/command.ts";
 import { consoleCommand } from "./console/command.ts";
@@ -10,9 +9,7 @@ import { exploreCommand, mergeCommand } from "./run/explore-command.ts";
 import { initCommand } from "./run/init-command.ts";
 import { explainCommand } from "./explain/command.ts";
 import { labCommand } from "./lab/command.ts";
-
-/** The package's root. This file and the bundle in dist/bin are both two levels below it. */
-const PACKAGE_URL = new URL("../../", import.meta.url);
+import { PACKAGE_URL, rootCommand } from "./root-command.ts";
 
 const EXIT_CODES_HELP = `
 Exit codes:
@@ -25,14 +22,8 @@ Exit codes:
 
 /** Builds the `holdfast` command with all its subcommands. */
 export function holdfastProgram(): Command {
-  // The package's own manifest always has a version.
-  const { version } = createRequire(PACKAGE_URL)("./package.json") as { version: string };
   return (
-    new Command("holdfast")
-      .description(
-        "Test whether a Kafka application loses data under faults, and run the Kafka-compatible broker on which it is tested",
-      )
-      .version(version, "-v, --version", "Show the version")
+    rootCommand()
       .commandsGroup("Test an application:")
       .addCommand(runCommand())
       .addCommand(initCommand())
