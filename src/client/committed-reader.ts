@@ -125,14 +125,15 @@ export class CommittedReader {
     );
   }
 
-  /** Like `read`, for one partition. It sends no further Fetch once it `isDone`. */
+  /** Like `read`, for one partition and up to its `lastStableOffset`. It sends no further Fetch once it `isDone`. */
   readPartition(
     send: SendRequest,
-    partition: number,
+    { partition, lastStableOffset }: { partition: number; lastStableOffset: number },
     visit: Visit,
-    isDone?: () => boolean,
+    isDone: () => boolean,
   ): Promise<void> {
-    return this.#readPartition(send, partition, READ_COMMITTED, visit, isDone);
+    const hasEnded = (): boolean => this.#positionOf(partition) >= lastStableOffset || isDone();
+    return this.#fetchUntil(hasEnded, send, partition, READ_COMMITTED, visit);
   }
 
   /** Rejects with OFFSET_NOT_AVAILABLE while a new leader's high watermark may be below its predecessor's (KIP-207). */
@@ -140,18 +141,16 @@ export class CommittedReader {
     send: SendRequest,
     partition: number,
   ): Promise<{ logEndOffset: number; highWatermark: number; lastStableOffset: number }> {
-    return {
-      // A follower also responds to the debugging replica id, but rejects the requests after it.
-      logEndOffset: await this.#listOffset(
-        send,
-        partition,
-        LATEST_TIMESTAMP,
-        READ_UNCOMMITTED,
-        DEBUGGING_REPLICA_ID,
-      ),
-      highWatermark: await this.#listOffset(send, partition, LATEST_TIMESTAMP, READ_UNCOMMITTED),
-      lastStableOffset: await this.#listOffset(send, partition, LATEST_TIMESTAMP, READ_COMMITTED),
-    };
+    const latest = (isolationLevel: number, replicaId?: number): Promise<number> =>
+      this.#listOffset(send, partition, LATEST_TIMESTAMP, isolationLevel, replicaId);
+    // A follower also responds to the debugging replica id, but rejects the requests after it.
+    const logEndOffset = await latest(READ_UNCOMMITTED, DEBUGGING_REPLICA_ID);
+    const stableOffset = await latest(READ_COMMITTED);
+    if (stableOffset >= logEndOffset)
+      return { logEndOffset, highWatermark: stableOffset, lastStableOffset: stableOffset };
+    // The last stable offset is read last, or a lag of the high watermark could pass for an open transaction.
+    const highWatermark = await latest(READ_UNCOMMITTED);
+    return { logEndOffset, highWatermark, lastStableOffset: await latest(READ_COMMITTED) };
   }
 
   /** Visits the responses that have come, and fetches again. Resolves with whether that has kept up with all partitions. */
@@ -224,11 +223,21 @@ export class CommittedReader {
     partition: number,
     isolationLevel: number,
     visit: Visit,
-    isDone = (): boolean => false,
   ): Promise<void> {
     const endOffset = await this.#listOffset(send, partition, LATEST_TIMESTAMP, isolationLevel);
     if (isolationLevel === READ_COMMITTED) this.stableOffsets.set(partition, endOffset);
-    while (this.#positionOf(partition) < endOffset && !isDone()) {
+    const hasEnded = (): boolean => this.#positionOf(partition) >= endOffset;
+    await this.#fetchUntil(hasEnded, send, partition, isolationLevel, visit);
+  }
+
+  async #fetchUntil(
+    hasEnded: () => boolean,
+    send: SendRequest,
+    partition: number,
+    isolationLevel: number,
+    visit: Visit,
+  ): Promise<void> {
+    while (!hasEnded()) {
       const batches = await this.#fetch(send, partition, isolationLevel);
       if (batches === null) {
         const startOffset = await this.#listOffset(

@@ -90,7 +90,7 @@ export async function readIdPage(fill: Fill, from: Position): Promise<IdPage> {
 
 /** The progress of one reading of a topic. It takes the partitions in order, until its items exceed a size as JSON. */
 export class TopicRead<Item> {
-  items: Item[] = [];
+  readonly items: Item[] = [];
   next: Position;
   readonly #itemOf: (id: PartitionId, record: LogRecord) => Item;
   #freeBytes: number;
@@ -148,8 +148,8 @@ export class TopicRead<Item> {
         nextOffset = batch.nextOffset;
         batches.push(items);
       };
-      await reader.readPartition(send, partition, visit, () => freeBytes < 0);
-      this.items = this.items.concat(batches.flat());
+      await reader.readPartition(send, { partition, lastStableOffset }, visit, () => freeBytes < 0);
+      for (const items of batches) for (const item of items) this.items.push(item);
       this.#freeBytes = freeBytes;
       this.next = this.isFull
         ? { partition, offset: nextOffset }

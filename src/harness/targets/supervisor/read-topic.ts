@@ -14,6 +14,9 @@ import type { Admin } from "./admin.ts";
 import { checkCanCommit } from "./high-watermark.ts";
 import type { Snapshot } from "./snapshot.ts";
 
+/** The connection to each leader, by node id. All partitions of one attempt share it. */
+type Connections = Map<number, ReturnType<Admin["connect"]>>;
+
 /** Returns a topic's committed records, as `Cluster.readTopic` documents. */
 export async function readTopic(
   admin: Admin,
@@ -35,12 +38,17 @@ function fillFrom(admin: Admin, topic: string): Fill {
       // An isolated leader still serves reads after it has been replaced, without its successor's records.
       const partitions = snapshot.checkCurrent() ?? snapshot.findPartitions(topic);
       if (partitions instanceof Pending) return partitions;
-      for (const partition of partitions.slice(read.next.partition)) {
-        if (read.isFull) break;
-        const pending = await addPartition(read, admin, snapshot, partition);
-        if (pending !== null) return pending;
+      const connections: Connections = new Map();
+      try {
+        for (const partition of partitions.slice(read.next.partition)) {
+          if (read.isFull) break;
+          const pending = await addPartition(read, { admin, snapshot, connections }, partition);
+          if (pending !== null) return pending;
+        }
+        return null;
+      } finally {
+        for (const { client } of connections.values()) client.close();
       }
-      return null;
     });
 }
 
@@ -60,14 +68,14 @@ export async function readGroups(
 
 async function addPartition(
   read: TopicRead<unknown>,
-  admin: Admin,
-  snapshot: Snapshot,
+  { admin, snapshot, connections }: { admin: Admin; snapshot: Snapshot; connections: Connections },
   partition: PartitionView,
 ): Promise<Pending | null> {
   const leader = snapshot.findLeader(partition);
   if (leader instanceof Pending) return leader;
-  const { client, send } = admin.connect(leader);
-  const pending = await read.add(client, send, partition).finally(() => client.close());
+  const connection = connections.get(leader.id) ?? admin.connect(leader);
+  connections.set(leader.id, connection);
+  const pending = await read.add(connection.client, connection.send, partition);
   if (!(pending instanceof Uncommitted)) return pending;
   const obstacle = await checkCanCommit(admin, snapshot, partition);
   return obstacle === null ? pending : new Blocked(`${pending.reason} ${obstacle.reason}`);

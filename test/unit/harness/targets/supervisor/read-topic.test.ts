@@ -58,10 +58,17 @@ test.each<[string, Leader, Leader, string]>([
     "xy",
   ],
 ])("%s", async (_name, first, later, expected) => {
-  expect(await valuesFrom(first, later)).toBe(expected);
+  expect((await read(first, later)).values).toBe(expected);
 });
 
-async function valuesFrom(first: Leader, later: Leader): Promise<string> {
+test("reads a leader's partitions over one connection, with two ListOffsets requests each", async () => {
+  const { values, broker } = await read({ log: "a" }, { log: "a" }, 3);
+  expect(values).toBe("aaa");
+  expect(broker.sockets).toHaveLength(1);
+  expect(broker.requests.filter((each) => each.startsWith("ListOffsets"))).toHaveLength(6);
+});
+
+async function read(first: Leader, later: Leader, partitionCount = 1) {
   const topic = "orders";
   let attemptCount = 0;
   const leader = () => (attemptCount === 1 ? first : later);
@@ -97,11 +104,19 @@ async function valuesFrom(first: Leader, later: Leader): Promise<string> {
     attemptCount += 1;
     return Promise.resolve({
       checkCurrent: () => null,
-      findPartitions: () => [{ topic, partition: 0, leader: 1, replicas: [1], isr: [1] }],
+      findPartitions: () =>
+        Array.from({ length: partitionCount }, (_, partition) => ({
+          topic,
+          partition,
+          leader: 1,
+          replicas: [1],
+          isr: [1],
+        })),
       checkCanCommit: () => null,
       findLeader: () => ({ id: 1, endpoint: broker.address }),
     } as unknown as Snapshot);
   };
   const admin = new Admin(takeSnapshot, new Deadline(new AbortController().signal));
-  return (await readTopic(admin, { topic })).records.map(({ value }) => value).join("");
+  const { records } = await readTopic(admin, { topic });
+  return { values: records.map(({ value }) => value).join(""), broker };
 }
