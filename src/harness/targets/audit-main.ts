@@ -1,6 +1,7 @@
 // The entry point of an audit process (dist/bin/audit.js). An audit computes for seconds without a
 // pause, so it cannot run in the supervisor, on which requests with a fault wait.
 import { once } from "node:events";
+import nodeModule from "node:module";
 import { auditCluster } from "../report/audit.ts";
 import { withRunWarnings } from "../report/warnings.ts";
 import type { AuditRequest } from "../checks/types.ts";
@@ -11,7 +12,7 @@ import { copyLogs, sourceOf } from "../timeline/open.ts";
 import { TimelineReader } from "../timeline/reader.ts";
 import { endTimeline } from "../timeline/saved.ts";
 
-/** The message from the supervisor, to which this process responds with the AuditReport. */
+/** A message from the supervisor, to which this process responds with the AuditReport. */
 export interface AuditMessage extends Omit<AuditJob, "findObstacles"> {
   readonly request: AuditRequest;
   /** Set if the audit is to end the timeline and save it. */
@@ -29,11 +30,16 @@ export interface AuditUpdate extends Pick<AuditJob, "brokers"> {
 }
 
 process.on("disconnect", () => process.exit(0));
-// The supervisor is our own program, so its message needs no validation. If the audit fails, the
-// unhandled rejection ends the process, and the supervisor reports its output.
-process.once("message", (job) => void run(job as AuditMessage));
+// The supervisor ends this process with SIGKILL, so Node would never write the compile cache. Node 20 has none.
+(nodeModule as { flushCompileCache?: () => void }).flushCompileCache?.();
+for (;;) {
+  // The supervisor is our own program, so its message needs no validation. If the audit fails, the
+  // rejection ends the process, and the supervisor reports its output.
+  const [job] = (await once(process, "message")) as [AuditMessage];
+  process.send?.(await run(job));
+}
 
-async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
+async function run({ request, evidence, ...job }: AuditMessage): Promise<AuditOutput> {
   const findObstacles: FindObstacles = async (partitions) => {
     process.send?.({ kind: "waiting", partitions } satisfies AuditOutput);
     const [update] = (await once(process, "message")) as [AuditUpdate];
@@ -48,9 +54,5 @@ async function run({ request, evidence, ...job }: AuditMessage): Promise<void> {
   const copies = { ...copied, logs: source.finalLogs };
   const reason = evidence && endTimeline(timeline, { copies, request }, evidence);
   const problem = `The evidence was not saved, so \`holdfast audit --from\` cannot repeat this audit: ${reason}.`;
-  const output: AuditOutput = {
-    kind: "report",
-    report: withRunWarnings(report, reason ? [problem] : []),
-  };
-  process.send?.(output, () => process.exit(0));
+  return { kind: "report", report: withRunWarnings(report, reason ? [problem] : []) };
 }

@@ -22,7 +22,7 @@ import type {
   WaitOptions,
 } from "../../control/api/types.ts";
 import { Admin } from "./admin.ts";
-import { runAudit } from "./audit-process.ts";
+import { Auditor } from "./audit-process.ts";
 import type { Backend } from "../nodes/backend.ts";
 import { Capabilities } from "./capabilities.ts";
 import { diskFault } from "./disk-fault.ts";
@@ -95,6 +95,7 @@ export class Supervisor implements Operations {
   readonly #nodes: SupervisedNode[] = [];
   readonly #links = new Links(this.#nodes);
   readonly #timeline: ClusterTimeline;
+  readonly #auditor: Auditor;
   readonly #history = new FaultHistory({
     append: (fact) => this.#timeline.writer.append(fact),
     nowMs: () => this.#timeline.nowMs(),
@@ -122,6 +123,7 @@ export class Supervisor implements Operations {
     this.security = backend.security;
     this.#securityOperations = new SecurityOperations(backend.security, this.#history);
     this.#timeline = new ClusterTimeline(host, backend, spec.ledger);
+    this.#auditor = new Auditor(host.signal);
     this.#requestFaults = new RequestFaults({ registry: this.#faults, dataDir: host.dataDir });
     this.target = new ClusterTarget(
       {
@@ -322,10 +324,8 @@ export class Supervisor implements Operations {
       request: { ...options, presumedMissing },
       evidence: endsRun ? this.#host.evidence : undefined,
     };
-    const { dataDir, signal } = this.#host;
-    const report = await runAudit(job, {
-      dataDir,
-      signal,
+    const report = await this.#auditor.run(job, {
+      dataDir: this.#host.dataDir,
       brokers: () =>
         this.nodes.map(({ id, endpoint, state }) => ({
           nodeId: id,
