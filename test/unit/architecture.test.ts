@@ -118,7 +118,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -4,6 +4,7 @@ import type { Logger } from "../../base/logger.ts";
 import type { OpenRpc } from "../../base/rpc.ts";
 import type { Ports } from "../../base/ports.ts";
 import { SystemRandom } from "../../base/random.ts";
+import { blockingNameCalls } from "../../storage/disk/name-calls.ts";
 import { NodeDisk } from "../../storage/disk/node-disk.ts";
 import { hasPageCache } from "../../storage/disk/page-cache-file.ts";
 import { NODE_SYNC_FILES } from "../../storage/disk/sync-files.ts";
@@ -50,10 +51,7 @@ export async function nodePorts(
   const random = new SystemRandom();
   const { diskFaults, peerFaults } =
     supervision ?? loadFaultFiles(config, { clock, logger }, onFaults);
-  const nodeDisk = new NodeDisk({ clock, random, warn: (message) => logger.warn({}, message) });
-  if (config["holdfast.disk.page.cache"] !== "file") {
-    await writeBackPageCacheFiles(config, { disk: nodeDisk, clock, random }, logger);
-  }
+  const nodeDisk = await openNodeDisk(config, { clock, random }, logger);
   const device = diskFaults?.over(nodeDisk, "device") ?? nodeDisk;
   const volatileDisk = maybeVolatile(config, { disk: device, clock, random });
   const cached: Disk = volatileDisk ?? nodeDisk;
@@ -69,6 +67,21 @@ export async function nodePorts(
   };
   const ports = { clock, disk, net, random, offload, logger, openRpc };
   return { ports, volatileDisk, completedDiskOperations: () => nodeDisk.completedCount };
+}
+
+/** Creates the real disk, and writes back any page cache files that this configuration would not reload. */
+async function openNodeDisk(
+  config: BrokerConfig,
+  { clock, random }: Omit<VolatileDiskDependencies, "disk">,
+  logger: Logger,
+): Promise<NodeDisk> {
+  const dependencies = { clock, random, warn: (message: string) => logger.warn({}, message) };
+  if (config["holdfast.disk.page.cache"] === "file") {
+    return new NodeDisk({ names: blockingNameCalls(clock), ...dependencies });
+  }
+  const disk = new NodeDisk(dependencies);
+  await writeBackPageCacheFiles(config, { disk, clock, random }, logger);
+  return disk;
 }
 
 function loadFaultFiles(

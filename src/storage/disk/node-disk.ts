@@ -17,6 +17,7 @@ import { takeDirectoryLock, takeLocalLock } from "./directory-lock.ts";
 import { type Callback, codeOf, DirectoryQueues, runQueued, toDiskError } from "./io-queues.ts";
 import { ignoresCase, LOCK_FILES, maybeFlock } from "./lock-files.ts";
 import { writeLostPages } from "./lost-pages.ts";
+import { type NameCalls, POOLED_NAME_CALLS } from "./name-calls.ts";
 import { SyncDescriptors } from "./sync-descriptors.ts";
 import { attemptSync } from "./sync-files.ts";
 
@@ -36,6 +37,8 @@ export interface NodeDiskDependencies {
   readonly random?: Random;
   /** Receives the warning that a directory's lock holds only on this machine. */
   readonly warn?: (message: string) => void;
+  /** Defaults to POOLED_NAME_CALLS. */
+  readonly names?: NameCalls;
 }
 
 /** The production Disk, backed by `node:fs`. Each locked directory gets its own I/O queues. */
@@ -43,6 +46,7 @@ export class NodeDisk implements Disk {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #warn: NodeDiskDependencies["warn"];
+  readonly #names: NameCalls;
   readonly #queues = new Map<string, DirectoryQueues>();
   readonly #defaultQueues = this.#createQueues();
   /** Real paths of the directories that this process has locked. */
@@ -53,10 +57,12 @@ export class NodeDisk implements Disk {
     clock = new SystemClock(),
     random = new SystemRandom(),
     warn,
+    names = POOLED_NAME_CALLS,
   }: NodeDiskDependencies = {}) {
     this.#clock = clock;
     this.#random = random;
     this.#warn = warn;
+    this.#names = names;
   }
 
   /** The number of asynchronous system calls that have returned. It stops growing if the disk hangs. */
@@ -70,13 +76,13 @@ export class NodeDisk implements Disk {
       O_RDWR | (options.create === true ? O_CREAT : 0) | (options.truncate === true ? O_TRUNC : 0);
     const queues = this.#queuesFor(path);
     const descriptor = await runQueued<number>(queues.operations, "open", path, (done) =>
-      fs.open(path, flags, PRIVATE_FILE_MODE, done),
+      this.#names.open(path, flags, PRIVATE_FILE_MODE, done),
     );
-    return new NodeFile(this.#clock, queues, path, descriptor);
+    return new NodeFile(this.#clock, this.#names, queues, path, descriptor);
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await this.#run("rename", from, (done) => fs.rename(from, to, done));
+    await this.#run("rename", from, (done) => this.#names.rename(from, to, done));
   }
 
   async remove(path: string): Promise<void> {
@@ -107,7 +113,7 @@ export class NodeDisk implements Disk {
 
   async #mkdirOne(path: string): Promise<void> {
     try {
-      await this.#run("mkdir", path, (done) => fs.mkdir(path, done));
+      await this.#run("mkdir", path, (done) => this.#names.mkdir(path, done));
     } catch (error) {
       if (!(error instanceof DiskError) || error.code !== "EEXIST") throw error;
       // Fails with ENOTDIR if the existing path is a file.
@@ -129,12 +135,12 @@ export class NodeDisk implements Disk {
     const queues = this.#queuesFor(path);
     const { O_RDONLY, O_DIRECTORY } = fs.constants;
     const descriptor = await runQueued<number>(queues.operations, "open", path, (done) =>
-      fs.open(path, O_RDONLY | O_DIRECTORY, done),
+      this.#names.open(path, O_RDONLY | O_DIRECTORY, 0, done),
     );
     try {
       await queues.sync("syncDir", path, (done) => fs.fsync(descriptor, (error) => done(error)));
     } finally {
-      await closeDescriptor(queues, path, descriptor);
+      await closeDescriptor(this.#names, queues, path, descriptor);
     }
   }
 
@@ -217,6 +223,7 @@ export class NodeDisk implements Disk {
 class NodeFile implements DiskFile {
   readonly path: string;
   readonly #clock: Clock;
+  readonly #names: NameCalls;
   readonly #queues: DirectoryQueues;
   readonly #descriptor: number;
   readonly #syncDescriptors: SyncDescriptors;
@@ -228,9 +235,16 @@ class NodeFile implements DiskFile {
   #inUseCount = 0;
   #whenUnused: (() => void) | null = null;
 
-  constructor(clock: Clock, queues: DirectoryQueues, path: string, descriptor: number) {
+  constructor(
+    clock: Clock,
+    names: NameCalls,
+    queues: DirectoryQueues,
+    path: string,
+    descriptor: number,
+  ) {
     this.path = path;
     this.#clock = clock;
+    this.#names = names;
     this.#queues = queues;
     this.#descriptor = descriptor;
     this.#syncDescriptors = new SyncDescriptors(descriptor, () => this.#reopen());
@@ -348,7 +362,7 @@ class NodeFile implements DiskFile {
       });
     }
     for (const descriptor of this.#syncDescriptors.all) {
-      await closeDescriptor(this.#queues, this.path, descriptor);
+      await closeDescriptor(this.#names, this.#queues, this.path, descriptor);
     }
   }
 
@@ -389,13 +403,14 @@ class NodeFile implements DiskFile {
 }
 
 async function closeDescriptor(
+  names: NameCalls,
   queues: DirectoryQueues,
   path: string,
   descriptor: number,
 ): Promise<void> {
   await new Promise<void>((settle, reject) => {
     queues.operations.enter(() =>
-      fs.close(descriptor, (error) => {
+      names.close(descriptor, (error) => {
         queues.operations.leave();
         // The descriptor is closed even after EINTR. Retrying could close another file.
         if (error && error.code !== "EINTR") reject(toDiskError(error, "close", path));

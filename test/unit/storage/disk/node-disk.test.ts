@@ -5,6 +5,7 @@ import { fc } from "../../../support/fast-check.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DiskError } from "../../../../src/base/disk.ts";
+import { blockingNameCalls } from "../../../../src/storage/disk/name-calls.ts";
 import { NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
 
 let directory = "";
@@ -47,6 +48,25 @@ describe("NodeDisk", () => {
     expect(disk.completedCount).toBe(2);
     await file.close();
     expect(disk.completedCount).toBe(3);
+  });
+
+  test("runs each blocking name call in its own event loop tick, and reports its error", async () => {
+    const due: (() => void)[] = [];
+    const disk = new NodeDisk({
+      names: blockingNameCalls({ afterPoll: (call) => void due.push(call) }),
+    });
+    const inOneTick = <T>(operation: Promise<T>): Promise<T> => {
+      expect(due).toHaveLength(1);
+      due.pop()?.();
+      return operation;
+    };
+    const path = join(directory, "a/file");
+    expect(await codeOf(inOneTick(disk.open(path)))).toBe("ENOENT");
+    await inOneTick(disk.mkdir(join(directory, "a")));
+    const file = await inOneTick(disk.open(path, { create: true }));
+    await inOneTick(file.close());
+    await inOneTick(disk.rename(path, join(directory, "a/renamed")));
+    expect(await disk.list(join(directory, "a"))).toEqual(["renamed"]);
   });
 
   test("mkdir creates missing parents, accepts an existing directory and never hangs", async () => {
