@@ -220,9 +220,9 @@ export class NodeExitedError extends Error {
   }
 }
 
-function argumentsOf({ file, overrides }: NodeProcessOptions): string[] {
+function argumentsOf({ file, overrides, isSupervised }: NodeProcessOptions): string[] {
   return [
-    ...QUICK_START_ARGUMENTS,
+    ...(isSupervised ? QUICK_START_ARGUMENTS : []),
     brokerProgram(),
     ...(file === undefined ? [] : [file]),
     ...Object.entries(overrides)
