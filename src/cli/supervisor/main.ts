@@ -11,6 +11,7 @@ import type {
   SupervisorEvents,
 } from "../../harness/control/api/ipc.ts";
 import { invoke, parseInput } from "../../harness/control/api/operations.ts";
+import { loadFastify } from "../../harness/control/server/http.ts";
 import { parseSpec } from "../../harness/targets/supervisor/target-options.ts";
 import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
 import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
@@ -46,9 +47,10 @@ const calls: SupervisorCalls = {
     });
     supervisor = await lifecycle.start(parseSpec(spec));
   },
-  detach() {
+  async detach() {
+    // Only an HTTP request can end a detached cluster, and the installation may have been replaced by then.
+    await loadFastify();
     isDetached = true;
-    return Promise.resolve();
   },
   callOperation: (name, input) => invoke(started(), name, input),
   target: () => Promise.resolve(expose(started().target)),

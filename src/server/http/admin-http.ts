@@ -21,6 +21,8 @@ export interface ObservedBroker {
  */
 const LIMITS = { maxConnections: 64, timeoutMs: 10_000 };
 
+const BASE_URL = "http://localhost";
+
 /** The content type of Prometheus's text format. */
 const METRICS_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -47,9 +49,9 @@ export class AdminHttp {
     this.#broker = broker;
     // Start collecting on the first scrape: sampling the event loop delay wakes the process 100
     // times a second.
-    let opening: Promise<(text: MetricsText) => Promise<void>> | undefined;
+    let writeProcessMetrics: ((text: MetricsText) => Promise<void>) | undefined;
     this.#scrape = coalesced(async (prefix) => {
-      const writeProcessMetrics = await (opening ??= openProcessMetrics(clock));
+      writeProcessMetrics ??= await openProcessMetrics(clock);
       const text = new MetricsText(prefix);
       await broker().writeMetrics(text);
       await writeProcessMetrics(text);
@@ -87,7 +89,7 @@ export class AdminHttp {
   }
 
   async #respond({ method, url = "" }: IncomingMessage): Promise<AdminResponse> {
-    const { pathname, searchParams } = new URL(url, "http://localhost");
+    const { pathname, searchParams } = URL.parse(url, BASE_URL) ?? new URL(BASE_URL);
     const route = `${method === "HEAD" ? "GET" : method} ${pathname}`;
     switch (route) {
       case "GET /livez":

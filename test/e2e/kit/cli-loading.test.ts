@@ -1,8 +1,8 @@
 // What keeps a command's start short. This test checks the causes, and measures no time.
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 
 test.each(["cluster info", "audit"])(
@@ -30,3 +30,25 @@ test.each(["cluster info", "audit"])(
     expect(urls.filter((url) => /^node:.*undici/.test(url))).toEqual([]);
   },
 );
+
+test("a detached cluster can be controlled after its installation has been removed", () => {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-"));
+  const cluster = (root: string, ...args: string[]) =>
+    spawnSync(
+      process.execPath,
+      [join(root, "bin/holdfast"), "cluster", ...args, "--data-dir", join(directory, "data")],
+      { encoding: "utf8" },
+    );
+  for (const path of ["bin", "package.json", "dist/bin"])
+    cpSync(path, join(directory, path), { recursive: true });
+  symlinkSync(resolve("node_modules"), join(directory, "node_modules"));
+  onTestFinished(() => {
+    cpSync("dist/bin", join(directory, "dist/bin"), { recursive: true });
+    cluster(".", "down");
+    rmSync(directory, { recursive: true });
+  });
+  expect(cluster(directory, "up", "--detach", "--nodes", "1", "--base-port", "0").status).toBe(0);
+
+  rmSync(join(directory, "dist/bin"), { recursive: true });
+  expect(cluster(".", "info")).toMatchObject({ status: 0, stderr: "" });
+});

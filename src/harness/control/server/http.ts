@@ -1,4 +1,4 @@
-import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
+import type { default as Fastify, FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { once } from "node:events";
 import type { Server } from "node:http";
 import { isIPv6 } from "node:net";
@@ -117,6 +117,7 @@ export async function startHttpServer(
     (loading ??= loadApp(server, name, addRoutes, rules)).then(
       (app) => app.routing(request, response),
       (error: unknown) => {
+        loading = undefined;
         response.writeHead(ERROR_STATUSES.INTERNAL, { "content-type": "application/json" });
         response.end(JSON.stringify(errorBodyOf(error)));
       },
@@ -128,6 +129,11 @@ export async function startHttpServer(
   return { url, close };
 }
 
+/** Loads the code that the first request needs. */
+export async function loadFastify(): Promise<typeof Fastify> {
+  return (await import("fastify")).default;
+}
+
 /** Builds the Fastify application that handles the requests of `server`. */
 async function loadApp(
   server: Server,
@@ -135,7 +141,7 @@ async function loadApp(
   addRoutes: (app: FastifyInstance) => void,
   rules: ServerRules,
 ): Promise<FastifyInstance> {
-  const { default: fastify } = await import("fastify");
+  const fastify = await loadFastify();
   // Fastify's messages do not name the limits.
   const onError: ServerRules["sendError"] = (error, request, reply) => {
     if (error instanceof fastify.errorCodes.FST_ERR_CTP_BODY_TOO_LARGE)

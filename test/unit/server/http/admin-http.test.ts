@@ -152,7 +152,7 @@ describe("the admin HTTP server", () => {
       ["log-directories", true],
       ["metadata-log", true],
     ]);
-    expect((await get("/else")).status).toBe(404);
+    for (const path of ["/else", "//"]) expect((await get(path)).status).toBe(404);
   });
 
   test.each([
