@@ -32,7 +32,7 @@ export type Encoding = "utf8" | "base64";
 /** The result of an attempt that has to wait for a partition's high watermark. The test kit then checks whether that can advance. */
 export class Uncommitted extends Pending {}
 
-/** The place of a record in a topic. */
+/** The position of a record in a topic. */
 export interface Position {
   readonly partition: number;
   readonly offset: number;
@@ -47,7 +47,7 @@ export interface IdRecord extends Position, FoundIds {
 /** A part of a topic's committed records. */
 export interface IdPage {
   readonly records: readonly IdRecord[];
-  /** Where the next page begins. Null for the last. */
+  /** The position at which the next page begins, or null if this page is the last. */
   readonly next: Position | null;
 }
 

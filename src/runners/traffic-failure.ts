@@ -3,7 +3,7 @@ import type { TrafficEvidence } from "../harness/control/client/traffic.ts";
 import type { FindingKind } from "../harness/checks/types.ts";
 import { distinctOf } from "../harness/control/client/id-tally.ts";
 import { formatLines, type Line, paragraph } from "../harness/report/layout.ts";
-import { formatCount } from "../harness/report/text.ts";
+import { agree, formatCount } from "../harness/report/text.ts";
 import type { Finding } from "../harness/report/types.ts";
 import { groupFindings } from "../harness/report/verdict.ts";
 
@@ -12,7 +12,7 @@ interface Case {
   readonly ids: readonly string[];
   readonly fate: string;
   readonly findings: readonly Finding[];
-  /** What to do if the audit has no finding. */
+  /** The advice that is shown if the audit has no finding. */
   readonly hint?: string | undefined;
 }
 
@@ -66,7 +66,7 @@ export async function describeFailure(
 function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { topic, audit } = evidence;
   const losses = findingsOf(evidence, topic, ["lost"]);
-  const count = countOf(losses);
+  const count = recordCountOf(losses);
   if (count >= ids.length)
     return { ids, fate: `stored in topic ${topic}, and then lost`, findings: losses };
   const findings = [...losses, ...findingsOf(evidence, topic, ["abandoned"])];
@@ -85,7 +85,7 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { sinkName, sinkTopic, groups = [], hasParts } = consumers ?? {};
   const skips = findingsOf(evidence, topic, ["skipped"]);
   const losses = findingsOf(evidence, sinkTopic, ["lost"]);
-  if (countOf(losses) >= ids.length) {
+  if (recordCountOf(losses) >= ids.length) {
     const fate = `consumed, and their outputs were stored in ${sinkName}, and then lost`;
     return { ids, fate, findings: losses };
   }
@@ -129,7 +129,7 @@ function findingsOf(
   );
 }
 
-function countOf(findings: readonly Finding[]): number {
+function recordCountOf(findings: readonly Finding[]): number {
   return findings.reduce((sum, each) => sum + each.count, 0);
 }
 
@@ -140,7 +140,7 @@ function linesOf({ ids, fate, findings, hint }: Case): Line[] {
     { text: "" },
     paragraph(
       "",
-      `${formatCount(ids.length)} ${ids.length === 1 ? "was" : "were"} ${fate}${ids.length > SHOWN_IDS ? ", such as" : ""}:`,
+      `${formatCount(ids.length)} ${agree(ids.length, "was", "were")} ${fate}${ids.length > SHOWN_IDS ? ", such as" : ""}:`,
     ),
     ...ids.slice(0, SHOWN_IDS).map((id) => ({ text: `  ${id}` })),
     ...causes.flatMap(({ findings: [{ message, cause, fix }] }) => [

@@ -28,7 +28,7 @@ export interface BootstrapCredential {
  * contains the start of another, or a wrong separator would give one user the password of the next.
  */
 const CREDENTIAL = /([\w-]+)=\[((?:(?!SCRAM-SHA-\d+=\[|\]\W*\[\w+=).)*?)\][\s,]*(?=$|[\w-]+=\[)/gsy;
-/** As in Kafka, every comma separates two fields, even inside quotes. */
+/** One field of a credential. Every comma separates two fields, even inside quotes, as in Kafka. */
 const FIELD = /\s*(name|password|iterations|salt|saltedpassword)=([^,]*)(?:,|$)/gy;
 
 /**

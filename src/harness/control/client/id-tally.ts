@@ -6,7 +6,7 @@ interface Copy extends Position {
   readonly previous: Copy | undefined;
 }
 
-/** Where one reading of a topic or a sink has found the ids of a traffic. It keeps no record. */
+/** The positions of a traffic's ids in one reading of a topic or a sink. It does not keep the records' contents. */
 export class IdTally {
   /** The offsets of the first and the last record with one of the ids, by partition. */
   readonly ranges = new Map<number, { readonly first: number; last: number }>();

@@ -8,7 +8,10 @@ import type { Progress } from "./consumer-watch.ts";
 export interface SinkWait {
   readonly sinkName: string;
   readonly acknowledgedCount: number;
-  /** Only if the sink `isFinal` do rows without any id show that the ids cannot be seen. Before, they may precede the first output. */
+  /**
+   * Reads the sink and compares. If `isFinal`, it rejects a sink whose rows all lack an id. Earlier that is no error,
+   * because such rows may precede the first output.
+   */
   readonly compare: (isFinal: boolean) => Promise<Comparison>;
   /** Null if the sink is the topic itself, so that no consumer writes it. */
   readonly readProgress: (() => Promise<Progress>) | null;
@@ -21,7 +24,7 @@ export interface SinkWait {
 /** One reading of the sink. */
 interface Round {
   readonly wait: SinkWait;
-  /** From just before it, if that is needed. */
+  /** The groups' offsets from just before the reading. Undefined if this round has not read them. */
   readonly progress: Progress | undefined;
   /** Whether the time is up. */
   readonly isLast: boolean;

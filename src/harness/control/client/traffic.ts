@@ -145,7 +145,7 @@ export class Traffic {
   /** Resumes `#run` while it is at the max concurrency. */
   #onSettled: (() => void) | null = null;
   #isStopped = false;
-  /** Ends with the first `stop`, during which a consumer may still join. */
+  /** Whether the groups are still polled. That lasts until the first `stop` ends, because a consumer may join during it. */
   #isWatching = true;
   #hasWarned = false;
   /** Set if the send function cannot tell success from failure, or if fake timers have stopped the sends. */
@@ -178,8 +178,7 @@ export class Traffic {
     this.#topic = topic;
     this.#sendFunction = send;
     this.#sinkOption = options.sink;
-    this.#sink =
-      typeof sink === "function" ? functionSink(sink, cluster.closed) : this.#topicSink(sink);
+    this.#sink = this.#sinkOf(sink);
     this.#watch = sink === topic ? null : new ConsumerWatch(topic, () => cluster.readGroups(topic));
     this.#sends = {
       indexes: this.#indexes,
@@ -228,7 +227,7 @@ export class Traffic {
    * It also does so if the topic has an id in records that differ, unless the traffic has {@link TrafficOptions.recordsPerSend}.
    */
   stop(options: WaitOptions = {}): Promise<TrafficResult> {
-    return this.#stop(options, true).finally(() => (this.#isWatching = false));
+    return this.#stop(options, true);
   }
 
   /**
@@ -239,9 +238,7 @@ export class Traffic {
     options: WaitOptions,
     checksDuplicates: boolean,
   ): Promise<TrafficEvidence> {
-    const result = await this.#stop(options, checksDuplicates).finally(
-      () => (this.#isWatching = false),
-    );
+    const result = await this.#stop(options, checksDuplicates);
     const topic = this.#topic;
     const sinkTopic = typeof this.#sinkOption === "string" ? this.#sinkOption : null;
     const consumers = this.#watch && {
@@ -258,7 +255,13 @@ export class Traffic {
     return { ...result, topic, startMs: this.#startMs, consumers, audit: (await audit) ?? null };
   }
 
-  async #stop(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
+  #stop(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
+    return this.#stopAndCompare(options, checksDuplicates).finally(
+      () => (this.#isWatching = false),
+    );
+  }
+
+  async #stopAndCompare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
     this.#isStopped = true;
     const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
     const topic = this.#topic;
@@ -416,25 +419,27 @@ export class Traffic {
     ];
   }
 
-  /** The traffic's own topic is empty if it has been seen, and is unknown now. */
-  #topicSink(name: string): Sink {
-    const readIds: ReadIds = async (...args) => {
-      try {
-        const page = await this.#cluster.readIds(...args);
-        this.#hasSeenTopic ||= name === this.#topic;
-        return page;
-      } catch (error) {
-        const isUnknown = error instanceof ClusterError && error.code === "NOT_FOUND";
-        if (isUnknown && name === this.#topic && this.#hasSeenTopic)
-          return { records: [], next: null };
-        throw error;
-      }
-    };
-    return topicSink(readIds, name);
+  #sinkOf(sink: string | SinkFunction): Sink {
+    if (typeof sink === "function") return functionSink(sink, this.#cluster.closed);
+    if (sink !== this.#topic) return topicSink(this.#cluster.readIds, sink);
+    return topicSink((...args) => this.#readOwnIds(...args), sink);
+  }
+
+  /** Reads a page of the traffic's own topic. A topic that has been seen, and is unknown now, is empty. */
+  async #readOwnIds(...args: Parameters<ReadIds>): ReturnType<ReadIds> {
+    try {
+      const page = await this.#cluster.readIds(...args);
+      this.#hasSeenTopic = true;
+      return page;
+    } catch (error) {
+      const isUnknown = error instanceof ClusterError && error.code === "NOT_FOUND";
+      if (isUnknown && this.#hasSeenTopic) return { records: [], next: null };
+      throw error;
+    }
   }
 
   async #readTopic(options: WaitOptions): Promise<IdTally> {
-    return (await tallyOf(this.#topicSink(this.#topic), this.#sends, options)).tally;
+    return (await tallyOf(this.#sinkOf(this.#topic), this.#sends, options)).tally;
   }
 
   async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<Comparison> {
