@@ -100,7 +100,7 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
       "Compare their records in the topic with their rows, to see whether the producer or the consumer has dropped one.";
     return {
       ids,
-      fate: `in topic ${topic}, but have fewer rows in ${sinkName} than recordsPerSend`,
+      fate: `stored in topic ${topic}, but with fewer rows in ${sinkName} than recordsPerSend`,
       findings,
       hint,
     };

@@ -115,7 +115,7 @@ function withLag(message: string, progress: Progress | undefined): string {
   const sentences = behind.map(({ description }) => description);
   if (behind.length > 0 && others.length > 0)
     sentences.push(
-      `Group ${others.join(", ")} has committed all records. If only that writes the sink, stop the other consumers before the traffic.`,
+      `Group ${others.join(", ")} has committed all records. If the groups that lag do not write to the sink, stop their consumers before keepSending().`,
     );
   return [message, ...sentences].join(" ");
 }

@@ -52,6 +52,7 @@ export function functionSink(readRows: SinkFunction, closed: AbortSignal): Sink 
       const settled = new AbortController();
       const limit = sleep(limitMs, AbortSignal.any([closed, settled.signal]));
       const read = await Promise.race([rowsOf(readRows), limit]).finally(() => settled.abort());
+      closed.throwIfAborted();
       if (read === undefined)
         throw new ClusterError("TIMEOUT", `The sink function has not settled in ${limitMs} ms.`);
       rows = read;

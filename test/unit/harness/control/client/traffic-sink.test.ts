@@ -46,11 +46,11 @@ async function sendAndConsume(
     return Promise.resolve(state.topic.push(id));
   };
   const all = { sink: () => state.rows, ratePerSecond: 100, ...options };
-  const { traffic } = start(send, state.topic, all, { readGroups, ...overrides });
+  const { traffic, close } = start(send, state.topic, all, { readGroups, ...overrides });
   while (ids.length < 10) await vi.advanceTimersByTimeAsync(10);
   state.rows = [...ids];
   state.committed = ids.length;
-  return { traffic, state, ids };
+  return { traffic, close, state, ids };
 }
 
 /** Lets time pass until `promise` settles, and returns how much. `changes` happen at their times, in ms. */
@@ -248,6 +248,12 @@ describe("a sink that cannot be compared", () => {
     await expect(settled(traffic.stop())).rejects.toMatchObject(
       failure("TIMEOUT", "has not settled"),
     );
+  });
+
+  test("is not blamed if the cluster closes while it is read", async () => {
+    const { traffic, close } = await sendAndConsume({ sink: () => new Promise(() => {}) });
+    const result = settled(traffic.stop(), { 1000: close });
+    await expect(result).rejects.toMatchObject({ code: "CLOSED" });
   });
 
   test("is awaited while the consumer has yet to create it", async () => {
