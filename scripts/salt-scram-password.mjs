@@ -3,9 +3,7 @@
 import { pbkdf2Sync, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { ConfigError } from "../src/server/config/error.ts";
-import { parseBootstrapCredentials } from "../src/server/config/scram.ts";
-
-const SALT_BYTES = 32;
+import { generateSalt, parseBootstrapCredentials } from "../src/server/config/scram.ts";
 
 try {
   const credentials = parseBootstrapCredentials(readFileSync(0, "utf8"));
@@ -19,7 +17,7 @@ try {
 }
 
 function withSaltedPassword({ mechanism, name, iterations, salt: givenSalt, secret }) {
-  const salt = givenSalt ?? randomBytes(SALT_BYTES);
+  const salt = givenSalt ?? generateSalt({ bytes: randomBytes });
   const saltedPassword =
     secret.kind === "salted"
       ? secret.saltedPassword

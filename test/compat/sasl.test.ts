@@ -7,6 +7,9 @@ import { killProcessesIn } from "../support/child-processes.ts";
 import { KafkaProcess } from "../support/kafka-process.ts";
 import { KafkaTools } from "../support/kafka-tools.ts";
 import { conformanceConfig, saslConformance } from "../support/sasl/conformance.ts";
+import { TEXT_SALT } from "../support/sasl/credentials.ts";
+import { SaslPeer } from "../support/sasl/peer.ts";
+import { until } from "../support/until.ts";
 
 let folder: string;
 
@@ -21,6 +24,7 @@ afterAll(async () => {
 
 describe("Apache Kafka", () => {
   let port = 0;
+  let bootstrap = "";
 
   beforeAll(async () => {
     const config = await conformanceConfig(folder);
@@ -32,10 +36,20 @@ describe("Apache Kafka", () => {
       flags: [`-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=${jwks}`],
     });
     port = kafka.portOf("SASL_PLAINTEXT");
+    bootstrap = kafka.bootstrap;
     return () => kafka.kill9();
   });
 
   saslConformance(() => port);
+
+  test("gives a user from kafka-configs a salt that is text", async () => {
+    const line =
+      "--alter --entity-type users --entity-name dora --add-config SCRAM-SHA-512=[password=a]";
+    await new KafkaTools({ bootstrap }).result("kafka-configs", line.split(" "));
+    const saltOf = () => SaslPeer.over(port, (peer) => peer.saltOf("dora"));
+    await until(async () => (await saltOf()) !== "", "the broker has the credential");
+    expect(await saltOf()).toMatch(TEXT_SALT);
+  });
 });
 
 describe("kafka-configs", () => {
@@ -65,6 +79,11 @@ describe("kafka-configs", () => {
     const { stdout, stderr } = await tools.result("kafka-configs", args);
     return stdout + stderr;
   }
+
+  test("the bootstrap user has a salt that is text", async () => {
+    const port = Number(broker.bootstrapServers.split(":")[1]);
+    expect(await SaslPeer.over(port, (peer) => peer.saltOf("admin"))).toMatch(TEXT_SALT);
+  });
 
   test("creates, describes and deletes a SCRAM user, starting from the bootstrap user", async () => {
     const alter = "--alter --entity-name carol";

@@ -1,3 +1,4 @@
+import type { Random } from "../../base/random.ts";
 import { ConfigError } from "./error.ts";
 
 /** The SCRAM mechanisms, with the ids that identify them in requests and metadata records. */
@@ -10,6 +11,13 @@ export type ScramMechanism = (typeof SCRAM_MECHANISMS)[number];
 
 /** The range of PBKDF2 iteration counts that Kafka accepts for a credential. */
 export const SCRAM_ITERATIONS = { min: 4096, max: 16_384 } as const;
+
+const SALT_RANDOM_BYTES = 32;
+
+/** Returns a new salt. It is ASCII text, like those of Kafka's tools, because some clients decode a salt as text. */
+export function generateSalt(random: Pick<Random, "bytes">): Buffer {
+  return Buffer.from(random.bytes(SALT_RANDOM_BYTES).toString("hex"));
+}
 
 /** A SCRAM credential with which a new cluster starts. */
 export interface BootstrapCredential {

@@ -5,6 +5,7 @@ import { APIS } from "../../protocol/apis.ts";
 import type { AlterUserScramCredentialsRequest } from "../../protocol/messages/51-alter-user-scram-credentials.ts";
 import {
   type BootstrapCredential,
+  generateSalt,
   SCRAM_ITERATIONS,
   SCRAM_MECHANISMS,
   type ScramMechanism,
@@ -23,7 +24,6 @@ import {
 type Deletion = AlterUserScramCredentialsRequest["deletions"][number];
 type Upsertion = AlterUserScramCredentialsRequest["upsertions"][number];
 
-const GENERATED_SALT_BYTES = 24;
 /** Every node keeps every salt in memory, and sends it to unauthenticated clients. */
 const MAX_SALT_BYTES = 1024;
 
@@ -76,7 +76,7 @@ export function bootstrapCredentialRecords(
 ): Promise<Buffer[]> {
   const records = credentials.map(async ({ mechanism, name, iterations, secret, ...given }) => {
     const { keyBytes, digest } = mechanism;
-    const salt = given.salt ?? random.bytes(GENERATED_SALT_BYTES);
+    const salt = given.salt ?? generateSalt(random);
     const saltedPassword =
       secret.kind === "salted"
         ? secret.saltedPassword

@@ -23,6 +23,8 @@ import { holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { portOf, START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { ConsoleClient, startConsole } from "../../support/console-client.ts";
 import { readMetrics } from "../../support/metrics.ts";
+import { TEXT_SALT } from "../../support/sasl/credentials.ts";
+import { SaslPeer } from "../../support/sasl/peer.ts";
 
 const WRITE: Acl = { user: "shop", operations: ["Write"], topic: "orders" };
 /** A password that no listener uses. */
@@ -381,3 +383,9 @@ async function fingerprintOf(
   socket.destroy();
   return fingerprint256;
 }
+
+test("a SCRAM user has a salt that is text, as on Kafka", async () => {
+  await using cluster = await start({ security: { sasl: "scram-sha-512", users: ["shop"] } });
+  const salt = await SaslPeer.over(portOf(cluster.node(1)), (peer) => peer.saltOf("shop"));
+  expect(salt).toMatch(TEXT_SALT);
+});

@@ -90,3 +90,6 @@ export class TokenIssuer {
 export function bearerMessage(token: string, gs2Header = "n,,"): string {
   return `${gs2Header}\u0001auth=Bearer ${token}\u0001\u0001`;
 }
+
+/** The alphabet of the salts that Kafka's tools generate, and a length that they reach. */
+export const TEXT_SALT = /^[0-9a-z]{20,}$/;

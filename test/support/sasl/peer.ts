@@ -104,6 +104,12 @@ export class SaslPeer {
       : first;
   }
 
+  /** Resolves with the salt of a user's SCRAM-SHA-512 credential as text, which is empty if the user has none. */
+  async saltOf(user: string): Promise<string> {
+    await this.begin("SCRAM-SHA-512", scramFirst(user));
+    return Buffer.from(/,s=([^,]+)/.exec(this.challenge)?.[1] ?? "", "base64").toString("latin1");
+  }
+
   /** Sends a request that needs authentication. */
   async probe(topics: readonly { name: string }[] = []): Promise<"served" | "closed"> {
     const request = {

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { APIS } from "../../../protocol/apis.ts";
 import { errorName } from "../../../protocol/errors/kafka-error.ts";
+import { generateSalt } from "../../../server/config/scram.ts";
 import type { AclBinding } from "../../../server/security/acl/binding.ts";
 import type { UserCredentials } from "../../control/api/security.ts";
 import {
@@ -59,7 +60,10 @@ export async function replaceScramUsers(
     .map(({ user }) => ({ name: user, mechanism: code }));
   const upsertions = await Promise.all(
     users.map(async ({ name, password }) => {
-      const salting = { salt: randomBytes(16), iterations: MIN_SCRAM_ITERATIONS };
+      const salting = {
+        salt: generateSalt({ bytes: randomBytes }),
+        iterations: MIN_SCRAM_ITERATIONS,
+      };
       const saltedPassword = await saltPassword(mechanism, password, salting);
       return { name, mechanism: code, saltedPassword, ...salting };
     }),

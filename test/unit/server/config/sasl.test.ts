@@ -164,3 +164,13 @@ test("kafka-storage format salts the literal password, and keeps the user's name
     { name: String.raw`shop\ann`, secret: { saltedPassword } },
   ]);
 });
+
+test("kafka-storage format gives each user a new salt that is text, as on Kafka", async () => {
+  const salted = await outputOf(
+    "node",
+    ["--import", "tsx", "scripts/salt-scram-password.mjs"],
+    "SCRAM-SHA-512=[name=ann,password=same],SCRAM-SHA-512=[name=bob,password=same]",
+  );
+  const salts = parseBootstrapCredentials(salted).map(({ salt }) => salt!.toString("latin1"));
+  expect([...new Set(salts)]).toEqual(Array(2).fill(expect.stringMatching(/^[0-9a-f]{64}$/)));
+});
