@@ -450,6 +450,31 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     );
   });
 
+  test("goes on without the optional dependencies that are inactive or fail", async ({
+    folder,
+  }) => {
+    const common = { image: "node:24-bookworm-slim", command: "sleep infinity", init: true };
+    const optional = (condition: string) => ({ condition, required: false });
+    const services = {
+      tracing: { ...common, profiles: ["debug"] },
+      warmup: { ...common, command: ["sh", "-c", "echo no cache; exit 7"] },
+      metrics: { ...common, healthcheck: { test: "false", interval: "1s", retries: 1 } },
+      worker: {
+        depends_on: {
+          tracing: optional("service_started"),
+          warmup: optional("service_completed_successfully"),
+          metrics: optional("service_healthy"),
+        },
+      },
+    };
+    writeFileSync(join(folder, "more.yaml"), JSON.stringify({ services }));
+    const options = { ...OPTIONS, compose: [SHOP_FILE, "more.yaml"], faults: "application-crash" };
+    const { code, stdout, stderr } = await startRun(folder, options).exited;
+    expect(code, stdout + stderr).toBe(0);
+    expect(stderr).toContain("The optional service warmup exited with code 7 (no cache).");
+    expect(stderr).toContain("The optional service metrics is unhealthy.");
+  });
+
   test("a job that fails ends the run with its output, and leaves nothing behind", async ({
     folder,
   }) => {

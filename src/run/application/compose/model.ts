@@ -12,7 +12,9 @@ const service = z.looseObject({
   environment: z.record(z.string(), z.string().nullable()).optional(),
   container_name: z.string().optional(),
   hostname: z.string().optional(),
-  depends_on: z.record(z.string(), z.looseObject({ condition: z.string() })).optional(),
+  depends_on: z
+    .record(z.string(), z.looseObject({ condition: z.string(), required: z.boolean().optional() }))
+    .optional(),
   links: z.array(z.string()).optional(),
   extra_hosts: z.array(z.string()).optional(),
   network_mode: z.string().optional(),

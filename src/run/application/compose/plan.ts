@@ -99,7 +99,7 @@ export function planOf(original: Project, options: PlanOptions): ComposePlan {
     if (replicas > 1 && fixedPortsOf(each).length > 0)
       notify("publishes its ports only from its first instance");
     const service: Service = {
-      ...isolated(each, omitted, named("driver")),
+      ...isolated(each, kept, named("driver")),
       ...imageOf(name, each, images),
       ...(hasFewBrokers &&
         roles.get(name) !== "support" &&
@@ -198,14 +198,18 @@ function scaledServicesOf(
   return (portless.length > 0 ? portless : wanted).map(([name]) => name);
 }
 
-/** Removes what refers to omitted services or to containers outside the project. Drivers start last, so no service waits for one. */
+/**
+ * Removes the references to all but the `kept` services: to omitted ones, optional ones of an inactive profile, and
+ * containers outside the project. Drivers start last, so no service waits for one.
+ */
 function isolated(
   service: Service,
-  omitted: readonly string[],
+  kept: readonly [string, Service][],
   drivers: readonly string[],
 ): Service {
   const { container_name: alias, depends_on = {}, links, networks, volumes_from } = service;
-  const isKept = (reference: string): boolean => !omitted.includes(reference.replace(/:.*/, ""));
+  const isKept = (reference: string): boolean =>
+    kept.some(([name]) => name === reference.replace(/:.*/, ""));
   const withAlias = Object.entries(networks ?? {}).map(([name, network]) => {
     const aliases = [network?.aliases ?? [], alias ?? []].flat();
     return [name, { ...network, aliases }] as const;

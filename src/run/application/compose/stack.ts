@@ -161,6 +161,11 @@ export class ComposeStack implements Deployment {
       ...unrelayed.map(
         ({ service }) => `${service} gets no faults, because no relay can stand in for it.`,
       ),
+      ...Array.from(
+        this.#startup?.skipped ?? [],
+        ([service, predicate]) =>
+          `The optional service ${service} ${predicate}. The run goes on without it.`,
+      ),
       ...this.#unready.map(
         (service) =>
           `The processes started without waiting any longer for ${service} to end. If it is a migration, raise --start-timeout. If it never ends, give it "restart: unless-stopped".`,

@@ -3,7 +3,7 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { sleep } from "../../../client/wait.ts";
 import { HEALTH_POLL_MS } from "./container.ts";
 import { type ContainerInfo, docker, inspect, lastLinesOf } from "./docker.ts";
-import { fixedPortsOf, type Service } from "./model.ts";
+import { fixedPortsOf, type Project, type Service } from "./model.ts";
 import { type ComposePlan, needsApplication } from "./plan.ts";
 import { isInstance, mayBeJob } from "./roles.ts";
 
@@ -18,7 +18,7 @@ type IsListening = (id: string, ports: readonly number[]) => Promise<boolean>;
 
 interface WaitOptions {
   readonly isMet?: (info: ContainerInfo) => Promise<boolean>;
-  readonly isOptional?: (info: ContainerInfo) => boolean;
+  readonly mayBeOverdue?: (info: ContainerInfo) => boolean;
 }
 
 export interface StartupDependencies {
@@ -39,9 +39,15 @@ export interface StartupDependencies {
 export class Startup {
   readonly #dependencies: StartupDependencies;
   readonly #starts = new Map<string, Promise<void>>();
+  readonly #skipped = new Map<string, string>();
 
   constructor(dependencies: StartupDependencies) {
     this.#dependencies = dependencies;
+  }
+
+  /** What has happened to each optional service that the others have stopped waiting for, such as "exited with code 1". */
+  get skipped(): ReadonlyMap<string, string> {
+    return this.#skipped;
   }
 
   /** Starts the services that do not need the application, and waits until they are as the application needs them. */
@@ -73,7 +79,7 @@ export class Startup {
       services.map(async ([name, service]) => {
         const isUp = await this.#waitFor(name, UP, signal, {
           isMet: (info) => isServiceUp(service, info, isListening),
-          isOptional: (info) => !hasHealthcheck(info) && fixedPortsOf(service).length === 0,
+          mayBeOverdue: (info) => !hasHealthcheck(info) && fixedPortsOf(service).length === 0,
         });
         return isUp ? [] : name;
       }),
@@ -115,37 +121,63 @@ export class Startup {
     return starting;
   }
 
-  /** Resolves with false if the time has run out for a container whose condition `isOptional`. */
+  /** Resolves with false if the time has run out for a container that `mayBeOverdue`. */
   async #waitFor(
     name: string,
     condition: string,
     signal: AbortSignal,
     {
       isMet = (info: ContainerInfo) => Promise.resolve(meets(info, condition)),
-      isOptional,
+      mayBeOverdue = () => false,
     }: WaitOptions = {},
   ): Promise<boolean> {
     const { plan, containers, timeoutMs } = this.#dependencies;
     const deadlineMs = clock.nowMs() + timeoutMs;
+    const isRequired = requires(plan.project, name, condition);
+    const fail = async (info: ContainerInfo, problem: string, remedy?: string): Promise<void> => {
+      const predicate = problem + (await outputOf(info));
+      if (isRequired) throw failure(name, predicate, remedy);
+      this.#skipped.set(name, predicate);
+    };
     // The run restarts a container of the application that exits.
     const mayRecover = plan.roles.get(name) === "application";
-    while (!signal.aborted) {
+    while (!signal.aborted && (isRequired || !this.#skipped.has(name))) {
       const all = await inspect(containers.get(name) ?? []);
       const results = await Promise.all(all.map(isMet));
       const pending = all[results.indexOf(false)];
       if (pending === undefined) break;
-      const { Status, ExitCode } = pending.State;
-      if (Status === "exited" && !mayRecover)
-        throw failure(name, `exited with code ${ExitCode}${await outputOf(pending)}`);
-      if (clock.nowMs() > deadlineMs) {
-        if (isOptional?.(pending) === true) return false;
-        const problem = `did not reach ${condition} within ${timeoutMs / 1_000} s${await outputOf(pending)}`;
-        throw failure(name, problem, "Correct the service, or raise --start-timeout");
+      const ending = endingOf(pending, { mayRecover, isRequired });
+      if (ending !== null) await fail(pending, ending);
+      else if (clock.nowMs() <= deadlineMs) await sleep(HEALTH_POLL_MS, signal);
+      else if (mayBeOverdue(pending)) return false;
+      else {
+        const problem = `did not reach ${condition} within ${timeoutMs / 1_000} s`;
+        await fail(pending, problem, "Correct the service, or raise --start-timeout");
       }
-      await sleep(HEALTH_POLL_MS, signal);
     }
     return true;
   }
+}
+
+/**
+ * Whether the start has to fail if a service does not meet a condition. It need not if each `depends_on` that asks for that
+ * condition, or else each one that names the service, has `required: false`.
+ */
+function requires({ services }: Project, name: string, condition: string): boolean {
+  const all = Object.values(services).flatMap(({ depends_on }) => depends_on?.[name] ?? []);
+  const asking = all.filter((each) => each.condition === condition);
+  return (
+    all.length === 0 || (asking.length > 0 ? asking : all).some((each) => each.required !== false)
+  );
+}
+
+/** Returns why waiting for a container is pointless. Like Compose, the run does not wait for an unhealthy optional one to recover. */
+function endingOf(
+  { State }: ContainerInfo,
+  { mayRecover, isRequired }: { readonly mayRecover: boolean; readonly isRequired: boolean },
+): string | null {
+  if (State.Status === "exited" && !mayRecover) return `exited with code ${State.ExitCode}`;
+  return State.Health?.Status === "unhealthy" && !isRequired ? "is unhealthy" : null;
 }
 
 async function isServiceUp(

@@ -404,3 +404,10 @@ describe("rejects", () => {
     expect(() => configOf({ compose: ["compose.yaml"], ...options })).toThrow(message);
   });
 });
+
+test("an optional dependency on a service of an inactive profile is dropped", () => {
+  const optional = { condition: "service_started", required: false };
+  const app = { ...APP, depends_on: { tracing: optional, cache: optional } };
+  const { project } = plan({ kafka: KAFKA, app, cache: { image: "redis" } });
+  expect(project.services["app"]?.depends_on).toEqual({ cache: optional });
+});

@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import type { Service } from "../../../../../src/run/application/compose/model.ts";
 import { planOf } from "../../../../../src/run/application/compose/plan.ts";
@@ -54,4 +54,55 @@ test("a service that neither ends nor listens is only named, unless it publishes
   await expect(
     waitFor({ ports: [{ published: "8080" }] }, [RUNNING], { timeoutMs: -1 }),
   ).rejects.toThrow("side did not reach readiness");
+});
+
+describe("a dependency that fails", () => {
+  const EXITED = { Status: "exited", ExitCode: 1 };
+  const UNHEALTHY = { ...RUNNING, Health: { Status: "unhealthy" } };
+  const STARTING = { ...RUNNING, Health: { Status: "starting" } };
+
+  /** Starts a project in which each of `edges` is an application's `depends_on` for the service. */
+  async function start(state: object, timeoutMs: number, ...edges: [string, boolean][]) {
+    engine.states = [state];
+    const applications = edges.map(([condition, required], index): [string, Service] => [
+      `app${index}`,
+      { environment: { BROKERS: "kafka:9092" }, depends_on: { side: { condition, required } } },
+    ]);
+    const plan = planOf(
+      {
+        services: {
+          kafka: { image: "apache/kafka" },
+          side: {},
+          ...Object.fromEntries(applications),
+        },
+      },
+      { name: "run", file: "compose.yaml", instances: 1, replicationFactor: 3 },
+    );
+    const containers = new Map([["side", ["side-1"]]]);
+    const startup = new Startup({ plan, containers, timeoutMs, onStart: ignore });
+    const { signal } = new AbortController();
+    await startup.startIndependent(signal);
+    await startup.waitUntilUp(() => Promise.resolve(false), signal);
+    for (const [name] of applications) await startup.waitForDependencies(name, signal);
+    return startup.skipped.get("side");
+  }
+
+  test.for<[string, object, number, string]>([
+    ["service_completed_successfully", EXITED, Infinity, "exited with code 1"],
+    ["service_started", EXITED, Infinity, "exited with code 1"],
+    ["service_healthy", EXITED, Infinity, "exited with code 1"],
+    ["service_healthy", UNHEALTHY, Infinity, "is unhealthy"],
+    ["service_healthy", STARTING, -1, "did not reach service_healthy"],
+  ])(
+    "is skipped if %s is optional, and it is %j",
+    async ([condition, state, timeoutMs, reason]) => {
+      expect(await start(state, timeoutMs, [condition, false])).toContain(reason);
+    },
+  );
+
+  test("ends the start if another service requires it", async () => {
+    await expect(
+      start(EXITED, Infinity, ["service_healthy", false], ["service_healthy", true]),
+    ).rejects.toThrow("side exited with code 1");
+  });
 });
