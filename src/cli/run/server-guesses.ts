@@ -55,8 +55,9 @@ export async function dependencyGuessesOf(
 /** Resolves with the running servers on this machine that a variable of the application names. */
 export async function localServersOf(options: RunOptions, machine: Machine): Promise<string[]> {
   if (processesOf(options).length === 0) return [];
-  const servers = Object.entries(variablesOf(options, machine)).map(async ([name, value = ""]) => {
-    const address = addressIn(/.port$/i.test(name) ? `${LOOPBACK}:${value}` : value);
+  const env = variablesOf(options, machine);
+  const servers = Object.entries(env).map(async ([name, value = ""]) => {
+    const address = addressIn(/.port$/i.test(name) ? `${LOOPBACK}:${value}` : value, env);
     if (address === null || !["localhost", LOOPBACK].includes(address.host)) return [];
     return (await machine.isListening(address.port)) ? `${LOOPBACK}:${address.port}` : [];
   });
@@ -94,7 +95,7 @@ function withPlaceholders(
   const env = { ...options.env };
   for (const [variable, value] of Object.entries(options.env ?? {}))
     // A variable with a URL is a dependency by itself. Others have text such as "host=localhost port=5432".
-    if (addressIn(value) === null && value !== port) env[variable] = inText(value);
+    if (addressIn(value, variables) === null && value !== port) env[variable] = inText(value);
   for (const [variable, value] of Object.entries(variables)) {
     const prefix = /^(.*)port$/i.exec(variable)?.[1];
     if (prefix === undefined || value !== port) continue;
@@ -115,7 +116,7 @@ function withPlaceholders(
 /** Resolves with the names of the variables whose URL or `HOST:PORT` leads to a server. */
 async function variablesNaming(server: Address, env: Environment): Promise<string[]> {
   const names = Object.entries(env).map(async ([name, value = ""]) => {
-    const named = addressIn(value);
+    const named = addressIn(value, env);
     if (named?.port !== server.port) return [];
     const found = await lookup(named.host, { all: true }).catch(() => []);
     return found.some((each) => each.address === server.host) ? [name] : [];
@@ -123,9 +124,9 @@ async function variablesNaming(server: Address, env: Environment): Promise<strin
   return (await Promise.all(names)).flat();
 }
 
-function addressIn(text: string): Address | null {
+function addressIn(text: string, env: Environment): Address | null {
   try {
-    return parseLocation(text).address;
+    return parseLocation(text, env).address;
   } catch {
     return null;
   }

@@ -2,6 +2,7 @@
 import { unescape } from "node:querystring";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
 import type { DependencyProtocol } from "../../harness/faults/dependency.ts";
+import { libpqServerOf, type Variables, withoutServerParameters } from "./libpq.ts";
 
 /**
  * The text before the hosts, the scheme, the hosts, and the rest. `URL` cannot parse JDBC's nested schemes, and would
@@ -9,6 +10,8 @@ import type { DependencyProtocol } from "../../harness/faults/dependency.ts";
  */
 const URL_PARTS =
   /^((?:(?:jdbc|r2dbc|r2dbc:pool|vertx-reactive):)?([a-z][\w+.-]*)[\w:@]*?:@?\/\/(?:(?![^@]*;\w+=)[^/?#]*@)?)([^/?#;]*)(.*)$/is;
+/** The URLs that libpq and its imitators read. JDBC's and R2DBC's drivers ignore libpq's variables. */
+const LIBPQ_URL = /^postgres(ql)?[:+]/i;
 /** The relay cannot read a connection that insists on TLS. */
 const REQUIRES_TLS = /[?&](?:ssl(?:mode)?=(?:require|verify|true|no-verify))/i;
 const PASSWORDS = [/\/\/[^/:@;]*:([^/?#]+)@/, /[?&;]password=([^&;]+)/i];
@@ -40,20 +43,31 @@ export interface Location {
   at(address: Address): string;
 }
 
-/** Throws an Error that says what is wrong with the text. It never quotes the text, which may have a password. */
-export function parseLocation(text: string): Location {
-  const [, before = "", scheme = "", hosts = text, after = ""] = URL_PARTS.exec(text.trim()) ?? [];
-  if (/^[^=]*,/.test(hosts) || scheme.endsWith("+srv"))
+/**
+ * Finds the server that a process with the variables `env` reaches. Throws an Error that says what is wrong with the
+ * text. It never quotes the text, which may have a password.
+ */
+export function parseLocation(text: string, env: Variables = {}): Location {
+  const { before, scheme, hosts, after } = partsOf(text);
+  const server = LIBPQ_URL.test(before) ? libpqServerOf(hosts, after, env) : hosts;
+  if (/^[^=]*,/.test(server) || scheme.endsWith("+srv"))
     throw new Error("names several hosts. Name only the one that takes the writes");
   const [defaultPort, protocol] = SCHEMES.get(scheme.toLowerCase().replace(/\+.*/, "")) ?? [
     0,
     null,
   ];
   return {
-    address: addressIn(hosts, defaultPort),
+    address: addressIn(server, defaultPort),
     protocol: protocol === "postgresql" && REQUIRES_TLS.test(after) ? "tcp" : protocol,
-    at: (other) => before + addressText(other) + after,
+    at: (other) => relocated(text, other),
   };
+}
+
+/** Returns a URL or `HOST:PORT` with another address. */
+export function relocated(text: string, address: Address): string {
+  const { before, after } = partsOf(text);
+  const rest = LIBPQ_URL.test(before) ? withoutServerParameters(after) : after;
+  return before + addressText(address) + rest;
 }
 
 /** Returns the scheme that has this default port, such as "postgres" for 5432. */
@@ -62,7 +76,7 @@ export function schemeAt(port: number): string | undefined {
 }
 
 /** Whether a process with these variables insists on TLS for PostgreSQL, which libpq and most drivers read from `PGSSLMODE`. */
-export function requiresTls(env: Readonly<Record<string, string | null | undefined>>): boolean {
+export function requiresTls(env: Variables): boolean {
   return REQUIRES_TLS.test(`?sslmode=${env["PGSSLMODE"]}`);
 }
 
@@ -79,7 +93,7 @@ export function originOf(text: string): string {
   } catch {
     return "";
   }
-  const [, before = "", , hosts = text] = URL_PARTS.exec(text.trim()) ?? [];
+  const { before, hosts } = partsOf(text);
   return before.replace(/(?<=\/\/).*/s, "") + hosts;
 }
 
@@ -90,7 +104,7 @@ function passwordsInUrl(text: string): string[] {
 
 /** Returns the passwords of a URL and the tokens in its login, path and parameters, as they are written and decoded. */
 export function secretsInUrl(text: string): string[] {
-  const [, before = "", , , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
+  const { before, after } = partsOf(text);
   const words = (before + after).split(/[/:@?&;=#]/);
   const countOf = (word: string): number => words.filter((each) => each === word).length;
   return [
@@ -102,9 +116,15 @@ export function secretsInUrl(text: string): string[] {
 
 /** Returns the path of an HTTP URL, with and without its parameters. Any part of it may be a token, however short. */
 export function pathsInUrl(text: string): string[] {
-  const [, , scheme = "", , after = ""] = URL_PARTS.exec(text.trim()) ?? [];
+  const { scheme, after } = partsOf(text);
   if (!/^https?$/i.test(scheme)) return [];
   return [after, after.replace(/\/?(?:[?#].*)?$/s, "")].filter(({ length }) => length > 1);
+}
+
+/** Text that is no URL is all `hosts`. */
+function partsOf(text: string): Record<"before" | "scheme" | "hosts" | "after", string> {
+  const [, before = "", scheme = "", hosts = text, after = ""] = URL_PARTS.exec(text.trim()) ?? [];
+  return { before, scheme, hosts, after };
 }
 
 function withDecoded(secret: string): string[] {

@@ -8,6 +8,7 @@ import {
 } from "../application/dependencies/schema-registry.ts";
 import {
   type DependencySpec,
+  addressesOf,
   dependencySpecsOf,
   withWebhooks,
 } from "../application/dependencies/spec.ts";
@@ -54,7 +55,7 @@ export function descriptionOf(given: RunOptions, job: Job): Description {
   if (application.compose !== null) checkComposeOptions(options, application);
   // The sinks may name the dependencies, whose errors therefore come first.
   const servers = dependencySpecsOf(options.dependencies ?? [], application, process.env);
-  const delivery = deliverySpecOf(options);
+  const delivery = deliverySpecOf({ ...options, dependencies: addressesOf(servers) });
   checkPlaceholders(options);
   checkBrokerNumbers(JSON.stringify([application, delivery.check]), brokerCountOf(options));
   const registry = { url: options.schemaRegistry, port: options.schemaRegistryPort };

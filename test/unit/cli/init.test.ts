@@ -359,3 +359,10 @@ test("the help lists run first, whose options begin with the ten that describe a
   expect(first.match(/^ {2}--/gm)).toHaveLength(10);
   expect(run!.helpInformation()).not.toContain("lost-ack");
 });
+
+test("a URL that takes its port from PGPORT becomes a dependency", async () => {
+  const model: Model = ({ dependencies }) =>
+    dependencies ? { called: ["DB"] } : { servers: ["127.0.0.1:5433"] };
+  const { options } = await init(model, APP, { DB: "postgres://127.0.0.1/shop", PGPORT: "5433" });
+  expect(options).toEqual({ ...APP, dependencies: ["DB"] });
+});

@@ -225,7 +225,7 @@ function locationsIn(service: Service): Pick<Location, "address" | "protocol">[]
     ...pairs.map((address) => ({ address, protocol: null })),
     ...locations.flatMap((location) => {
       try {
-        return parseLocation(location);
+        return parseLocation(location, environment);
       } catch {
         // Not every URL names a server.
         return [];

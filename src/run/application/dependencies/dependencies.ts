@@ -12,7 +12,7 @@ import { type Dependency, DependencyRelays } from "../../../harness/wire/depende
 import type { DeliveryTracker } from "../delivery/tracker.ts";
 import { isOwnClient } from "../execution/own-clients.ts";
 import type { Program, Routes } from "../processes/spec.ts";
-import { parseLocation } from "../location.ts";
+import { relocated } from "../location.ts";
 import { withAddresses } from "../address-placeholders.ts";
 import { filledArguments } from "../shell-placeholders.ts";
 import type { DependencySpec } from "./spec.ts";
@@ -124,16 +124,14 @@ export class Dependencies implements Routes {
     const { name } = spec;
     const address = this.#addresses.get(name)?.[end];
     const setVariable = (value: string) => ({ ...program, env: { ...program.env, [name]: value } });
-    if (spec.kind === "placeholder") {
-      const text = end === "real" || address === undefined ? spec.text : spec.location.at(address);
-      return withAddress(program, name, text);
-    }
+    if (spec.kind === "placeholder")
+      return withAddress(program, name, spec.location.at(address ?? spec.location.address));
     if (address === undefined) return program;
     if (spec.kind === "webhook") return setVariable(`http://${addressText(address)}`);
     // Each process keeps its own login and database.
     const value = program.env[name] ?? process.env[name];
     if (end === "real" || value === undefined) return program;
-    return setVariable(parseLocation(value).at(address));
+    return setVariable(relocated(value, address));
   }
 
   /** An event can name an input only by its final number, so it waits until the feed has its response. */

@@ -3,6 +3,7 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../../harness/timeline/run-events.ts";
 import type { Dependency } from "../../../harness/wire/dependency/relays.ts";
+import { withAddresses } from "../address-placeholders.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import { type DependencyOptions, longFormOf } from "../dependency-option.ts";
 import { type ApplicationSpec, type Environment, targetsOf } from "../processes/spec.ts";
@@ -14,6 +15,7 @@ const NAME = /^[A-Za-z_][\w.-]*$/;
 export type DependencySpec = Pick<Dependency, "name" | "listen" | "entrance" | "requiresTls"> &
   (
     | { readonly kind: "variable"; readonly location: Location }
+    /** Its `text` is the given address with the host and the port written out, which means the same to every process. */
     | { readonly kind: "placeholder"; readonly location: Location; readonly text: string }
     /** The run itself is the server, and sets the variable. */
     | { readonly kind: "webhook" }
@@ -30,8 +32,29 @@ export function dependencySpecsOf(
   application: ApplicationSpec,
   inherited: Environment,
 ): DependencySpec[] {
-  const environments = targetsOf(application).map(({ env }) => ({ ...inherited, ...env }));
-  return option.map((each) => specOf(longFormOf(each), environments));
+  const dependencies = option.map(longFormOf);
+  const own = targetsOf(application).map(({ env }) => Object.entries(env));
+  const specWith = (dependency: DependencyOptions, variables: typeof own): DependencySpec => {
+    const environments = variables.map((each) => ({ ...inherited, ...Object.fromEntries(each) }));
+    return specOf(dependency, environments.length > 0 ? environments : [inherited]);
+  };
+  // A variable such as `PGPORT: "{db.port}"` follows from a given address, so that address cannot follow from it.
+  const literal = own.map((each) => each.filter(([, text]) => text?.includes("{") !== true));
+  const given = dependencies.map((each) =>
+    each.address === undefined ? null : specWith(each, literal),
+  );
+  const addresses = addressesOf(given.filter((each) => each !== null));
+  const filled: typeof own = own.map((each) =>
+    each.map(([name, text]) => [name, text && withAddresses(text, addresses)]),
+  );
+  return dependencies.map((each, index) => given[index] ?? specWith(each, filled));
+}
+
+/** Returns the real address for the placeholders of each dependency that has some. */
+export function addressesOf(specs: readonly DependencySpec[]): DependencyOptions[] {
+  return specs.flatMap((each) =>
+    each.kind === "placeholder" ? { name: each.name, address: each.text } : [],
+  );
 }
 
 /** Adds the sinks that the run itself serves. Throws INVALID_ARGUMENT if a name occurs twice. */
@@ -71,16 +94,19 @@ function specOf(
   const listen = listenPort === undefined ? undefined : { host: LOOPBACK, port: listenPort };
   const common = { name, listen, requiresTls: environments.some(requiresTls) };
   if (address !== undefined) {
-    const location = locationOf(`--dependency ${name}`, address);
-    return { kind: "placeholder", ...common, location, text: address };
+    const locations = environments.map((env) => locationOf(`--dependency ${name}`, address, env));
+    const location = commonLocationOf(name, locations);
+    return { kind: "placeholder", ...common, location, text: location.at(location.address) };
   }
-  return { kind: "variable", ...common, location: locationInVariable(name, environments) };
+  const locations = environments.flatMap((env) =>
+    env[name] === undefined
+      ? []
+      : locationOf(`The variable ${name} of --dependency`, env[name], env),
+  );
+  return { kind: "variable", ...common, location: commonLocationOf(name, locations) };
 }
 
-function locationInVariable(name: string, environments: readonly Environment[]): Location {
-  const [location, ...others] = environments
-    .flatMap((env) => env[name] ?? [])
-    .map((value) => locationOf(`The variable ${name} of --dependency`, value));
+function commonLocationOf(name: string, [location, ...others]: readonly Location[]): Location {
   if (location === undefined) {
     fail(
       `The variable ${name} of --dependency is not set. Export it, or pass --dependency ${name}=ADDRESS and use {${name}} in the command.`,
@@ -92,9 +118,9 @@ function locationInVariable(name: string, environments: readonly Environment[]):
   return location;
 }
 
-function locationOf(subject: string, text: string): Location {
+function locationOf(subject: string, text: string, env: Environment): Location {
   try {
-    return parseLocation(text);
+    return parseLocation(text, env);
   } catch (error) {
     return fail(`${subject} ${messageOf(error)}.`);
   }

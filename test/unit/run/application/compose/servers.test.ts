@@ -164,3 +164,11 @@ test("the forwarder passes on this machine's ports only if Kafka has taken its n
   expect(portsWith(["kafka", "host.docker.internal"])).toEqual([5432]);
   expect(portsWith(["kafka"])).toEqual([]);
 });
+
+test("the relay has the port that PGPORT gives to a URL", () => {
+  const app = { image: "shop", environment: { DB: "postgres://db/shop", PGPORT: "5433" } };
+  const project = { ...plan.project, services: { ...plan.project.services, app } };
+  expect(serversOf({ ...plan, project }, () => [])).toMatchObject([
+    { service: "db", ports: [5433] },
+  ]);
+});

@@ -79,7 +79,7 @@ describe("the dependencies of a run", () => {
     [{}, undefined, "The variable DB of --dependency is not set. Export it"],
     [{}, "", "The variable DB of --dependency has no host and port. Use HOST:PORT"],
     [{}, "host=db password=SECRET", "has no host and port"],
-    [{}, "postgres://app:SECRET@/shop", "has no host and port"],
+    [{}, "postgres://app:SECRET@/shop", "means a Unix socket"],
     [{}, "nats://app:SECRET@bus", "has no host and port"],
     [{}, "mongodb://app:SECRET@a:1,b:2/shop", "names several hosts"],
     [{}, "mongodb+srv://app:SECRET@cluster", "names several hosts"],
