@@ -91,6 +91,7 @@ export function readRun(
       dependencies.doubts(checked),
       coverage.doubts(checked),
       checked.doubts,
+      doubtSchemas(decoder, deliveries),
     ),
     warnings: [...warnings, ...rate.warnings()],
   };
@@ -132,6 +133,16 @@ function checkOutput(
     doubts: doubt === undefined ? [] : [doubt],
     hasEndedEarly: hasEndedEarly || !aggregate.isRight,
   };
+}
+
+/** Returns a doubt for each schema that does not load, unless the error of a sink names it. Its records may hide ids. */
+function doubtSchemas({ errors }: Decoder, { sinks }: Deliveries): CodedDoubt[] {
+  return [...errors.values()]
+    .filter((error) => !sinks.some((sink) => sink.error?.includes(error)))
+    .map((error) => ({
+      code: "incomplete-evidence",
+      problem: `Cannot decode some records: ${error}.`,
+    }));
 }
 
 function hasRun({ source }: Evidence): boolean {

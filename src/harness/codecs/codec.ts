@@ -1,7 +1,7 @@
 /** A parsed schema. */
 export interface ParsedSchema {
   /** Returns the encoder of a Protobuf message, or of the only type. Throws if the choice is missing or wrong. */
-  encoderOf(message?: string): Encoder;
+  encoderOf(message?: string): Encoder | Promise<Encoder>;
   /** Decodes the bytes after the schema id in Confluent's wire format. Throws if they do not fit. */
   decode(bytes: Buffer): unknown;
 }

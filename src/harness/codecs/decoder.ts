@@ -1,3 +1,4 @@
+import { messageOf } from "../../client/errors.ts";
 import type { RunEvent, SchemaEvent } from "../timeline/run-events.ts";
 import type { ParsedSchema } from "./codec.ts";
 import { loadSchema } from "./load.ts";
@@ -5,6 +6,8 @@ import { HEADER_BYTES, schemaIdOf } from "./wire-format.ts";
 
 /** Decodes keys and values in Confluent's wire format, with the schemas that a run has fetched. */
 export class Decoder {
+  /** For each schema that does not load, by its id, a clause that names it and its error. */
+  readonly errors = new Map<number, string>();
   readonly #schemas = new Map<number, ParsedSchema>();
 
   /** Returns a decoder with the schemas on a timeline. */
@@ -23,10 +26,14 @@ export class Decoder {
     return decoder;
   }
 
-  /** A schema that does not parse stays unknown. */
+  /** A schema that does not load stays unknown, and gets an entry in `errors`. */
   async add({ id, schema }: Pick<SchemaEvent, "id" | "schema">): Promise<void> {
-    const parsed = await loadSchema(schema).catch(() => null);
-    if (parsed !== null) this.#schemas.set(id, parsed);
+    try {
+      this.#schemas.set(id, await loadSchema(schema));
+    } catch (error) {
+      const name = `the ${schema.format} schema with the id ${id} in the registry`;
+      this.errors.set(id, `${name} does not load: ${messageOf(error).replace(/\.$/, "")}`);
+    }
   }
 
   /** Returns the strings, numbers and bytes in a key or value, or else the bytes themselves if they do not decode. */

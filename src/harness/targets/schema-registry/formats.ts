@@ -1,4 +1,5 @@
 // Decides which schemas are equal, and spells a schema as each client asks for it.
+import { withoutComments } from "../../codecs/avro-schema.ts";
 import { isObject } from "../../codecs/codec.ts";
 
 export const SCHEMA_TYPES = ["AVRO", "JSON", "PROTOBUF"] as const;
@@ -18,7 +19,9 @@ export type Format = (schema: string, referenced: readonly string[]) => Spelling
 
 export async function formatOf(type: SchemaType): Promise<Format> {
   if (type === "PROTOBUF") return (await import("./protobuf.ts")).parseProtobuf;
-  return (text) => {
+  return (written) => {
+    // Java allows comments in Avro, and other clients must be able to read the schema.
+    const text = type === "AVRO" ? withoutComments(written) : written;
     const json: unknown = JSON.parse(text);
     const canonical = JSON.stringify(type === "AVRO" ? shortened(json, "") : json, sortKeys);
     return { text, serialized: text, canonical };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { AuditReport } from "../../../../src/harness/report/types.ts";
 import { formatSummary } from "../../../../src/harness/report/summary.ts";
-import { FEED_CLIENT_ID } from "../../../../src/harness/timeline/run-events.ts";
+import { FEED_CLIENT_ID, type RunEvent } from "../../../../src/harness/timeline/run-events.ts";
 import { delivered, IDS } from "./support/delivered.ts";
 import { PipelineRun } from "./support/pipeline-run.ts";
 import { Script } from "./support/script.ts";
@@ -246,6 +246,27 @@ describe("an id in a stored record", () => {
     const report = await new Script().audit(delivered([0, 3], { sink: { gaps: [gap] } }));
     expect(resultOf(report)).toEqual(lines);
     expect(report.doubts.map(({ code }) => code)).toEqual(["sink-incomplete"]);
+  });
+
+  test("a schema that does not load is named, and prevents a pass", async () => {
+    const auditWith = (text: string) => {
+      const runEvents = delivered([0, 1, 2, 3]).runEvents.flatMap((event): RunEvent[] => {
+        if (event.kind !== "description") return [event];
+        const schema = { format: "avro", text, references: [] } as const;
+        const sinks = event.sinks.map((sink) => ({ ...sink, idAt: "/id" }));
+        return [
+          { ...event, sinks },
+          { kind: "schema", timeMs: event.timeMs, id: 7, schema },
+        ];
+      });
+      return new Script().audit({ runEvents });
+    };
+    expect(resultOf(await auditWith('"long"'))).toEqual(["passed"]);
+    const report = await auditWith('"Absent"');
+    expect(resultOf(report)).toEqual(["inconclusive"]);
+    expect(report.doubts[0]?.reason).toMatch(
+      /id 7 .* does not load: the type Absent is not defined/,
+    );
   });
 
   const newForm = {

@@ -30,7 +30,7 @@ const fileOf = (name: string) => parseSchemaFile("", join(import.meta.dirname, "
 
 /** Returns the bytes that follow the schema id. */
 async function encode(schema: Schema, value: unknown, message?: string): Promise<Buffer> {
-  const encoder = (await loadSchema(schema)).encoderOf(message);
+  const encoder = await (await loadSchema(schema)).encoderOf(message);
   const data = encoder.encode(JSON.stringify(value));
   return Buffer.concat([encoder.messageIndexes ?? Buffer.alloc(0), data]);
 }

@@ -24,7 +24,7 @@ export class SchemaEncoder {
     let problem = (reason: string) => `Invalid ${file.option}: ${reason}.`;
     try {
       const schema = readSchema(file);
-      const encoder = (await loadSchema(schema)).encoderOf(file.message);
+      const encoder = await (await loadSchema(schema)).encoderOf(file.message);
       problem = (reason) =>
         `${flag} does not fit ${file.option}: ${reason}. Write ${flag} as JSON with the schema's fields; it is now ${sample}`;
       encoder.encode(sample);

@@ -18,9 +18,17 @@ export class SchemaFetcher {
     this.#timeline = timeline;
   }
 
-  /** Fetches the schemas that keys and values name. Rejects if the registry is not available. */
+  /**
+   * Fetches the schemas that keys and values name. Rejects if the registry is not available, or if a schema does not load:
+   * a search in the raw bytes could miss an id, or find one in another field.
+   */
   async fetchFor(fields: readonly (Buffer | null)[]): Promise<void> {
-    for (const id of new Set(fields.map(schemaIdOf))) if (id !== undefined) await this.#fetch(id);
+    for (const id of new Set(fields.map(schemaIdOf))) {
+      if (id === undefined) continue;
+      await this.#fetch(id);
+      const error = this.#decoder.errors.get(id);
+      if (error !== undefined) throw new Error(error);
+    }
   }
 
   /** Fetches the latest schemas of topics that no sink reads, so that a trace can show an id there. Never rejects. */
