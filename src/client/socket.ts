@@ -3,6 +3,7 @@ import { isIP, Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { type Clock, schedulePeerTimeout, SystemClock } from "../base/clock.ts";
 import type { Address } from "../base/address.ts";
+import { asTrustAnchors } from "../base/trust-anchors.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import type { SaslLogin } from "./sasl.ts";
 
@@ -49,6 +50,7 @@ export async function openSocket(address: Address, options: SocketOptions): Prom
       host,
       servername: isIP(host) === 0 ? host : "",
       ...tls,
+      ...(tls.ca !== undefined && { ca: [tls.ca].flat().map(asTrustAnchors) }),
       ...(tls.acceptsAnyHost === true && { checkServerIdentity: () => undefined }),
     });
     socket.on("error", () => undefined);

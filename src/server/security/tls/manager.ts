@@ -4,6 +4,7 @@ import { must } from "../../../base/assert.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { TlsContext } from "../../../base/net.ts";
 import type { RpcTls } from "../../../base/rpc.ts";
+import { asTrustAnchors } from "../../../base/trust-anchors.ts";
 import { ConfigError } from "../../config/error.ts";
 import type { BrokerConfig } from "../../config/keys.ts";
 import { TLS_KEYS, TLS_STORE_KEYS } from "../../config/keys-tls.ts";
@@ -188,7 +189,7 @@ function listenerTlsOf(config: TlsConfig): ListenerTls {
   const clientAuth = config["ssl.client.auth"];
   const context = {
     clientAuth,
-    ca: clientAuth === "none" ? [] : loadTruststore(config).map(trustAnchorOf),
+    ca: clientAuth === "none" ? [] : loadTruststore(config).map(asTrustAnchors),
     ...pemOf(keystore),
     ...versionsAndCiphersOf(config),
   };
@@ -209,7 +210,7 @@ function peerTlsOf(brokerConfig: BrokerConfig): RpcTls | null {
       );
     }
     const { key, cert } = pemOf(loadKeystore(config));
-    const authorities = loadTruststore(config).join("");
+    const authorities = loadTruststore(config).map(asTrustAnchors).join("");
     createSecureContext({ key, cert });
     return { authorities, certificateChain: cert, privateKey: key };
   });
@@ -225,7 +226,7 @@ function warnAboutSharedAuthorities(
   logger: Logger,
 ): void {
   const peerName = must(tlsListenerOf(config), "the controller listener must use TLS");
-  const peerAnchors = load(config, peerName, loadTruststore).map(trustAnchorOf);
+  const peerAnchors = load(config, peerName, loadTruststore).map(asTrustAnchors);
   for (const [listenerName, { context }] of listeners) {
     if (!context.ca.some((anchor) => peerAnchors.includes(anchor))) continue;
     logger.warn(
@@ -235,18 +236,6 @@ function warnAboutSharedAuthorities(
         `in ${listenerPrefixOf(peerName)}ssl.truststore.location.`,
     );
   }
-}
-
-/** The bytes that `openssl x509 -addtrust clientAuth` appends to a certificate. */
-const TRUSTED_FOR_CLIENT_AUTH = Buffer.from("300c300a06082b06010505070302", "hex");
-
-/**
- * Marks a certificate as a trust anchor. Java trusts an intermediate CA that is in the truststore,
- * whereas OpenSSL would otherwise require its root too.
- */
-function trustAnchorOf({ raw }: X509Certificate): string {
-  const body = Buffer.concat([raw, TRUSTED_FOR_CLIENT_AUTH]).toString("base64");
-  return `-----BEGIN TRUSTED CERTIFICATE-----\n${body}\n-----END TRUSTED CERTIFICATE-----\n`;
 }
 
 /** Rejects a new certificate that clients may not accept for this broker (KIP-978). */

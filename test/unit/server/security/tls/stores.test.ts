@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { asTrustAnchors } from "../../../../../src/base/trust-anchors.ts";
 import { SILENT_LOGGER } from "../../../../../src/base/logger.ts";
 import { ConfigError } from "../../../../../src/server/config/error.ts";
 import { LayeredConfig } from "../../../../../src/server/config/layers.ts";
@@ -174,7 +175,7 @@ describe("TLS between nodes", () => {
     expect(open(secured).peer).toEqual({
       privateKey: createPrivateKey(SERVER.key).export({ type: "pkcs8", format: "pem" }),
       certificateChain: new X509Certificate(SERVER.cert).toString(),
-      authorities: new X509Certificate(AUTHORITY.cert).toString(),
+      authorities: asTrustAnchors(new X509Certificate(AUTHORITY.cert).toString()),
     });
     const path = "test/support/certificates/cluster-authority.pem";
     const { peer } = open({
@@ -182,7 +183,7 @@ describe("TLS between nodes", () => {
       "listener.name.controller.ssl.truststore.certificates": "",
       "listener.name.controller.ssl.truststore.location": path,
     });
-    expect(peer?.authorities).toBe(readFileSync(path, "utf8"));
+    expect(peer?.authorities).toBe(asTrustAnchors(readFileSync(path, "utf8")));
   });
 
   test.each([
