@@ -47,6 +47,11 @@ export const OPEN_TIMED_OUT: RpcEnd = {
   kind: "timedOut",
   message: `no response within ${OPEN_TIMEOUT_MS} ms`,
 };
+/** The attempt has not got as far as connecting, so it shows nothing about the peer. The lookup continues. */
+export const LOOKUP_TIMED_OUT: RpcEnd = {
+  kind: "timedOut",
+  message: `the name lookup has not ended within ${OPEN_TIMEOUT_MS} ms`,
+};
 
 /** Whether the accepting side may have seen `reset`, given how the stream ended for the opener. */
 export function mayLookLikeReset({ kind }: RpcEnd): boolean {

@@ -3,6 +3,7 @@ import { isIP, Socket } from "node:net";
 import { connect as connectTls, type ConnectionOptions } from "node:tls";
 import { type Clock, schedulePeerTimeout, SystemClock } from "../base/clock.ts";
 import type { Address } from "../base/address.ts";
+import { lookUpHost } from "../base/host-lookup.ts";
 import { asTrustAnchors } from "../base/trust-anchors.ts";
 import { ConnectionError, type ConnectionFailure } from "./connection-error.ts";
 import type { SaslLogin } from "./sasl.ts";
@@ -42,7 +43,7 @@ export async function openSocket(address: Address, options: SocketOptions): Prom
   socket.once("lookup", (error: Error | null) => (stage = error ? "resolve" : "connect"));
   try {
     signal?.throwIfAborted();
-    await once(socket.connect({ host, port }).setNoDelay(), "connect", waiting);
+    await once(socket.connect({ host, port, lookup: lookUpHost }).setNoDelay(), "connect", waiting);
     if (tls === undefined) return socket;
     stage = "tls";
     socket = connectTls({

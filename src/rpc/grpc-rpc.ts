@@ -15,6 +15,7 @@ import type { Listener } from "../base/net.ts";
 import { addressText } from "../base/address.ts";
 import {
   ENDED,
+  LOOKUP_TIMED_OUT,
   LOST,
   OPEN_TIMEOUT_MS,
   type Rpc,
@@ -29,6 +30,7 @@ import {
 } from "../base/rpc.ts";
 import { COMMON_OPTIONS, GrpcCall, helloIn, helloMetadata, passThrough } from "./grpc-call.ts";
 import { GrpcListener } from "./grpc-listener.ts";
+import { LOOKUP_SCHEME, ON_RESOLVED } from "./grpc-resolver.ts";
 
 export interface GrpcRpcOptions {
   /** Null for plaintext. */
@@ -105,10 +107,14 @@ export class GrpcRpc implements Rpc {
     listener: RpcStreamListener,
     window: RpcWindow = "small",
   ): RpcStream {
-    const client = this.#createClient(address, window);
+    const timeOutAs = (end: RpcEnd) => this.#clock.after(OPEN_TIMEOUT_MS, () => stream.finish(end));
+    const client = this.#createClient(address, window, () => {
+      openTimer.cancel();
+      if (stream.isOpen) openTimer = timeOutAs(OPEN_TIMED_OUT);
+    });
     const metadata = helloMetadata(opening);
     const call = client.makeBidiStreamRequest(`/${service}`, passThrough, passThrough, metadata);
-    const openTimer = this.#clock.after(OPEN_TIMEOUT_MS, () => stream.finish(OPEN_TIMED_OUT));
+    let openTimer = timeOutAs(isIP(address.host) === 0 ? LOOKUP_TIMED_OUT : OPEN_TIMED_OUT);
     const stream = new GrpcCall(call, {
       remote: addressText(address),
       abort: () => call.cancel(),
@@ -134,16 +140,18 @@ export class GrpcRpc implements Rpc {
     return stream;
   }
 
-  #createClient(address: RpcAddress, window: RpcWindow): Client {
+  #createClient(address: RpcAddress, window: RpcWindow, onResolved: () => void): Client {
     // The host comes from another node. grpc-js throws on a line break, and the resolver of Node 20
     // would cut the name off at a zero byte. With a space instead, the lookup simply fails.
     const host = address.host.replaceAll(/[^!-~]/g, " ") || "localhost";
     // The scheme is explicit because a host may be named like one, such as "unix".
-    const target = `dns:///${addressText({ host, port: address.port })}`;
+    const scheme = isIP(host) === 0 ? LOOKUP_SCHEME : "dns";
+    const target = `${scheme}:///${addressText({ host, port: address.port })}`;
     const options = {
       ...COMMON_OPTIONS,
       ...CLIENT_OPTIONS,
       "grpc-node.flow_control_window": WINDOW_BYTES[window],
+      [ON_RESOLVED]: onResolved,
     };
     const tls = this.#tls;
     if (tls === null) return new Client(target, credentials.createInsecure(), options);

@@ -1,8 +1,9 @@
-import { connect } from "node:net";
-import type { Clock } from "../../base/clock.ts";
+import { connect, isIP } from "node:net";
+import type { Clock, Timer } from "../../base/clock.ts";
+import { lookUpHost } from "../../base/host-lookup.ts";
 import type { EndPoint } from "../config/listeners.ts";
 
-/** The connect timeout of the reachability check. */
+/** The connect timeout of the reachability check. It starts after the name lookup, which has its own. */
 const TIMEOUT_MS = 3_000;
 
 /**
@@ -25,10 +26,15 @@ export async function reachabilityWarning(
 /** Tries to connect. Resolves to the error code, or to null on success. */
 function connectionFailure(clock: Clock, host: string, port: number): Promise<string | null> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port });
-    const timer = clock.after(TIMEOUT_MS, () => done("timed out"));
+    const socket = connect({ host, port, lookup: lookUpHost });
+    let timer: Timer | undefined;
+    const startTimer = (): void => {
+      timer = clock.after(TIMEOUT_MS, () => done("timed out"));
+    };
+    if (isIP(host) === 0) socket.once("lookup", startTimer);
+    else startTimer();
     const done = (failure: string | null): void => {
-      timer.cancel();
+      timer?.cancel();
       socket.destroy();
       resolve(failure);
     };

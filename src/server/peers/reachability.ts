@@ -3,6 +3,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import {
   callOnce,
+  LOOKUP_TIMED_OUT,
   PROBE_SERVICE,
   type Rpc,
   type RpcAddress,
@@ -20,6 +21,9 @@ export const INDIRECT_PROBE_SERVICE = "holdfast.Reachability/Probe";
 
 /** How often a broker is tested while none of its requests needs a current result. */
 const TEST_INTERVAL_MS = 3_000;
+
+/** How many attempts a probe makes while the lookup of the broker's host name has not ended. */
+export const MAX_LOOKUP_ATTEMPTS = 10;
 
 /** A broker and the address that it advertises. */
 export interface BrokerAddress {
@@ -123,14 +127,15 @@ export class Reachability {
   }
 
   /** Resolves to whether a node replies at the address. */
-  #probe(address: RpcAddress): Promise<boolean> {
+  #probe(address: RpcAddress, attempt = 1): Promise<boolean> {
     const { rpc, hello } = this.#dependencies;
     return new Promise((resolve) => {
       const stream = rpc.open(address, PROBE_SERVICE, encodeHello(hello()), {
         onMessage: () => undefined,
-        onEnd: ({ kind }) => {
+        onEnd: (end) => {
           this.#streams.delete(stream);
-          resolve(kind === "rejected");
+          const isUndecided = end === LOOKUP_TIMED_OUT && attempt < MAX_LOOKUP_ATTEMPTS;
+          resolve(isUndecided ? this.#probe(address, attempt + 1) : end.kind === "rejected");
         },
       });
       this.#streams.add(stream);

@@ -3,6 +3,7 @@ import { type AddressInfo, createServer, type Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { Connection, type ConnectionOptions } from "../../../src/client/connection.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
+import { hostWithHeldLookups } from "../../support/held-lookups.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 import { FakeBroker } from "./fake-broker.ts";
 
@@ -19,6 +20,18 @@ async function brokerWith(minVersion = 0, maxVersion = 4): Promise<FakeBroker> {
   const api = { ...APIS.heartbeat, minVersion, maxVersion };
   return (await FakeBroker.start()).on(api, ({ respond }) => respond({ errorCode: 0 }));
 }
+
+test("a lookup outlasts the attempt that has started it", async () => {
+  const { host, respond } = hostWithHeldLookups();
+  const clock = new ManualClock();
+  const { port } = (await FakeBroker.start()).address;
+  const attempt = () => Connection.open({ host, port }, { ...OPTIONS, clock });
+  const first = attempt().catch((error: unknown) => error);
+  await clock.advance(OPTIONS.timeoutMs);
+  expect(await first).toMatchObject({ failure: { stage: "resolve", kind: "timeout" } });
+  respond("127.0.0.1");
+  await expect(attempt()).resolves.toBeInstanceOf(Connection);
+});
 
 describe("version negotiation", () => {
   test("uses the latest version of both sides, and sends ApiVersions once", async () => {

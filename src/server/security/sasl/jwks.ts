@@ -3,6 +3,7 @@ import { get as httpGet, type IncomingMessage } from "node:http";
 import { get as httpsGet } from "node:https";
 import { createLocalJWKSet, errors, type JSONWebKeySet, type JWTVerifyGetKey } from "jose";
 import { type Clock, delay, type Timer } from "../../../base/clock.ts";
+import { lookUpHost } from "../../../base/host-lookup.ts";
 import type { Logger } from "../../../base/logger.ts";
 import { ConfigError } from "../../config/error.ts";
 import type { JwksConfig } from "../../config/sasl.ts";
@@ -127,7 +128,12 @@ async function loadKeys(
 /** Returns the body of a URL. A redirect is not followed, because it could lead from HTTPS to HTTP. */
 async function download(url: URL, signal: AbortSignal): Promise<IncomingMessage> {
   const get = url.protocol === "https:" ? httpsGet : httpGet;
-  const options = { signal, agent: false, headers: { "user-agent": "holdfast" } };
+  const options = {
+    signal,
+    agent: false,
+    lookup: lookUpHost,
+    headers: { "user-agent": "holdfast" },
+  };
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     // Without the "upgrade" listener, status 101 would raise no event that settles the promise.
     get(url, options, resolve).on("upgrade", resolve).on("error", reject);

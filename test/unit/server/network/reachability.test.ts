@@ -1,8 +1,10 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { SystemClock } from "../../../../src/base/clock.ts";
 import { reachabilityWarning } from "../../../../src/server/network/reachability.ts";
+import { hostWithHeldLookups } from "../../../support/held-lookups.ts";
+import { ManualClock } from "../../../support/manual-clock.ts";
 
 test("warns, with a remedy, if nothing listens at the advertised address", async () => {
   const server = createServer().listen(0, "127.0.0.1");
@@ -25,4 +27,17 @@ test("warns if the advertised host does not resolve", async () => {
   expect(await reachabilityWarning(new SystemClock(), listener)).toMatch(
     /no-such-host\.invalid:9092, .* listener A, from this host \((ENOTFOUND|EAI_AGAIN)\)/,
   );
+});
+
+test("does not warn because a lookup is slow", async () => {
+  const { host, respond } = hostWithHeldLookups();
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const clock = new ManualClock();
+  const warning = reachabilityWarning(clock, { name: "A", host, port });
+  await clock.advance(5_000);
+  respond("127.0.0.1");
+  expect(await warning).toBeNull();
 });

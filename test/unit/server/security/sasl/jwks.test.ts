@@ -4,6 +4,7 @@ import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Jwks, MIN_RELOAD_INTERVAL_MS } from "../../../../../src/server/security/sasl/jwks.ts";
 import { oauthBearerMechanism } from "../../../../../src/server/security/sasl/oauthbearer.ts";
+import { hostWithHeldLookups } from "../../../../support/held-lookups.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { bearerMessage, SECRET, TokenIssuer } from "../../../../support/sasl/credentials.ts";
 import { until } from "../../../../support/until.ts";
@@ -40,7 +41,7 @@ async function setUp() {
       return step.kind === "success" && step.user === "app";
     };
   };
-  return { endpoint, clock, logger, open, opened };
+  return { endpoint, clock, logger, open, opened, url };
 }
 
 test("an unknown key causes a reload, at a limited rate", async () => {
@@ -76,6 +77,17 @@ test.each(["timed out", "shutting down"])("abandons a stalled reload: %s", async
   await (reason === "timed out" ? clock.advance(5_000) : opened[0]!.close());
   expect(await waiting).toBe(false);
   expect(logger.lines[0]?.message).toContain(reason);
+});
+
+test("a lookup outlasts the attempt that has started it", async () => {
+  const { clock, open, url } = await setUp();
+  const { host, respond } = hostWithHeldLookups();
+  url.hostname = host;
+  const first = open().catch(String);
+  await clock.advance(5_000);
+  expect(await first).toContain("timed out");
+  respond("127.0.0.1");
+  expect(await (await open())(oldKey)).toBe(true);
 });
 
 test("stops reading an endless response", async () => {
