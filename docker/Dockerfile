@@ -12,7 +12,8 @@ COPY scripts scripts
 COPY src src
 RUN npm run bundle && node scripts/copy-external-packages.mjs /opt/external \
   && npx esbuild scripts/download-kafka-tools.mjs --bundle --platform=node --log-level=warning --outfile=/opt/download.cjs \
-  && npx esbuild scripts/salt-scram-password.mjs --bundle --platform=node --log-level=warning --outfile=/opt/salt-scram-password.cjs
+  && npx esbuild scripts/salt-scram-password.mjs --bundle --platform=node --log-level=warning --outfile=/opt/salt-scram-password.cjs \
+  && npx esbuild scripts/environment-configs.mjs --bundle --platform=node --log-level=warning --outfile=/opt/environment-configs.cjs
 
 # The jars of Kafka's tools. This stage has only the bundled downloader, so other changes of the sources reuse it.
 FROM node:24-bookworm-slim AS jars
@@ -66,6 +67,7 @@ COPY docker/*.sh docker/*.properties docker/
 COPY docker/kafka docker/kafka
 RUN docker/kafka/install.sh
 COPY --from=build /opt/salt-scram-password.cjs docker/kafka/
+COPY --from=build /opt/environment-configs.cjs docker/
 COPY --from=build /opt/holdfast/dist/bin dist/bin
 COPY --from=build /opt/holdfast/dist/console dist/console
 COPY --from=sbom /opt/holdfast/sbom.cdx.json ./

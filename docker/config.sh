@@ -6,11 +6,17 @@ DEFAULT_CLUSTER_ID=5L6g3nShT-eMCtK--X86sw
 FORMAT_FILE=holdfast-format.properties
 QUORUM_KEYS='controller.quorum.(voters|bootstrap.servers)'
 
+# export_literal NAME TEXT: exports a KAFKA_* variable whose value means exactly TEXT, although the broker reads it
+# like a value in a properties file.
+export_literal() {
+  export "$1=$(printf '%s\n' "$2" | sed 's/\\/&&/g; s/\r/\\r/g; $!s/$/\\n/' | tr -d '\n')"
+}
+
 # Exports the configs that Kafka's images derive from other variables.
 export_derived_configs() {
   # The listeners default to the ports of the advertised listeners.
   if [ -z "${KAFKA_LISTENERS-}" ] && [ -n "${KAFKA_ADVERTISED_LISTENERS-}" ]; then
-    KAFKA_LISTENERS=$(echo "$KAFKA_ADVERTISED_LISTENERS" | sed 's|://[^,]*:|://:|g')
+    KAFKA_LISTENERS=$(printf '%s\n' "$KAFKA_ADVERTISED_LISTENERS" | sed 's|://[^,]*:|://:|g')
     export KAFKA_LISTENERS
   fi
 
@@ -19,30 +25,32 @@ export_derived_configs() {
     store=$(printenv "${prefix}_FILENAME" || true)
     credentials=$(printenv "${prefix}_CREDENTIALS" || true)
     unset "${prefix}_FILENAME" "${prefix}_CREDENTIALS"
-    [ -z "$store" ] || export "${prefix}_LOCATION=/etc/kafka/secrets/$store"
+    [ -z "$store" ] || export_literal "${prefix}_LOCATION" "/etc/kafka/secrets/$store"
     [ -n "$credentials" ] || continue
     password=$(cat "/etc/kafka/secrets/$credentials") || {
       echo "${prefix}_CREDENTIALS must name a readable file in /etc/kafka/secrets" >&2
       exit 78
     }
-    export "${prefix}_PASSWORD=$password"
+    export_literal "${prefix}_PASSWORD" "$password"
   done
 }
 
-# Prints the KAFKA_* variables as a properties file. The names map to keys as in src/server/config/environment.ts,
-# which test/unit/docker.test.ts checks.
+# Prints the KAFKA_* variables as a properties file, each on one line. The names map to keys as in
+# src/server/config/environment.ts, which test/unit/docker.test.ts checks. Only a value with a backslash or several
+# lines needs the broker's parser, which takes longer to start, and fails if the broker would reject the value.
 environment_configs() {
-  awk 'BEGIN {
+  lines=$(awk 'BEGIN {
     for (name in ENVIRON) {
       if (name !~ /^KAFKA_/ || name ~ /_OPTS$|_LOG4J_|^KAFKA_(JMX_|VERSION$)/) continue
       key = tolower(substr(name, 7))
       gsub(/_/, ".", key); gsub(/\.\.\./, "-", key); gsub(/\.\./, "_", key)
       value = ENVIRON[name]
-      gsub(/^[ \t\r\n]+|[ \t\r\n]+$/, "", value)
-      gsub(/\\/, "&&", value); gsub(/\r/, "\\r", value); gsub(/\n/, "\\n", value)
+      gsub(/^[ \t]+|[ \t\r\n]+$/, "", value)
+      if (value ~ /[\\\r\n]/) exit 1
       print key "=" value
     }
-  }' | sort
+  }') || lines=$(node /opt/holdfast/docker/environment-configs.cjs) || return
+  printf '%s\n' "$lines" | sort
 }
 
 # Unsets the variables that set one of Kafka's configs. Kafka's own scripts read only the file that they are given.
@@ -53,10 +61,11 @@ unset_kafka_configs() {
 # load_configs FILE [--override KEY=VALUE]...: sets `configs` to KEY=VALUE lines from the file, if it exists, the variables
 # and the arguments. A later line takes precedence.
 load_configs() {
+  variables=$(environment_configs) || exit
   configs=$(
     [ ! -e "$1" ] || sed -En '1s/^\xEF\xBB\xBF//; s/[[:space:]]*$//; s/^[[:space:]]*([a-z0-9.]+)[[:space:]=:]+/\1=/p' "$1"
     shift
-    printf '\n%s' "$(environment_configs)" "$@" | sed 's/^--override=//'
+    printf '\n%s' "$variables" "$@" | sed 's/^--override=//'
   )
 }
 
@@ -104,7 +113,8 @@ exec_broker() {
     fi
     CLUSTER_ID=$formatted_id
     users=$(sed -n 's/^scram.credentials=//p' "$format_file")
-    export CLUSTER_ID ${users:+"KAFKA_HOLDFAST_BOOTSTRAP_SCRAM_CREDENTIALS=$users"}
+    export CLUSTER_ID
+    [ -z "$users" ] || export_literal KAFKA_HOLDFAST_BOOTSTRAP_SCRAM_CREDENTIALS "$users"
   fi
   exec node /opt/holdfast/bin/broker "$@"
 }

@@ -25,7 +25,8 @@ Each source overrides the ones before it:
 2. The properties file. Without one, a single-node cluster is node 1 on 127.0.0.1:9092, with its data in
    \`./data/single-node\`. A node with a controller quorum must set \`node.id\`, \`listeners\` and \`log.dirs\` itself.
 3. Environment variables, named as in Kafka's Docker image: \`KAFKA_LOG_DIRS\` sets \`log.dirs\`. Write \`_\` for a dot, \`__\`
-   for an underscore and \`___\` for a dash.
+   for an underscore and \`___\` for a dash. As in that image, a value is read like one in a properties file: end each line
+   but the last with a backslash, write \`\\n\` for a line break, and double a backslash to keep it.
 4. \`--override KEY=VALUE\` on the command line.
 5. Dynamic configs set with \`kafka-configs --alter\`, first the cluster-wide ones and then those of the broker. They are
    stored in the cluster metadata and survive restarts. At startup the broker logs any static configs that they override.

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
@@ -10,6 +10,7 @@ import {
 } from "../../src/server/config/environment.ts";
 import { allKeys, type BrokerConfig } from "../../src/server/config/keys.ts";
 import { parseProperties } from "../../src/server/config/properties.ts";
+import { AMBIGUOUS_VALUES, VARIABLE_VALUES } from "../support/variable-values.ts";
 
 /** The configs that say where a node listens and stores its data. A container uses the host's page cache. */
 const PLACEMENT = /listener|\.(address|voters|cluster\.id|dirs?|page\.cache)$/;
@@ -43,8 +44,6 @@ test("config.sh reads the same configs from the environment as the broker", () =
   const configs = {
     ...Object.fromEntries(keys.map((key) => [key, "value"])),
     "listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config": 'Module required user_a="b=c #d";',
-    "ssl.keystore.key": "first line\r\nsecond line",
-    "ssl.principal.mapping.rules": String.raw`RULE:^CN=(\w+)\\&$/$1/`,
     "broker.rack": "",
   };
   const others = [
@@ -58,15 +57,61 @@ test("config.sh reads the same configs from the environment as the broker", () =
   const env = Object.fromEntries([
     ...Object.entries(configs).map(([key, value]) => [environmentVariableOf(key), ` ${value}\n`]),
     ...others.map((name) => [`KAFKA_${name}`, "not a config"]),
-    ["PATH", process.env["PATH"]],
   ]) as Record<string, string>;
-  const script = ". docker/config.sh; environment_configs";
-  const file = execFileSync("sh", ["-c", script], { env, encoding: "utf8" });
+  // Such values must not need a second Node process, which would delay the start.
+  const file = runConfigScript("node() { false; }; environment_configs", env).stdout;
 
   for (const entries of [parseProperties(file), configFromEnvironment(env)]) {
     expect(Object.fromEntries(entries.map(({ key, value }) => [key, value]))).toEqual(configs);
   }
 });
+
+test("config.sh reads continued lines and escapes as the broker does", () => {
+  const env = Object.fromEntries(
+    VARIABLE_VALUES.map(([, text], index) => [`KAFKA_KEY_${10 + index}`, text]),
+  );
+  const entries = parseProperties(runConfigScript("environment_configs", env).stdout);
+  expect(entries.map(({ value }) => value)).toEqual(VARIABLE_VALUES.map(([, , value]) => value));
+});
+
+test("config.sh stops at a value that the broker rejects", () => {
+  const [, text, cause] = AMBIGUOUS_VALUES[0];
+  const env = { KAFKA_SSL_KEYSTORE_KEY: text };
+  expect(runConfigScript("load_configs /dev/null; echo loaded", env)).toMatchObject({
+    status: 78,
+    stdout: "",
+    stderr: expect.stringContaining(cause) as string,
+  });
+});
+
+test("the variables that config.sh derives keep their meaning", () => {
+  const password = "a\\tb\\u\r\n#c&\\";
+  const names = ["KAFKA_SSL_KEYSTORE_PASSWORD", "KAFKA_SSL_KEYSTORE_LOCATION", "KAFKA_LISTENERS"];
+  const printed = names.map((name) => `"$${name}"`).join(" ");
+  const script = `cat() { printf '%s\\n' "$PASSWORD"; }; export_derived_configs; printf '%s\\0' ${printed}`;
+  const texts = runConfigScript(script, {
+    PASSWORD: password,
+    KAFKA_SSL_KEYSTORE_CREDENTIALS: "password",
+    KAFKA_SSL_KEYSTORE_FILENAME: "a\\b.p12",
+    KAFKA_ADVERTISED_LISTENERS: "A://a:1,\\\n  B://b:2,\\nC://c:3",
+  }).stdout.split("\0");
+  const env = Object.fromEntries(names.map((name, index) => [name, texts[index]]));
+  expect(configFromEnvironment(env).map(({ value }) => value)).toEqual([
+    password,
+    "/etc/kafka/secrets/a\\b.p12",
+    "A://:1,B://:2,\nC://:3",
+  ]);
+});
+
+/** Runs commands after config.sh, with the source of the script that the image has bundled. */
+function runConfigScript(commands: string, variables: Record<string, string>) {
+  const node = "node() { command node --import tsx scripts/environment-configs.mjs; }";
+  const env = { ...variables, PATH: process.env["PATH"] };
+  return spawnSync("sh", ["-c", `. docker/config.sh; ${node}; ${commands}`], {
+    env,
+    encoding: "utf8",
+  });
+}
 
 function containerConfigOf(nodeId: number, variables: Record<string, string>): BrokerConfig {
   const text = readFileSync("docker/compose.yaml", "utf8").replace(

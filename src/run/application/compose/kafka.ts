@@ -2,6 +2,7 @@
 import { isIP } from "node:net";
 import { ClusterError } from "../../../client/errors.ts";
 import type { TopicOptions } from "../../../harness/control/api/types.ts";
+import { parseVariable } from "../../../server/config/environment.ts";
 import {
   commandLineOf,
   fixedPortsOf,
@@ -245,7 +246,9 @@ function topicsOf(service: Service): [string, TopicOptions][] {
 /** Returns a broker config from its variable. Bitnami's images have the prefix `KAFKA_CFG_`. */
 function configOf({ environment = {} }: Service, key: string): string | undefined {
   const name = key.toUpperCase().replaceAll(".", "_");
-  const value = (environment[`KAFKA_CFG_${name}`] ?? environment[`KAFKA_${name}`])?.trim();
+  const text = environment[`KAFKA_CFG_${name}`] ?? environment[`KAFKA_${name}`];
+  // A problem is no error here, because the images of other vendors accept line breaks.
+  const { value } = parseVariable(text ?? "");
   return value === "" ? undefined : value;
 }
 

@@ -73,6 +73,14 @@ describe("the Kafka service", () => {
       { services: ["bus"], hosts: ["bus"], ports: [9094] },
     ],
     [
+      "listeners on continued lines",
+      {
+        kafka: { environment: { KAFKA_LISTENERS: "A://:19092\\\n  ,B://:29092\n" } },
+        app: after("kafka"),
+      },
+      { services: ["kafka"], hosts: ["kafka"], ports: [19092, 29092] },
+    ],
+    [
       "Redpanda, without its schema registry's port",
       {
         panda: {
