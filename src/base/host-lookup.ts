@@ -1,8 +1,12 @@
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { type Clock, schedulePeerTimeout, SystemClock } from "./clock.ts";
 
-/** How long a caller waits for a lookup before it gets the previous addresses of the host. */
+/** How long a caller waits for a lookup before it gets the recent addresses of the host. */
 export const FRESH_WAIT_MS = 100;
+/** How long addresses are recent. Kafka's JVM caches them as long. */
+export const RECENT_MS = 30_000;
+/** How long a caller waits before it gets older addresses, from which the host may have moved. Less than an attempt. */
+export const STALE_WAIT_MS = 2_000;
 /** How long a caller waits if the host has no previous addresses. The lookup itself cannot be cancelled. */
 export const LOOKUP_TIMEOUT_MS = 30_000;
 /** How old the latest lookup of a host must be, for each one in flight, before another starts beside it. */
@@ -61,6 +65,7 @@ class HostLookups {
   readonly #awaited: { readonly startMs: number }[] = [];
   /** The result of the latest lookup that has ended, unless that one has failed. */
   #previous: Result | null = null;
+  #previousEndMs = 0;
 
   constructor(clock: Clock, host: string, lookUp: (done: Callback) => void) {
     this.#clock = clock;
@@ -71,8 +76,7 @@ class HostLookups {
   request(callback: Callback): void {
     if (this.#isLookupDue()) this.#start();
     const previous = this.#previous;
-    const waitMs = previous === null ? LOOKUP_TIMEOUT_MS : FRESH_WAIT_MS;
-    const timer = schedulePeerTimeout(this.#clock, waitMs, () =>
+    const timer = schedulePeerTimeout(this.#clock, this.#waitMs(), () =>
       finish(...(previous ?? this.#timedOut())),
     );
     const finish: Callback = (...result) => {
@@ -81,6 +85,11 @@ class HostLookups {
       callback(...result);
     };
     this.#waiting.add(finish);
+  }
+
+  #waitMs(): number {
+    if (this.#previous === null) return LOOKUP_TIMEOUT_MS;
+    return this.#clock.nowMs() - this.#previousEndMs < RECENT_MS ? FRESH_WAIT_MS : STALE_WAIT_MS;
   }
 
   #isLookupDue(): boolean {
@@ -96,6 +105,7 @@ class HostLookups {
       if (!this.#awaited.includes(lookup)) return;
       this.#awaited.splice(0, this.#awaited.indexOf(lookup) + 1);
       this.#previous = result[0] === null ? result : null;
+      this.#previousEndMs = this.#clock.nowMs();
       for (const finish of Array.from(this.#waiting)) finish(...result);
     });
     this.#inFlightCount += 1;

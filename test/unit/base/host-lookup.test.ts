@@ -6,7 +6,9 @@ import {
   LOOKUP_TIMEOUT_MS,
   MAX_HOSTS,
   MAX_LOOKUPS_PER_HOST,
+  RECENT_MS,
   sharedLookup,
+  STALE_WAIT_MS,
 } from "../../../src/base/host-lookup.ts";
 import { ManualClock } from "../../support/manual-clock.ts";
 
@@ -46,6 +48,20 @@ test("a caller gets the previous address only while the lookup is slow", async (
   request();
   await clock.advance(FRESH_WAIT_MS);
   expect(results).toEqual(["first", "second", "second", "third"]);
+});
+
+test("an old address is used only if the caller cannot wait for the lookup", async () => {
+  const { clock, lookups, results, request } = setUp();
+  request();
+  lookups[0]!(null, "first");
+  await clock.advance(RECENT_MS);
+  request();
+  await clock.advance(STALE_WAIT_MS - 1);
+  lookups[1]!(null, "moved");
+  await clock.advance(RECENT_MS);
+  request();
+  await clock.advance(STALE_WAIT_MS);
+  expect(results).toEqual(["first", "moved", "moved"]);
 });
 
 test("a failed lookup forgets the address, and is not remembered itself", async () => {
