@@ -1,6 +1,7 @@
 // Which server a PostgreSQL URL means, by the rules of libpq ("Connection URIs" and "Environment Variables" in its manual).
 import { parse, unescape } from "node:querystring";
 import { addressText } from "../../base/address.ts";
+import { LOOPBACK } from "../../harness/targets/nodes/ports.ts";
 
 export type Variables = Readonly<Record<string, string | null | undefined>>;
 
@@ -19,7 +20,8 @@ export function libpqServerOf(authority: string, rest: string, env: Variables): 
   const given = { host: unescape(host), port, ...parse(/\?([^#]*)/.exec(rest)?.[1] ?? "") };
   const inUrl = new Map(Object.entries(given).map(([key, value]) => [key, [value].flat().at(-1)]));
   const setting = (key: string): string =>
-    [inUrl.get(key), env[`PG${key.toUpperCase()}`]].find(Boolean) ?? "";
+    [inUrl.get(key), env[`PG${key.toUpperCase()}`]].find(Boolean)?.trim() ?? "";
+  checkHostAddress(env["PGHOSTADDR"]);
   if (setting("service") !== "" && !(inUrl.get("host") && inUrl.get("port")))
     throw new Error("leaves its host or port to a service file. Write both into the URL");
   return serverAt(setting("hostaddr") || setting("host"), setting("port") || DEFAULT_PORT);
@@ -28,6 +30,12 @@ export function libpqServerOf(authority: string, rest: string, env: Variables): 
 /** Removes from the end of a URL the parameters with which a client would ignore the address in its authority. */
 export function withoutServerParameters(rest: string): string {
   return rest.replaceAll(SERVER_PARAMETER, "").replace(/[?&]$/, "");
+}
+
+/** `PGHOSTADDR` would also override the host in the URL of the relay. */
+function checkHostAddress(address: Variables[string]): void {
+  if (address && address !== LOOPBACK)
+    throw new Error("is overridden by PGHOSTADDR. Unset that, and write the address into the URL");
 }
 
 function serverAt(host: string, port: string): string {

@@ -23,6 +23,7 @@ test.for<[string, Variables, string]>([
   ["postgres://app@db/shop", {}, "db:5432"],
   ["postgres://app@db/shop", { PGPORT: "5433" }, "db:5433"],
   ["postgres://app@db/shop", { PGPORT: "" }, "db:5432"],
+  ["postgres://app@db/shop", { PGPORT: " 5433\r" }, "db:5433"],
   ["postgres://app@db:/shop", { PGPORT: "5433" }, "db:5433"],
   ["postgres://[::1]/shop", { PGPORT: "5433" }, "[::1]:5433"],
   ["postgresql://db:6432/shop", { PGHOST: "other", PGPORT: "5433" }, "db:6432"],
@@ -40,6 +41,7 @@ test.for<[string, Variables, string]>([
 test.for<[string, Variables, string]>([
   ["postgresql+asyncpg://db/shop", { PGPORT: "5433" }, "db:5433"],
   ["postgres://db/shop?hostaddr=10.0.0.1", {}, "10.0.0.1:5432"],
+  ["postgres://db/shop", { PGHOSTADDR: "127.0.0.1" }, "127.0.0.1:5432"],
   ["postgres://db:6432/shop", { PGSERVICE: "shop" }, "db:6432"],
   ["jdbc:postgresql://db/shop", { PGPORT: "5433" }, "db:5432"],
   ["mysql://db/shop?port=1", { PGPORT: "5433" }, "db:3306"],
@@ -60,6 +62,7 @@ test.for<[string, Variables, string]>([
   ["postgres://db/shop", { PGPORT: "fast" }, "not a number, in the URL or in PGPORT"],
   ["postgres://db/shop?service=shop", {}, "service file"],
   ["postgres://db/shop", { PGSERVICE: "shop" }, "service file"],
+  ["postgres://db:6432/shop", { PGHOSTADDR: "10.0.0.1" }, "overridden by PGHOSTADDR"],
   ["postgres://a:1,b:2/shop", {}, "names several hosts"],
   ["postgres:///shop", { PGHOST: "a,b", PGPORT: "1,2" }, "names several hosts"],
 ])("%s with %j is rejected: it %s", ([url, env, message]) => {
