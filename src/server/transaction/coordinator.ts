@@ -135,7 +135,9 @@ export class TransactionCoordinator {
       leaderOf: (topic, partitionIndex) =>
         metadata.pendingImage.topicsByName.get(topic)?.partitions[partitionIndex]?.leader,
     });
+    const startMs = clock.nowMs();
     const cluster = {
+      uptimeMs: () => clock.nowMs() - startMs,
       finalizedVersion: () => metadata.pendingImage.features.get(TRANSACTION_VERSION_FEATURE) ?? 0,
       shardCount: () => this.#shardCount() ?? 1,
     };

@@ -47,12 +47,14 @@ export interface TransactionOptions {
   readonly maxStateBytes: number;
 }
 
-/** The cluster metadata that the state machine reads. */
+/** The cluster metadata and the state of the broker that the state machine reads. */
 export interface ClusterView {
   /** Returns the finalized level of `transaction.version`. */
   readonly finalizedVersion: () => number;
   /** Returns the partition count of __transaction_state. */
   readonly shardCount: () => number;
+  /** Returns the time since this broker started its transaction coordinator. */
+  readonly uptimeMs: () => number;
 }
 
 type Result = CoordinatorResult<TransactionCommand, TransactionRecord, TransactionEffect>;
@@ -94,9 +96,13 @@ export class TransactionCore implements CoordinatorCore<
     const effects = [...state.transactions.entries()].flatMap(([transactionalId, metadata]) =>
       markerEffects(transactionalId, metadata, null),
     );
-    // Scan at once. Otherwise frequent leader changes could postpone every scan.
-    const scans = [{ kind: "scanForTimeouts" }, { kind: "scanForExpiredIds" }] as const;
-    return { ...NOTHING, effects, timers: scans.map((scan) => schedule(scan, 0)) };
+    // As in Kafka, the intervals count from the broker's start, so that a leader change neither
+    // causes a scan nor postpones one.
+    const timers = (["scanForTimeouts", "scanForExpiredIds"] as const).map((kind) => {
+      const intervalMs = this.#intervalOf({ kind });
+      return schedule({ kind }, intervalMs - (this.#cluster.uptimeMs() % intervalMs));
+    });
+    return { ...NOTHING, effects, timers };
   }
 
   #decide(state: TransactionsState, command: TransactionCommand, context: HandleContext): Result {
@@ -173,7 +179,6 @@ export class TransactionCore implements CoordinatorCore<
     scan: ScanCommand,
     nowMs: number,
   ): TimerChange<TransactionCommand>[] {
-    const { timeoutScanIntervalMs, expirationScanIntervalMs } = this.#options;
     const isTimeoutScan = scan.kind === "scanForTimeouts";
     const kind = isTimeoutScan ? "abortIfTimedOut" : "removeIfExpired";
     const timers: TimerChange<TransactionCommand>[] = [];
@@ -184,8 +189,12 @@ export class TransactionCore implements CoordinatorCore<
       if (isDue) timers.push(schedule({ kind, transactionalId }, 0));
       if (timers.length === MAX_IDS_PER_SCAN) return [...timers, schedule(scan, RESCAN_DELAY_MS)];
     }
-    const intervalMs = isTimeoutScan ? timeoutScanIntervalMs : expirationScanIntervalMs;
-    return [...timers, schedule(scan, intervalMs)];
+    return [...timers, schedule(scan, this.#intervalOf(scan))];
+  }
+
+  #intervalOf({ kind }: ScanCommand): number {
+    const { timeoutScanIntervalMs, expirationScanIntervalMs } = this.#options;
+    return kind === "scanForTimeouts" ? timeoutScanIntervalMs : expirationScanIntervalMs;
   }
 
   #hasExpired(metadata: TransactionMetadata, nowMs: number): boolean {

@@ -5,8 +5,8 @@ export const PLANTED_TRANSACTION_BUGS: readonly PlantedBug[] = [
   {
     name: "a new coordinator does not resume prepared transactions",
     file: "server/transaction/core.ts",
-    from: "return { ...NOTHING, effects, timers: scans",
-    to: "return { ...NOTHING, timers: scans",
+    from: "return { ...NOTHING, effects, timers }",
+    to: "return { ...NOTHING, timers }",
   },
   {
     name: "transactions never time out",

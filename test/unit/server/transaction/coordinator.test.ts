@@ -316,11 +316,17 @@ describe("timeouts and expiration", () => {
     expect((await world.finish(world.init(PRODUCER))).error).toBe(error);
   });
 
-  test.each([-1, 1])("a new coordinator at once aborts a start %i timeouts away", async (sign) => {
-    const startTimestampMs = WALL_ORIGIN_MS + sign * (TIMEOUT_MS + 1);
-    const world = new TransactionWorld().seed(metadataIn("Ongoing", { startTimestampMs }));
-    expect(await lastState(await world.load())).toBe("CompleteAbort");
-  });
+  test.each([-1, 1])(
+    "a new coordinator's first scan aborts a start %i timeouts away",
+    async (sign) => {
+      const startTimestampMs =
+        WALL_ORIGIN_MS + sign * (TIMEOUT_MS + OPTIONS.timeoutScanIntervalMs + 1);
+      const world = new TransactionWorld().seed(metadataIn("Ongoing", { startTimestampMs }));
+      await world.load();
+      await world.clock.advance(OPTIONS.timeoutScanIntervalMs);
+      expect(await lastState(world)).toBe("CompleteAbort");
+    },
+  );
 
   test.each(TRANSACTION_STATES)("an id in state %s expires unless it is open", async (state) => {
     const world = new TransactionWorld();
@@ -339,9 +345,26 @@ describe("timeouts and expiration", () => {
     const metadata = metadataIn("Empty", { updateTimestampMs: 0 });
     for (let index = 0; index < 1_100; index += 1) world.seed(metadata, `id-${index}`);
     await world.load();
-    await world.clock.advance(1_000);
+    await world.clock.advance(OPTIONS.expirationScanIntervalMs + 1_000);
     expect((await world.history()).filter((each) => each === "tombstone")).toHaveLength(1_100);
   });
+
+  test.each([
+    ["timed-out transactions", "Ongoing", OPTIONS.timeoutScanIntervalMs],
+    ["expired ids", "Empty", OPTIONS.expirationScanIntervalMs],
+  ] as const)(
+    "the scan for %s keeps the broker's schedule after a failover",
+    async (_name, state, intervalMs) => {
+      const world = new TransactionWorld();
+      await world.seed(metadataIn(state, { startTimestampMs: 0, updateTimestampMs: 0 })).load();
+      await world.clock.advance(intervalMs / 2);
+      await world.failOver();
+      await world.clock.advance(intervalMs / 2 - 1);
+      expect(await world.history()).toHaveLength(1);
+      await world.clock.advance(1);
+      expect((await world.history()).length).toBeGreaterThan(1);
+    },
+  );
 });
 
 test("the metrics count each outcome once, and the markers that are pending", async () => {

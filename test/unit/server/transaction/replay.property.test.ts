@@ -77,7 +77,11 @@ test("commands make only legal transitions, and replaying their records gives th
   fc.assert(
     fc.property(firstEpochs, fc.array(steps, { size: "+1" }), (producerEpoch, script) => {
       let finalizedVersion = 0;
-      const cluster = { finalizedVersion: () => finalizedVersion, shardCount: () => 1 };
+      const cluster = {
+        finalizedVersion: () => finalizedVersion,
+        shardCount: () => 1,
+        uptimeMs: () => 0,
+      };
       const core = new TransactionCore(cluster, OPTIONS);
       const live = core.createState(new Timeline());
       const replayed = core.createState(new Timeline());
