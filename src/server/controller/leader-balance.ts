@@ -43,17 +43,18 @@ export function balanceLeaders(
 /**
  * Tries to elect a leader for every leaderless partition. This completes the work of a controller
  * that failed between two batches, and picks up elections that have become possible since, such as
- * newly enabled unclean ones.
+ * newly enabled unclean ones unless `kind` is "clean".
  */
 export function electLeaderlessPartitions(
   image: MetadataImage,
   topicConfigs: TopicConfigs,
   maxElections = MAX_ELECTIONS_PER_RUN,
+  kind: "online" | "clean" = "online",
 ): ElectionRunResult {
   const rulesOf = partitionRules(image, topicConfigs);
   const isLeaderless = ({ leader }: PartitionImage): boolean => leader === NO_LEADER;
   return runElections(image, maxElections, isLeaderless, (topic, partition) =>
-    electionRecord(image, topic, partition, rulesOf(topic), { kind: "online" }),
+    electionRecord(image, topic, partition, rulesOf(topic), { kind }),
   );
 }
 

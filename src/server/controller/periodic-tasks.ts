@@ -5,7 +5,12 @@ import { publishControllerMinIsr } from "./alter-configs.ts";
 import type { BrokerFencer } from "./fencing/broker-fencer.ts";
 import type { BrokerHeartbeatManager } from "./fencing/heartbeat-manager.ts";
 import { bootstrapCluster } from "./broker-registration.ts";
-import { balanceLeaders, electLeaderlessPartitions, replaceStaleLeader } from "./leader-balance.ts";
+import {
+  balanceLeaders,
+  electLeaderlessPartitions,
+  MAX_ELECTIONS_PER_RUN,
+  replaceStaleLeader,
+} from "./leader-balance.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { LeaderlessPartition } from "./best-log.ts";
@@ -45,8 +50,10 @@ export interface PeriodicTasksOptions {
   readonly bootstrapRecords?: readonly Buffer[];
 }
 
-/** Interval between two runs of the periodic tasks. */
-const INTERVAL_MS = 500;
+/** Max interval between two runs of the periodic tasks. */
+const MAX_INTERVAL_MS = 500;
+/** Kafka's controller checks for expired sessions this many times per session timeout. */
+const CHECKS_PER_SESSION = 8;
 
 /**
  * The active controller's background work: fencing brokers whose sessions expired, replacing leaders
@@ -87,7 +94,8 @@ export class PeriodicTasks {
     if (fetchLogEnds !== null)
       controller.tryRun((image) => publishControllerMinIsr(image, topicConfigs));
     fencer.activate();
-    this.#electWhereLeaderless();
+    // As in Kafka, unclean elections wait for unclean.leader.election.interval.ms.
+    this.#electWhereLeaderless("clean");
     this.#bestLogs?.reset();
     this.#lastBalanceMs = clock.nowMs();
     this.#lastElectionMs = clock.nowMs();
@@ -114,8 +122,9 @@ export class PeriodicTasks {
   }
 
   #schedule(): void {
-    const { clock, fencer } = this.#dependencies;
-    this.#timer = schedulePeerTimeout(clock, INTERVAL_MS, () => {
+    const { clock, fencer, heartbeatManager } = this.#dependencies;
+    const kafkaIntervalMs = Math.ceil(heartbeatManager.sessionTimeoutMs / CHECKS_PER_SESSION);
+    this.#timer = schedulePeerTimeout(clock, Math.min(MAX_INTERVAL_MS, kafkaIntervalMs), () => {
       fencer.fenceExpiredBrokers();
       this.#replaceStaleLeaders();
       this.#balance();
@@ -151,7 +160,7 @@ export class PeriodicTasks {
     const { isAutoRebalanceEnabled, balanceIntervalMs, electionIntervalMs } = config();
     if (nowMs - this.#lastElectionMs >= electionIntervalMs) {
       this.#lastElectionMs = nowMs;
-      this.#electWhereLeaderless();
+      this.#electWhereLeaderless("online");
     }
     if (!isAutoRebalanceEnabled || nowMs - this.#lastBalanceMs < balanceIntervalMs) return;
     // If partitions remain, continue in the next run.
@@ -159,9 +168,10 @@ export class PeriodicTasks {
     if (result?.hasMore !== true) this.#lastBalanceMs = nowMs;
   }
 
-  #electWhereLeaderless(): void {
+  #electWhereLeaderless(kind: "online" | "clean"): void {
     const { controller, topicConfigs } = this.#dependencies;
-    const elect = (image: MetadataImage) => electLeaderlessPartitions(image, topicConfigs);
+    const elect = (image: MetadataImage) =>
+      electLeaderlessPartitions(image, topicConfigs, MAX_ELECTIONS_PER_RUN, kind);
     while (controller.tryRun(elect)?.hasMore === true);
   }
 }

@@ -6,11 +6,17 @@ import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencin
 import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
+import {
+  fenceDeadBroker,
+  unfenceBroker,
+} from "../../../../src/server/controller/fencing/operations.ts";
+import { TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
-import { apply, clusterOf, DEFAULTS, topic, withTopics } from "./cluster-image.ts";
+import { apply, clusterOf, DEFAULTS, runOperations, topic, withTopics } from "./cluster-image.ts";
 
 const INTERVAL_MS = 500;
 const SESSION_MS = 9_000;
+const ELECTION_INTERVAL_MS = 5_000;
 const NODE_ID = 4;
 
 const IMAGE = withTopics(
@@ -26,10 +32,17 @@ describe("PeriodicTasks", () => {
   let clock: ManualClock;
   let heartbeatManager: BrokerHeartbeatManager;
 
-  beforeEach(() => {
-    image = IMAGE;
+  beforeEach(() => activate(IMAGE));
+
+  /** Starts the tasks of a controller that has just become active. */
+  function activate(
+    initial: MetadataImage,
+    sessionTimeoutMs = SESSION_MS,
+    config: Readonly<Record<string, string>> = {},
+  ): void {
+    image = initial;
     clock = new ManualClock();
-    heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs: SESSION_MS });
+    heartbeatManager = new BrokerHeartbeatManager({ sessionTimeoutMs });
     const controller: Pick<ActiveController, "image" | "tryRun"> = {
       get image() {
         return image;
@@ -40,7 +53,7 @@ describe("PeriodicTasks", () => {
         return response;
       },
     };
-    const { topicConfigs } = DEFAULTS;
+    const topicConfigs = new TopicConfigs((key) => config[key] ?? null);
     const shared = { heartbeatManager, clock, logger: SILENT_LOGGER, topicConfigs };
     const fencer = new BrokerFencer({ ...shared, controller }, { nodeId: NODE_ID });
     const tasks = new PeriodicTasks(
@@ -52,14 +65,14 @@ describe("PeriodicTasks", () => {
         config: () => ({
           isAutoRebalanceEnabled: false,
           balanceIntervalMs: Infinity,
-          electionIntervalMs: Infinity,
+          electionIntervalMs: ELECTION_INTERVAL_MS,
           recoveryWaitMs: Infinity,
         }),
       },
       { bootstrapTransactionVersion: 2 },
     );
     tasks.start();
-  });
+  }
 
   const partition = () => image.topicsByName.get("x")!.partitions[0]!;
   const incarnation = (brokerId: number) => {
@@ -81,6 +94,29 @@ describe("PeriodicTasks", () => {
       clock.advanceSync(INTERVAL_MS);
     }
     expect(partition()).toMatchObject(expected);
+  });
+
+  test("checks short sessions eight times per timeout, as Kafka does", () => {
+    activate(IMAGE, 1_200);
+    clock.advanceSync(1_199);
+    expect(image.brokers.get(1)?.isFenced).toBe(false);
+    clock.advanceSync(1 + 1_200 / 8);
+    expect(image.brokers.get(1)?.isFenced).toBe(true);
+  });
+
+  test("a new active controller elects uncleanly only after the election interval", () => {
+    const { topicConfigs } = DEFAULTS;
+    const allFenced = [1, 2, 3].reduce(
+      (before, id) =>
+        runOperations(before, (now) => fenceDeadBroker(now, now.brokers.get(id)!, topicConfigs)),
+      IMAGE,
+    );
+    const offline = runOperations(allFenced, (now) => unfenceBroker(now, 1, topicConfigs));
+    activate(offline, SESSION_MS, { "unclean.leader.election.enable": "true" });
+    clock.advanceSync(ELECTION_INTERVAL_MS - 1);
+    expect(partition().leader).toBe(-1);
+    clock.advanceSync(1);
+    expect(partition().leader).toBe(1);
   });
 
   test("keeps min.insync.replicas candidates when all sessions expire together", () => {
