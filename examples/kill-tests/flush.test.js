@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { connectProducer, startTestCluster, valuesIn } from "./helpers.js";
 
-const SCHEDULER = { "log.flush.scheduler.interval.ms": 100 };
+const SCHEDULER = { "log.flush.scheduler.interval.ms": 100, "log.initial.task.delay.ms": 0 };
 
 test.for([
   [{ "log.flush.interval.messages": 1 }, ["order"]],

@@ -24,10 +24,11 @@ export function flushLimitOf(value: string | number | null | undefined): number 
   return limit < Number.MAX_SAFE_INTEGER ? limit : null;
 }
 
-/** Returns the time from a write to the timed fsync that covers it, or null if there is no such fsync. */
-export function effectiveFlushMs({ flushMs, flushScheduler }: FlushConfig): number | null {
+/** Returns the approximate time from a write to the timed fsync that covers it, or null if there is no such fsync. */
+function effectiveFlushMs({ flushMs, flushScheduler }: FlushConfig): number | null {
   if (flushMs === null || flushScheduler?.isRequired !== true) return flushMs;
-  return flushScheduler.intervalMs === null ? null : Math.max(flushMs, flushScheduler.intervalMs);
+  const { intervalMs } = flushScheduler;
+  return intervalMs === null || intervalMs === 0 ? null : Math.max(flushMs, intervalMs);
 }
 
 /** Whether `flush.ms` is set, but never causes an fsync. */
@@ -37,16 +38,16 @@ export function isFlushMsIgnored(config: FlushConfig): boolean {
   );
 }
 
-/** Whether Apache Kafka would fsync later under the same configs, or never. */
-export function flushesSoonerThanKafka(config: FlushConfig): boolean {
-  const flushScheduler = {
-    intervalMs: config.flushScheduler?.intervalMs ?? null,
-    isRequired: true,
-  };
-  return (
-    config.flushMessages !== 1 &&
-    effectiveFlushMs(config) !== effectiveFlushMs({ ...config, flushScheduler })
-  );
+/**
+ * Whether Apache Kafka can fsync later under the same configs, or never. Even a short scheduler interval does not
+ * match a log's own timer, because the scheduler first runs after `log.initial.task.delay.ms`.
+ */
+export function flushesSoonerThanKafka({
+  flushMessages,
+  flushMs,
+  flushScheduler,
+}: FlushConfig): boolean {
+  return flushMessages !== 1 && flushMs !== null && flushScheduler?.isRequired !== true;
 }
 
 /**
@@ -66,7 +67,8 @@ export function describeFlushMs(
     return `${subject} has no effect unless log.flush.scheduler.interval.ms is set, as on Kafka`;
   const { isRequired = false, intervalMs } = config.flushScheduler ?? {};
   const scheduler = isRequired ? ` with log.flush.scheduler.interval.ms=${intervalMs}` : "";
-  return `${subject}${scheduler} fsyncs an acknowledged record within about ${delayMs} ms`;
+  const start = isRequired ? ", once the broker has run for log.initial.task.delay.ms" : "";
+  return `${subject}${scheduler} fsyncs an acknowledged record within about ${delayMs} ms${start}`;
 }
 
 /** Formats `flush.ms` for a table, with its effect if that differs. Returns null if it is not set. */

@@ -1,3 +1,4 @@
+import { flushLimitOf } from "../base/flush-config.ts";
 import { must } from "../base/assert.ts";
 import type { RpcTls } from "../base/rpc.ts";
 import { COMPRESSION_TYPES } from "../protocol/records/batch.ts";
@@ -52,10 +53,12 @@ export function logManagerOptionsOf(config: BrokerConfig): LogManagerOptions {
         : 0,
     retentionCheckIntervalMs: config["log.retention.check.interval.ms"].value,
     initialTaskDelayMs: config["log.initial.task.delay.ms"].value,
+    flushSchedulerIntervalMs: switchesOf(config).needsFlushScheduler
+      ? flushLimitOf(config["log.flush.scheduler.interval.ms"].value)
+      : null,
     ...(config["log.cleaner.enable"]
       ? {
           cleaner: {
-            initialDelayMs: config["log.initial.task.delay.ms"].value,
             retainsLastBatchOnly: switchesOf(config).retainsLastBatchOnly,
             get backoffMs() {
               return config["log.cleaner.backoff.ms"].value;

@@ -635,6 +635,7 @@ class NodeBroker implements Broker {
       const cluster = clusterOverrides(image);
       this.#live.update({ cluster, broker: brokerOverrides(image, this.#config["node.id"]) });
       this.tls?.update(this.#live.layers.dynamic.broker);
+      logs.onConfigChanged();
       coordinator.onTopicsDeleted(removedTopics);
     });
     const publisher = this.#createPublisher(parts, timers);

@@ -16,7 +16,7 @@ const CONFIGS = {
 } as const;
 const BEHAVIORS = {
   "flush-interval":
-    "fsync at the flush interval, instead of every write. Kafka checks that interval only once per log.flush.scheduler.interval.ms, by default never",
+    "fsync at the flush interval, instead of every write. Kafka checks that interval only once per log.flush.scheduler.interval.ms, by default never, and not in a broker's first 30 seconds",
   failover: "Holdfast's safer failover. With acks=0 or 1, Kafka can lose records that survive here",
   "concurrent-transactions":
     "a transaction waits for the previous one. Kafka returns CONCURRENT_TRANSACTIONS, which not every client retries",

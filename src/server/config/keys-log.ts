@@ -143,7 +143,7 @@ export const LOG_KEYS = {
   "log.flush.scheduler.interval.ms": long(
     LONG_MAX_TEXT,
     { min: 0 },
-    "The default for log.flush.interval.ms. Each log has its own flush timer, so it has no other effect unless holdfast.failure.handling is kafka: then it is also the lowest flush.ms that takes effect.",
+    "The default for log.flush.interval.ms. Each log has its own flush timer, so it has no other effect unless holdfast.failure.handling is kafka: then flush.ms is checked only at this interval, after log.initial.task.delay.ms.",
   ),
   "log.flush.offset.checkpoint.interval.ms": int(
     60000,
@@ -211,10 +211,14 @@ export const RETENTION_KEYS = {
   "log.retention.check.interval.ms": long(
     300000,
     { min: 1 },
-    "How often logs are checked for segments that are past the retention limits.",
+    "How often logs are checked for segments that are past the retention limits. With cleanup.policy=compact,delete, the log cleaner checks in each of its rounds instead.",
   ),
   "log.initial.task.delay.ms": internal(
-    long(30000, { min: 0 }, "The delay after startup before retention and compaction first run."),
+    long(
+      30000,
+      { min: 0 },
+      "The delay after startup before the first retention check, and before the first run of the flush scheduler.",
+    ),
   ),
   "log.segment.delete.delay.ms": clusterWide(
     long(
@@ -228,7 +232,11 @@ export const RETENTION_KEYS = {
     "Whether the log cleaner runs. If false, topics with cleanup.policy=compact are never compacted.",
   ),
   "log.cleaner.backoff.ms": clusterWide(
-    long(15000, { min: 0 }, "How long the log cleaner sleeps when no log needs compaction."),
+    long(
+      15000,
+      { min: 0 },
+      "How long the log cleaner sleeps at startup, and when no log needs compaction.",
+    ),
   ),
   "log.cleaner.dedupe.buffer.size": clusterWide(
     long(

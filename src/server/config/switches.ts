@@ -121,7 +121,7 @@ export const KAFKA_SWITCHES = {
   needsFlushScheduler: {
     situation: "A topic sets `flush.ms`",
     off: "It applies",
-    on: "It needs `log.flush.scheduler.interval.ms`",
+    on: "It needs `log.flush.scheduler.interval.ms`, and has no effect in a broker's first 30 seconds",
   },
 
   // Producing and fetching

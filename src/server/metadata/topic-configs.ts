@@ -1,9 +1,4 @@
-import {
-  effectiveFlushMs,
-  type FlushConfig,
-  flushLimitOf,
-  type FlushScheduler,
-} from "../../base/flush-config.ts";
+import { type FlushConfig, flushLimitOf, type FlushScheduler } from "../../base/flush-config.ts";
 import { must } from "../../base/assert.ts";
 import type { LogConfig } from "../../storage/segment/log-config.ts";
 import { type ConfigType, ConfigValueError, type LongSetting } from "../config/types.ts";
@@ -228,13 +223,16 @@ export function toFlushConfig(config: TopicConfig, flushScheduler?: FlushSchedul
 
 /** Converts a topic config into the config of its partitions' logs. */
 export function toLogConfig(config: TopicConfig, flushScheduler?: FlushScheduler): LogConfig {
+  const flushMs = flushLimitOf(config["flush.ms"]) ?? Infinity;
+  const isScheduled = flushScheduler?.isRequired === true;
   return {
     segmentBytes: config[INTERNAL_SEGMENT_BYTES] ?? config["segment.bytes"],
     segmentMs: config["segment.ms"],
     indexIntervalBytes: config["index.interval.bytes"],
     segmentIndexBytes: config["segment.index.bytes"],
     flushMessages: unlessUnbounded(config["flush.messages"]),
-    flushMs: effectiveFlushMs(toFlushConfig(config, flushScheduler)) ?? Infinity,
+    flushMs: isScheduled ? Infinity : flushMs,
+    scheduledFlushMs: isScheduled ? flushMs : Infinity,
     maxMessageBytes: config["max.message.bytes"],
     timestampType: config["message.timestamp.type"],
     timestampBeforeMaxMs: unlessUnbounded(config["message.timestamp.before.max.ms"]),

@@ -41,12 +41,7 @@ export interface LogCleanerDependencies {
 
 /** The broker configs of the log cleaner. */
 export interface LogCleanerOptions {
-  /**
-   * log.initial.task.delay.ms: delay before the first round, so that cleaning does not slow down
-   * startup.
-   */
-  readonly initialDelayMs: number;
-  /** log.cleaner.backoff.ms: how long to sleep when no log needs cleaning. */
+  /** log.cleaner.backoff.ms: how long to sleep at startup, and when no log needs cleaning. */
   readonly backoffMs: number;
   /** log.cleaner.dedupe.buffer.size: max memory for the offset map of one round. */
   readonly dedupeBufferBytes: number;
@@ -84,6 +79,8 @@ export interface CleanableLogs {
    * checkpoint cannot be written.
    */
   checkpointCleaned(log: Log, cleanedOffset: number): Promise<void>;
+  /** Deletes the expired segments of the logs with cleanup.policy=compact,delete. */
+  applyRetention(): Promise<void>;
 }
 
 /** Max number of segments whose indexes are loaded concurrently. */
@@ -100,7 +97,7 @@ interface DirtyLog {
  * Compacts the broker's logs in the background, one at a time and dirtiest first. Its I/O is
  * throttled, and it yields to the event loop regularly. It rewrites only inactive, flushed segments
  * below the last stable offset. A log that cannot be read is reported and skipped until it is
- * repaired or the broker restarts.
+ * repaired or the broker restarts. As in Kafka, each round ends with the retention of compacted logs.
  */
 export class LogCleaner {
   readonly #dependencies: LogCleanerDependencies;
@@ -114,6 +111,8 @@ export class LogCleaner {
    */
   readonly #outOfSpace = new Set<Log>();
   #running: Promise<void> | null = null;
+  /** The length of the sleep between two rounds, or null during a round. */
+  #sleepMs: number | null = null;
 
   constructor(
     dependencies: LogCleanerDependencies,
@@ -128,6 +127,11 @@ export class LogCleaner {
 
   start(): void {
     this.#running ??= this.#run();
+  }
+
+  /** Starts a round if log.cleaner.backoff.ms has changed since the cleaner went to sleep. */
+  onConfigChanged(): void {
+    if (this.#sleepMs !== null && this.#sleepMs !== this.#options.backoffMs) this.#throttle.wake();
   }
 
   /**
@@ -161,10 +165,20 @@ export class LogCleaner {
   }
 
   async #run(): Promise<void> {
-    await this.#throttle.wait(this.#options.initialDelayMs);
+    // Kafka's cleaner begins with a round, but that precedes the loading of the high watermarks, and
+    // so finds nothing to do.
+    await this.#backOff();
     while (!this.#throttle.isStopped) {
-      if (!(await this.cleanDirtiest())) await this.#throttle.wait(this.#options.backoffMs);
+      const hasCleaned = await this.cleanDirtiest();
+      await this.#logs.applyRetention();
+      if (!hasCleaned) await this.#backOff();
     }
+  }
+
+  async #backOff(): Promise<void> {
+    this.#sleepMs = this.#options.backoffMs;
+    await this.#throttle.wait(this.#sleepMs);
+    this.#sleepMs = null;
   }
 
   async #findDirtiest(): Promise<DirtyLog | null> {

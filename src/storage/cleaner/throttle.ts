@@ -33,6 +33,11 @@ export class CleanerThrottle {
   /** Ends the current wait, and makes all later waits return at once. */
   stop(): void {
     this.#isStopped = true;
+    this.wake();
+  }
+
+  /** Ends the current wait. */
+  wake(): void {
     this.#waiting?.timer.cancel();
     this.#waiting?.resolve();
     this.#waiting = null;
@@ -57,7 +62,7 @@ export class CleanerThrottle {
     this.#slice = new TimeSlice(this.#clock);
   }
 
-  /** Sleeps for `delayMs`, or until `stop` is called. Only one wait may be pending at a time. */
+  /** Sleeps for `delayMs`, or until `wake` or `stop`. Only one wait may be pending at a time. */
   async wait(delayMs: number): Promise<void> {
     if (this.#isStopped) return;
     await new Promise<void>((resolve) => {

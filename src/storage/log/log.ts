@@ -184,6 +184,11 @@ export class Log {
     return this.#state.writer.flushedEndOffset;
   }
 
+  /** The monotonic time at which the last flush completed, or else the log was opened. */
+  get lastFlushMs(): number {
+    return this.#state.writer.lastFlushMs;
+  }
+
   /** Size of the appended batches that are not fsynced yet and could be lost in a power loss. */
   get unsyncedBytes(): number {
     return this.#state.writer.unsyncedBytes;

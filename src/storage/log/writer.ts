@@ -115,6 +115,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   /** The flushes that have started and do not count yet, oldest first. */
   readonly #flushes: Flush[] = [];
   #flushTimer: Timer | null = null;
+  #lastFlushMs: number;
   #waiters: FlushWaiter[] = [];
   #idleWaiters: (() => void)[] = [];
   #failure: DiskError | null = null;
@@ -144,6 +145,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
   ) {
     this.topicId = options.topicId ?? null;
     this.#dependencies = dependencies;
+    this.#lastFlushMs = dependencies.clock.nowMs();
     this.#segments = [options.segment];
     this.#isDirectoryDirty = options.isDirectoryDirty;
     if (options.isDirectoryDirty && options.segment.isCreated)
@@ -168,6 +170,10 @@ export class LogWriter implements ScheduledWriter, JournalClient {
 
   get maxSafeEndOffset(): number {
     return this.#policy.maxSafeEndOffset;
+  }
+
+  get lastFlushMs(): number {
+    return this.#lastFlushMs;
   }
 
   /** Size of the batches that have been queued but not fsynced yet. */
@@ -503,6 +509,7 @@ export class LogWriter implements ScheduledWriter, JournalClient {
       this.#flushes.shift();
       this.#flushedBytes = oldest.writtenBytes;
       this.#policy.flushed(oldest.endOffset);
+      this.#lastFlushMs = this.#dependencies.clock.nowMs();
     }
     if (this.#policy.isFlushDue()) this.#isFlushWanted = true;
     this.#armTimer();

@@ -10,6 +10,7 @@ interface Directories {
   readonly directories: readonly LogDirectory[];
   readonly health: DirectoryHealth;
   readonly logsOnline: () => Iterable<Log>;
+  readonly applyRetention: () => Promise<void>;
   /**
    * Returns a partition's high watermark, or undefined to use the log's safe end offset (a single
    * replica).
@@ -36,6 +37,7 @@ function cleanableLogs({
   directories,
   health,
   logsOnline,
+  applyRetention,
   highWatermarkOf,
 }: Directories): CleanableLogs {
   const locate = (log: Log): { directory: LogDirectory; partition: StoredPartition } => {
@@ -66,6 +68,7 @@ function cleanableLogs({
   };
   return {
     logsOnline,
+    applyRetention,
     cleanedOffset: (log) => {
       const { directory, partition } = locate(log);
       return directory.checkpoints.offsetOf("cleaner-offset-checkpoint", partition) ?? 0;

@@ -6,6 +6,7 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
 import type { DirectoryCheckpoints } from "./directory-checkpoints.ts";
 import { createCleaner } from "./directory-cleaning.ts";
+import { startFlushScheduler } from "./flush-scheduler.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
 import {
   type DirectoryOpeningDependencies,
@@ -23,7 +24,7 @@ import { type LogMove, LogMoves } from "./log-moves.ts";
 import { LogRemoval } from "./log-removal.ts";
 import { findAndRepairPartition } from "./partition-repair.ts";
 import { RecoveryReport } from "../segment/recovery-report.ts";
-import { retainedLogs, Retention } from "./retention.ts";
+import { isRetainedByCleaner, retainedLogs, Retention } from "./retention.ts";
 import { isMissingRange } from "../segment/corruption.ts";
 import type { ReplicaRole } from "../log/types.ts";
 import { WriteScheduler } from "../log/write-scheduler.ts";
@@ -97,6 +98,8 @@ export class LogManager {
   readonly #partitionLocks = new KeyedMutex();
   readonly #background: BackgroundTasks;
   readonly #cleaner: LogCleaner | null;
+  readonly #retention: Retention;
+  readonly #retentionChecks = new Mailbox();
   readonly #removal: LogRemoval;
   readonly #moves: LogMoves;
   #highWatermarks: HighWatermarkSource = () => undefined;
@@ -140,9 +143,7 @@ export class LogManager {
       unusable,
     );
     this.#placement = new LogPlacement(this.#directories, () => this.#unusable.paths);
-    const epochs = new Set(usable.map((found) => found.cleanShutdown?.brokerEpoch ?? null));
-    const [epoch = null] = epochs;
-    this.previousBrokerEpoch = epochs.size === 1 && unusable.length === 0 ? epoch : null;
+    this.previousBrokerEpoch = unusable.length === 0 ? cleanShutdownEpochOf(usable) : null;
     this.#health = new DirectoryHealth({
       ...dependencies,
       logsOf: (directory) => this.#logsOf(directory),
@@ -163,10 +164,12 @@ export class LogManager {
       open: (...args) => Log.open(...this.#openArguments(...args)),
       removal: this.#removal,
     });
+    this.#retention = new Retention(dependencies.clock);
     this.#cleaner = createCleaner(dependencies, options.cleaner, {
       directories: this.#directories,
       health: this.#health,
       logsOnline: () => [...this.logsOnline()].filter((log) => !this.#moves.isMoving(log)),
+      applyRetention: () => this.#retain(this.#directories, isRetainedByCleaner),
       highWatermarkOf: (topic, partitionIndex) => this.#highWatermarks(topic, partitionIndex),
     });
   }
@@ -363,6 +366,11 @@ export class LogManager {
    */
   setReplicaRoleSource(source: ReplicaRoleSource): void {
     this.#roleOf = source;
+  }
+
+  /** Signals that a dynamic broker config may have changed. */
+  onConfigChanged(): void {
+    this.#cleaner?.onConfigChanged();
   }
 
   /** Starts checkpointing the recovery points and high watermarks, ahead of the schedule. */
@@ -596,6 +604,8 @@ export class LogManager {
       highWatermarkCheckpointIntervalMs = 5_000,
       producerIdExpirationMs = () => 86_400_000,
       producerIdExpirationCheckIntervalMs = 600_000,
+      initialTaskDelayMs = 30_000,
+      flushSchedulerIntervalMs = null,
     } = this.#options;
     this.#background.every(checkpointIntervalMs, () => this.#checkpointAll(true));
     this.#background.every(highWatermarkCheckpointIntervalMs, () => this.#checkpointAll(false));
@@ -603,34 +613,43 @@ export class LogManager {
       for (const log of this.logsOnline()) log.expireProducers(producerIdExpirationMs());
       return Promise.resolve();
     });
-    this.#startRetention();
+    this.#startRetention(initialTaskDelayMs);
+    startFlushScheduler(
+      { ...this.#dependencies, background: this.#background, logs: () => this.logsOnline() },
+      { intervalMs: flushSchedulerIntervalMs, initialTaskDelayMs },
+    );
     this.#cleaner?.start();
     for (const directory of this.#directories) this.#startDirectory(directory);
     for (const directory of this.#allDirectories()) this.#reportIfFull(directory);
     this.#unusable.start();
   }
 
-  #startRetention(): void {
-    const { retentionCheckIntervalMs = 300_000, initialTaskDelayMs = 30_000 } = this.#options;
-    const retention = new Retention(this.#dependencies.clock);
-    const checks = new Mailbox();
-    const retain = (directories: readonly LogDirectory[]): Promise<void> =>
-      checks.run(() =>
-        retention.apply(
-          retainedLogs(directories, this.#retentionLimitOf),
-          () => this.#background.isClosed,
-        ),
-      );
+  /** Applies retention to the selected logs of the directories, after any check in progress. */
+  async #retain(
+    directories: readonly LogDirectory[],
+    isSelected: (log: Log) => boolean,
+  ): Promise<void> {
+    const selected = () =>
+      [...retainedLogs(directories, this.#retentionLimitOf)].filter(({ log }) => isSelected(log));
+    if (selected().length === 0) return;
+    await this.#retentionChecks.run(() =>
+      this.#retention.apply(selected(), () => this.#background.isClosed),
+    );
+  }
+
+  #startRetention(initialTaskDelayMs: number): void {
+    const { retentionCheckIntervalMs = 300_000 } = this.#options;
     const freeSpace = async (): Promise<void> => {
       for (const key of this.#removal.failedKeys) {
         if (this.#closing !== null) return;
         await this.#withPartitionLock(key, () => this.#removal.retry(key));
       }
       const full = this.#directories.filter(({ reserve }) => reserve.isInUse);
-      if (full.length > 0) await retain(full);
+      await this.#retain(full, () => true);
     };
-    const retainAll = (): Promise<void> => retain(this.#directories);
-    this.#background.every(retentionCheckIntervalMs, retainAll, initialTaskDelayMs);
+    const check = (): Promise<void> =>
+      this.#retain(this.#directories, (log) => this.#cleaner === null || !isRetainedByCleaner(log));
+    this.#background.every(retentionCheckIntervalMs, check, initialTaskDelayMs);
     this.#background.every(FULL_DISK_CHECK_INTERVAL_MS, freeSpace, initialTaskDelayMs);
   }
 
@@ -718,6 +737,13 @@ export class LogManager {
     );
     return this.#partitionLocks.run(key, task);
   }
+}
+
+/** Returns the broker epoch of the clean shutdown markers, if all directories have the same one. */
+function cleanShutdownEpochOf(directories: readonly LogDirectory[]): number | null {
+  const epochs = new Set(directories.map((found) => found.cleanShutdown?.brokerEpoch ?? null));
+  const [epoch = null] = epochs;
+  return epochs.size === 1 ? epoch : null;
 }
 
 /**

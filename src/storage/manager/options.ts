@@ -53,6 +53,8 @@ export interface LogManagerOptions {
   readonly retentionCheckIntervalMs?: number;
   /** log.initial.task.delay.ms. Default: 30000. */
   readonly initialTaskDelayMs?: number;
+  /** log.flush.scheduler.interval.ms, for `LogConfig.scheduledFlushMs`. Default: null, for never. */
+  readonly flushSchedulerIntervalMs?: number | null;
   /** The log cleaner's config. Omit it to disable compaction (log.cleaner.enable=false). */
   readonly cleaner?: LogCleanerOptions;
   /**

@@ -123,9 +123,14 @@ export function* retainedLogs(
   }
 }
 
+/** Whether the log's retention follows the rounds of the log cleaner, as in Kafka. */
+export function isRetainedByCleaner({ config: { cleanupPolicy } }: Log): boolean {
+  return cleanupPolicy.compacts && cleanupPolicy.deletes;
+}
+
 /**
  * Applies time-based and size-based retention to logs. The LogManager calls `apply` every
- * log.retention.check.interval.ms.
+ * log.retention.check.interval.ms, and after each round of the log cleaner.
  */
 export class Retention {
   readonly #clock: Clock;

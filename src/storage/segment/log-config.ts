@@ -17,6 +17,11 @@ export interface LogConfig {
   readonly flushMessages: number;
   /** flush.ms: fsync this long after the oldest unsynced write. Infinity disables it. */
   readonly flushMs: number;
+  /**
+   * flush.ms as Kafka applies it, in place of `flushMs`: the flush scheduler fsyncs the log if its
+   * last fsync is this long ago. Infinity disables it.
+   */
+  readonly scheduledFlushMs: number;
   readonly maxMessageBytes: number;
   readonly timestampType: "CreateTime" | "LogAppendTime";
   readonly timestampBeforeMaxMs: number;
@@ -51,6 +56,7 @@ export const DEFAULT_LOG_CONFIG: LogConfig = {
   segmentIndexBytes: 10_485_760,
   flushMessages: Infinity,
   flushMs: Infinity,
+  scheduledFlushMs: Infinity,
   maxMessageBytes: 1_048_588,
   timestampType: "CreateTime",
   timestampBeforeMaxMs: Infinity,

@@ -49,3 +49,17 @@ test("the audit warns of a topic's flush.ms under the profile's fsync of every w
     expect.stringContaining("For timed, flush.ms=1000 has no effect, because flush.messages=1"),
   ]);
 });
+
+test("the kafka profile applies no flush interval before log.initial.task.delay.ms", async () => {
+  const config = {
+    "log.flush.interval.ms": 0,
+    "log.flush.scheduler.interval.ms": 1,
+    "log.initial.task.delay.ms": HOUR_MS,
+    "holdfast.disk.page.cache.age.ms": HOUR_MS,
+  };
+  await using cluster = await startCluster({ nodes: 1, config, topics: { orders: {} }, ...WAIT });
+  for (const value of "abc") await send(cluster, "orders", value);
+  await cluster.powerOff();
+  await cluster.start(WAIT);
+  expect(await cluster.readTopic("orders")).toEqual([]);
+});

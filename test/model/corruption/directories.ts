@@ -32,7 +32,6 @@ const COMMON_FILE = /(meta\.properties|partition\.metadata|cleanshutdown)$/;
 /** About every second batch gets an index entry. */
 const CONFIG = { ...DEFAULT_LOG_CONFIG, indexIntervalBytes: 100, flushMessages: 1 };
 const CLEANER = {
-  initialDelayMs: 1_000,
   backoffMs: 15_000,
   dedupeBufferBytes: 4096,
   maxBytesPerSecond: Infinity,
@@ -99,7 +98,7 @@ export async function buildDirectories(): Promise<Directory[]> {
 /** Returns the compacted history on a replica whose cleaner has not run yet. */
 export function buildUncleanedDirectories(): Promise<Directory[]> {
   const history = HISTORIES.find(({ name }) => name === "compacted")!;
-  return play({ ...history, name: "uncleaned" }, { ...CLEANER, initialDelayMs: 10 * SETTLE_MS });
+  return play({ ...history, name: "uncleaned" }, { ...CLEANER, backoffMs: 10 * SETTLE_MS });
 }
 
 async function play(

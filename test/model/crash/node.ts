@@ -43,7 +43,6 @@ export const CLUSTER_ID = "cluster";
 
 const OFFLOAD = await InlineOffload.open();
 const CLEANER = {
-  initialDelayMs: 1_000,
   backoffMs: 15_000,
   dedupeBufferBytes: 1 << 20,
   maxBytesPerSecond: Infinity,

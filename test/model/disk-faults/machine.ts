@@ -16,7 +16,6 @@ import { ManualClock } from "../../support/manual-clock.ts";
 export const DIRECTORIES = ["/a", "/b"] as const;
 
 const CLEANER = {
-  initialDelayMs: 1_000,
   backoffMs: 1_000,
   dedupeBufferBytes: 1 << 20,
   maxBytesPerSecond: Infinity,

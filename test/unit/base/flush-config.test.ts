@@ -3,7 +3,7 @@ import { flushesSoonerThanKafka, formatFlushMs } from "../../../src/base/flush-c
 
 test.for([
   [null, null, false, "1000", true],
-  [null, 100, false, "1000", false],
+  [null, 100, false, "1000", true],
   [null, 5000, false, "1000", true],
   [1, null, false, "1000 (no effect)", false],
   [null, null, true, "1000 (no effect)", false],

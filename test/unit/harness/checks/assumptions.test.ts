@@ -91,7 +91,11 @@ test.for([
   [{}, 1, ["fsync"]],
   [{ config: { "log.flush.interval.ms": 1000 } }, 1, ["flush-interval"]],
   [{ config: { "log.flush.interval.ms": 1000, "log.flush.interval.messages": 1 } }, 1, []],
-  [{ config: { "log.flush.interval.ms": 1000, "log.flush.scheduler.interval.ms": 100 } }, 1, []],
+  [
+    { config: { "log.flush.interval.ms": 1000, "log.flush.scheduler.interval.ms": 100 } },
+    1,
+    ["flush-interval"],
+  ],
   [{ config: { "min.insync.replicas": 2, "log.flush.interval.messages": 1 } }, 3, ["failover"]],
   [{ profile: "kafka" }, 3, []],
 ] as const)("the banner of %j with %i brokers assumes %j", ([spec, brokerCount, codes]) => {

@@ -48,7 +48,8 @@ test.each([
       "log.flush.scheduler.interval.ms": 5000,
     },
     `acks=all requires 1 in-sync replica; ${OFF}; ` +
-      "log.flush.interval.ms=1000 with log.flush.scheduler.interval.ms=5000 fsyncs an acknowledged record within about 5000 ms",
+      "log.flush.interval.ms=1000 with log.flush.scheduler.interval.ms=5000 fsyncs an acknowledged record within about 5000 ms, " +
+      "once the broker has run for log.initial.task.delay.ms",
   ],
   [
     { "min.insync.replicas": 2 },

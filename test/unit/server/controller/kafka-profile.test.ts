@@ -96,13 +96,11 @@ describe("with the kafka profile", () => {
   });
 
   test.each([
-    [{}, 1_000],
-    [{ "holdfast.failure.handling": "kafka" }, Infinity],
-    [{ "holdfast.failure.handling": "kafka", "log.flush.scheduler.interval.ms": "100" }, 1_000],
-    [{ "holdfast.failure.handling": "kafka", "log.flush.scheduler.interval.ms": "5000" }, 5_000],
-  ])("flush.ms=1000 depends on the flush scheduler: %j gives %d", (config, flushMs) => {
+    [{}, { flushMs: 1_000, scheduledFlushMs: Infinity }],
+    [{ "holdfast.failure.handling": "kafka" }, { flushMs: Infinity, scheduledFlushMs: 1_000 }],
+  ])("flush.ms=1000 is left to the flush scheduler: %j gives %j", (config, expected) => {
     const configs = configsOf(config);
     const effective = configs.effective(new Map([["flush.ms", "1000"]]));
-    expect(toLogConfig(effective, configs.flushScheduler).flushMs).toBe(flushMs);
+    expect(toLogConfig(effective, configs.flushScheduler)).toMatchObject(expected);
   });
 });

@@ -146,6 +146,7 @@ describe("effective topic config", () => {
       minCompactionLagMs: 3,
       maxCompactionLagMs: 4,
       segmentJitterMs: 5,
+      scheduledFlushMs: Infinity,
     });
     const none = configs.effective(new Map([["cleanup.policy", ""]]));
     expect(toLogConfig(none).cleanupPolicy).toEqual({ compacts: false, deletes: false });

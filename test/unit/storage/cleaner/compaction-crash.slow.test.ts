@@ -122,7 +122,7 @@ class ComparedLog {
   constructor(setup: Setup) {
     const { seed, dedupeBufferBytes, deleteRetentionMs, retentionBytes } = setup;
     this.#setup = setup;
-    const cleaner = { initialDelayMs: 1, backoffMs: 2, maxBytesPerSecond: Infinity };
+    const cleaner = { backoffMs: 2, maxBytesPerSecond: Infinity };
     this.#world = new CompactionWorld(seed, {
       cleaner: { ...cleaner, dedupeBufferBytes },
       retentionCheckIntervalMs: 5,

@@ -37,7 +37,6 @@ export const COMPACTED: LogConfig = {
 };
 
 export const CLEANER = {
-  initialDelayMs: 1,
   backoffMs: 2,
   maxBytesPerSecond: Infinity,
   dedupeBufferBytes: 1_000_000,
@@ -164,6 +163,12 @@ export class CompactionWorld {
   async advance(ms: number): Promise<void> {
     const endMs = this.#world.clock.nowMs + ms;
     while (this.#world.clock.nowMs < endMs) await this.steps(1);
+  }
+
+  /** Runs the events up to `atMs` after the creation of this world, and no later one. */
+  advanceTo(atMs: number): Promise<void> {
+    const { clock } = this.#world;
+    return this.run(new Promise((resolve) => clock.schedule("timer", atMs - clock.nowMs, resolve)));
   }
 
   /** Reads the topic's offset from the cleaner checkpoint on disk. */
