@@ -17,6 +17,7 @@ updates:
       # The next major versions need Node 22. The plug-ins of vitest must have its version.
       - { dependency-name: commander, update-types: ["version-update:semver-major"] }
       - { dependency-name: log-update, update-types: ["version-update:semver-major"] }
+      - { dependency-name: google-proto-files, update-types: ["version-update:semver-major"] }
       - { dependency-name: testcontainers, update-types: ["version-update:semver-major"] }
       - { dependency-name: "@testcontainers/*", update-types: ["version-update:semver-major"] }
       - { dependency-name: undici, update-types: ["version-update:semver-major"] }
@@ -26,8 +27,6 @@ updates:
       - dependency-name: light-my-request
       # 1.10.6 is four times as fast as 1.10.8 on large batches. Measure before you upgrade.
       - dependency-name: "@node-rs/crc32"
-      # grpc-js depends on version 7, and we use the same copy (decision 0017).
-      - { dependency-name: protobufjs, update-types: ["version-update:semver-major"] }
       # typedoc 0.28 supports TypeScript up to 6.0.
       - { dependency-name: typescript, versions: [">=6.1"] }
       # The package must load in Jest 29, and its test takes the version from the example (decision 0021).

@@ -43,7 +43,7 @@ function generate(protoPath) {
     ),
     "",
     "const codec = codecFactory({ nested: {",
-    ...types.map((type) => `  ${type.name}: ${JSON.stringify(type.toJSON())},`),
+    ...types.map((type) => `  ${type.name}: ${JSON.stringify(type.toJSON(), withoutProtoName)},`),
     "} });",
     "",
     ...types
@@ -51,6 +51,11 @@ function generate(protoPath) {
       .map(({ name }) => `export const ${name} = codec<${name}>("${name}");`),
     "",
   ].join("\n");
+}
+
+/** Only the text formats need the name that a field has in the file. */
+function withoutProtoName(key, value) {
+  return key === "protoName" ? undefined : value;
 }
 
 function property(field) {

@@ -8,7 +8,8 @@ export const BUNDLED_PACKAGES_FILE = "dist/bundled-packages.json";
 
 /**
  * The license texts that packages lack, in a folder for each package's name. @bokuweb/zstd-wasm only names its two
- * licenses: MIT, of which this is the standard text, and that of Zstandard, which it contains as WebAssembly.
+ * licenses: MIT, of which this is the standard text, and that of Zstandard, which it contains as WebAssembly. With
+ * protobufjs come Google's .proto files (see generate-built-in-protos.mjs).
  */
 const MISSING_TEXTS = join(import.meta.dirname, "licenses");
 

@@ -1,4 +1,9 @@
-import protobuf, { type INamespace, type Reader, type Type } from "protobufjs/light.js";
+import protobuf, {
+  type INamespace,
+  type Reader,
+  type Type,
+  type Writer,
+} from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
 import { type Uuid, UUID_BYTES, uuidFromBytes } from "../base/ids.ts";
 
@@ -27,6 +32,9 @@ const MAX_INT32 = 2 ** 31 - 1;
 const MAX_UINT32 = 2 ** 32 - 1;
 const MAX_VARINT_BYTES = 10;
 
+/** A field that is set is written even if it is zero or empty, and a string is not scanned for invalid UTF-8. */
+const FEATURES = { field_presence: "EXPLICIT", utf8_validation: "NONE" };
+
 const WIRE_TYPE = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 } as const;
 const VARINT_TYPES: ReadonlySet<string> = new Set(["uint32", "uint64", "bool"]);
 const PLAIN_OBJECT = { longs: Number, defaults: true };
@@ -43,6 +51,7 @@ interface Layout {
 
 interface Field {
   readonly name: string;
+  readonly tagBytes: number;
   readonly isRepeated: boolean;
   readonly isVarint: boolean;
   readonly isUint64: boolean;
@@ -75,8 +84,10 @@ export function absentIfNone(value: number): number | null {
   return value === -1 ? null : value;
 }
 
-function loadSchema(schema: INamespace): protobuf.Root {
-  const root = protobuf.Root.fromJSON(schema);
+function loadSchema({ nested = {} }: INamespace): protobuf.Root {
+  const root = new protobuf.Root();
+  for (const [name, type] of Object.entries(nested))
+    root.addJSON({ [name]: { ...type, options: { features: FEATURES } } });
   root.resolveAll();
   return root;
 }
@@ -85,10 +96,13 @@ function loadSchema(schema: INamespace): protobuf.Root {
 function layoutOf(type: Type, known = new Map<Type, Layout>()): Layout {
   const layout: Layout = { type, fields: [], fieldsById: [] };
   known.set(type, layout);
-  for (const { id, name, repeated, type: typeName, resolvedType } of type.fieldsArray) {
+  // The encoder writes the fields in this order.
+  const fields = type.fieldsArray.toSorted((a, b) => a.id - b.id);
+  for (const { id, name, repeated, type: typeName, resolvedType } of fields) {
     const isMessage = resolvedType instanceof protobuf.Type;
     const field = {
       name,
+      tagBytes: varintSizeOf(id * 8),
       isRepeated: repeated,
       isVarint: VARINT_TYPES.has(typeName),
       isUint64: typeName === "uint64",
@@ -100,30 +114,90 @@ function layoutOf(type: Type, known = new Map<Type, Layout>()): Layout {
   return layout;
 }
 
-function encode(layout: Layout, message: Record<string, unknown>): Buffer {
-  assertEncodable(layout, message);
-  // Under Node, protobufjs writes into a Buffer.
-  return layout.type.encode(message).finish() as Buffer;
+/**
+ * A writer that is told the sizes beforehand. protobufjs's own would copy the records again whenever its buffer grows, and
+ * move them to insert the length of each enclosing message.
+ */
+class SizedWriter extends protobuf.BufferWriter {
+  readonly #lengths: readonly number[];
+  #forkCount = 0;
+
+  /** `lengths` are those of the embedded messages, in the order in which they begin. */
+  constructor(sizeBytes: number, lengths: readonly number[]) {
+    super();
+    // The writer reserves the max size of each varint.
+    const capacity = sizeBytes + MAX_VARINT_BYTES;
+    if (capacity > this.buf.length) this.buf = Buffer.allocUnsafe(capacity);
+    this.#lengths = lengths;
+  }
+
+  override fork(): Writer {
+    return this.uint32(this.#lengths[this.#forkCount++] ?? 0);
+  }
+
+  override ldelim(): Writer {
+    return this;
+  }
 }
 
-/** protobufjs would silently wrap an integer that does not fit its field, and omit an inherited property. */
-function assertEncodable({ fields }: Layout, message: Record<string, unknown>): void {
+function encode(layout: Layout, message: Record<string, unknown>): Buffer {
+  const lengths: number[] = [];
+  const sizeBytes = measure(layout, message, lengths);
+  const bytes = layout.type.encode(message, new SizedWriter(sizeBytes, lengths)).finish(true);
+  assert(bytes.length === sizeBytes, "a message has its measured size");
+  // Under Node, protobufjs writes into a Buffer.
+  return bytes as Buffer;
+}
+
+/**
+ * Returns the encoded size of a message, and appends those of its embedded messages to `lengths`. It also checks the fields:
+ * protobufjs would silently wrap an integer that does not fit, and omit an inherited property.
+ */
+function measure({ fields }: Layout, message: Record<string, unknown>, lengths: number[]): number {
+  let sizeBytes = 0;
   for (const field of fields) {
     const value = message[field.name];
     if (value === undefined || value === null) continue;
     assert(Object.hasOwn(message, field.name), "a field is an own property");
-    if (!field.isRepeated) assertValueEncodable(field, value);
-    else for (const element of value as readonly unknown[]) assertValueEncodable(field, element);
+    sizeBytes += field.isRepeated
+      ? measureRepeated(field, value as readonly unknown[], lengths)
+      : field.tagBytes + measureValue(field, value, lengths);
   }
+  return sizeBytes;
 }
 
-function assertValueEncodable(field: Field, value: unknown): void {
-  if (field.embedded !== null) {
-    assertEncodable(field.embedded, value as Record<string, unknown>);
-  } else if (typeof value === "number") {
+function measureRepeated(field: Field, values: readonly unknown[], lengths: number[]): number {
+  let sizeBytes = 0;
+  for (const value of values) sizeBytes += measureValue(field, value, lengths);
+  const isPacked = field.isVarint && values.length > 0;
+  return (
+    sizeBytes +
+    (isPacked ? field.tagBytes + varintSizeOf(sizeBytes) : field.tagBytes * values.length)
+  );
+}
+
+function measureValue(field: Field, value: unknown, lengths: number[]): number {
+  if (typeof value === "boolean") return 1;
+  if (typeof value === "number") {
     const max = field.isUint64 ? Number.MAX_SAFE_INTEGER : MAX_UINT32;
     assert(Number.isInteger(value) && value >= 0 && value <= max, "an integer fits its field");
+    return varintSizeOf(value);
   }
+  let length: number;
+  if (field.embedded === null) {
+    length = Buffer.byteLength(value as string | Buffer);
+  } else {
+    const index = lengths.push(0) - 1;
+    length = measure(field.embedded, value as Record<string, unknown>, lengths);
+    lengths[index] = length;
+  }
+  return varintSizeOf(length) + length;
+}
+
+function varintSizeOf(value: number): number {
+  let sizeBytes = 1;
+  for (let limit = 0x80; value >= limit; limit *= 0x80) sizeBytes += 1;
+  return sizeBytes;
 }
 
 function decode(layout: Layout, bytes: Buffer): unknown {

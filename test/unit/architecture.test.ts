@@ -286,7 +286,7 @@ describe("architecture", () => {
     const scripted = Object.entries(packages)
       .filter(([, entry]) => entry.hasInstallScript === true && entry.dev !== true)
       .map(([name]) => name);
-    // The script of protobufjs 7, which grpc-js also depends on, only prints advice on version ranges.
-    expect(scripted).toEqual(["node_modules/protobufjs"]);
+    // The script of protobufjs 7, which a package of grpc-js depends on, only prints advice on version ranges.
+    expect(scripted).toEqual(["node_modules/@grpc/proto-loader/node_modules/protobufjs"]);
   });
 });

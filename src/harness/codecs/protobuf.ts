@@ -1,23 +1,21 @@
-import protobuf, { type Field, type NamespaceBase, type Type } from "protobufjs";
+import protobuf, { type Field, type INamespace, type NamespaceBase, type Type } from "protobufjs";
 import type { Schema } from "../timeline/run-events.ts";
+import { BUILT_IN_PROTOS } from "./built-in-protos.generated.ts";
 import { integerOf, isObject, mapValues, Mismatch, type ParsedSchema } from "./codec.ts";
 import { referencesOf } from "./references.ts";
 
-const WELL_KNOWN = ["any", "duration", "empty", "field_mask", "struct", "timestamp", "wrappers"];
 const WRAPPER = /^\.google\.protobuf\.(Double|Float|U?Int\d+|Bool|String|Bytes)Value$/;
 
 export function parse(schema: Schema): ParsedSchema {
   const root = new protobuf.Root();
-  for (const name of WELL_KNOWN)
-    root.addJSON(protobuf.common.get(`google/protobuf/${name}.proto`)?.nested ?? {});
-  for (const { name, schema: imported } of referencesOf(schema))
-    if (protobuf.common.get(name) === null) parseProtoFile(imported.text, root);
+  const imported = referencesOf(schema)
+    .filter(({ name }) => protobuf.common.get(name) === null)
+    .map((each) => parseProtoFile(each.schema.text, root));
   const foreign = new Set(messagesIn(root));
-  parseProtoFile(schema.text, root);
-  // These extend descriptor.proto with custom options, which do not affect the encoding.
-  root.deferred = [];
-  root.resolveAll();
+  const file = parseProtoFile(schema.text, root);
   const messages = messagesIn(root).filter((each) => !foreign.has(each));
+  addBuiltInImports(root, [...imported, file]);
+  root.resolveAll();
   /** Returns the messages that a message declares, or those of the file itself. */
   const childrenOf = (parent: Type | undefined): Type[] =>
     parent === undefined ? messages : messagesIn(parent);
@@ -57,6 +55,33 @@ export function parseProtoFile(text: string, root = new protobuf.Root()): protob
     const { nestingLimit, recursionLimit } = protobuf.util;
     const limits = `${nestingLimit} levels of messages, or ${recursionLimit} of packages or options`;
     throw new Error(`Its nesting exceeds the limit of ${limits}`, { cause });
+  }
+}
+
+/** Adds the types of the imports that Confluent's registry has built in, unless the parsed `files` declare them too. */
+export function addBuiltInImports(
+  root: protobuf.Root,
+  files: readonly protobuf.IParserResult[],
+): void {
+  // These extend descriptor.proto with custom options, which do not affect the encoding.
+  root.deferred = [];
+  const names = new Set(
+    files.flatMap(({ imports = [], weakImports = [] }) => [...imports, ...weakImports]),
+  );
+  // The iteration also visits the elements that it adds.
+  for (const name of names) {
+    const file = JSON.parse(BUILT_IN_PROTOS.get(name) ?? "{}") as INamespace & {
+      imports?: string[];
+    };
+    addMissing(root, protobuf.common.get(name) ?? file);
+    for (const each of file.imports ?? []) names.add(each);
+  }
+}
+
+function addMissing(scope: NamespaceBase, { nested = {} }: INamespace): void {
+  for (const [name, json] of Object.entries(nested)) {
+    if (!("fields" in json || "values" in json)) addMissing(scope.define(name), json);
+    else if (scope.get(name) === null) scope.addJSON({ [name]: json });
   }
 }
 
@@ -114,7 +139,9 @@ function convertMessage(type: Type, json: unknown, path: string): Record<string,
   }
   const message: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(json)) {
-    const field = fields.find(({ name }) => name === key || protobuf.util.camelCase(name) === key);
+    const field = fields.find(({ name, jsonName }) =>
+      [name, jsonName, protobuf.util.jsonName(name)].includes(key),
+    );
     if (field === undefined) throw Mismatch.ofName(`${path}.${key}`, Object.keys(type.fields));
     if (value === null) continue;
     const rival = field.partOf?.oneof.find((name) => name in message);

@@ -83,7 +83,6 @@ test("a single node loads only the listed packages", async () => {
   expect([...new Set(packages)].sort()).toMatchInlineSnapshot(`
     [
       "@pinojs",
-      "@protobufjs",
       "atomic-sleep",
       "hysnappy",
       "leven",

@@ -1,4 +1,4 @@
-import { cp, mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, stat, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -98,10 +98,24 @@ describe("the tarball", () => {
     ["the broker", "src/server/broker.ts"],
     ["the runner", "src/run/engine/run.ts"],
     ["fastify", "node_modules/fastify/fastify.js"],
+    ["the Protobuf parser", ".*node_modules/protobufjs/src/parse.js"],
   ])("has one copy of %s", async (_, source) => {
     // esbuild starts the code of each source file with its path.
     const args = ["-rlx", ` *// ${source}`, join(installed, "dist")];
     expect((await outputOf("grep", args)).trim().split("\n")).toHaveLength(1);
+  });
+
+  test("takes less than 20 MB with its dependencies", async () => {
+    const selector = '[name="holdfast-kafka"], [name="holdfast-kafka"] *';
+    const query = await outputOf("npm", ["query", "--prefix", project.directory, selector]);
+    let sizeBytes = 0;
+    for (const { path } of JSON.parse(query) as { path: string }[])
+      for (const name of await readdir(path, { recursive: true })) {
+        const stats = await stat(join(path, name));
+        if (stats.isFile()) sizeBytes += stats.size;
+      }
+    expect(sizeBytes).toBeGreaterThan(10e6);
+    expect(sizeBytes).toBeLessThan(20e6);
   });
 
   test("has no source maps, which are a download of their own", async () => {

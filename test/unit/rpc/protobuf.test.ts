@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { codecFactory, ProtobufError } from "../../../src/rpc/protobuf.ts";
 import { fc } from "../../support/fast-check.ts";
 import { runProgram } from "../../support/programs.ts";
@@ -59,6 +59,21 @@ describe("a protobuf codec", () => {
   test("distinguishes an absent optional field from 0", () => {
     expect(codec.decode(codec.encode({ large: null })).large).toBeUndefined();
     expect(codec.decode(codec.encode({ large: 0 })).large).toBe(0);
+  });
+
+  test("writes a field that is zero or empty", () => {
+    const message = { small: 0, children: [{ payload: Buffer.alloc(0) }] };
+    expect(codec.encode(message).toString("hex")).toBe("08002a022200");
+  });
+
+  test("copies each bytes field once", () => {
+    const children = Array.from({ length: 20 }, () => ({ payload: Buffer.alloc(10_000) }));
+    const copy = vi.spyOn(Uint8Array.prototype, "set");
+    const move = vi.spyOn(Uint8Array.prototype, "copyWithin");
+    onTestFinished(() => void vi.restoreAllMocks());
+    codec.encode({ children });
+    expect(move).not.toHaveBeenCalled();
+    expect(copy.mock.calls.map(([source]) => source.length)).toEqual(children.map(() => 10_000));
   });
 
   test("takes the last value of a field and skips unknown fields", () => {

@@ -2,9 +2,9 @@
 // .proto file, and its Python, JavaScript and .NET clients a FileDescriptorProto in base64. A schema that one
 // kind registers, the other must be able to read. Only the messages and enums are converted.
 import protobuf from "protobufjs";
-import descriptor from "protobufjs/ext/descriptor/index.js";
+import descriptor from "protobufjs/ext/descriptor.js";
 import { groupBy } from "../../../base/group-by.ts";
-import { parseProtoFile } from "../../codecs/protobuf.ts";
+import { addBuiltInImports, parseProtoFile } from "../../codecs/protobuf.ts";
 
 // The parts of descriptor.proto that define the encoding of a message.
 interface Scope {
@@ -68,11 +68,12 @@ function canonicalOf(file: File): string {
 
 function fileOf(text: string, referenced: readonly string[]): File {
   checkDeclarations(text.match(/[={]/g)?.length ?? 0);
-  const { root, package: name, imports = [] } = parseProtoFile(text);
+  const parsed = parseProtoFile(text);
+  const { root, package: name, imports = [] } = parsed;
   const scope = root.define(name?.split(".") ?? []);
   // The references come second, because they may add to the same package.
   const own = [...scope.nestedArray];
-  for (const each of referenced) parseProtoFile(each, root);
+  addBuiltInImports(root, [parsed, ...referenced.map((each) => parseProtoFile(each, root))]);
   const declared = new Set(namesIn(root));
   return {
     // A registry does not know the name of a file. This is Confluent's.
@@ -130,7 +131,8 @@ function messageOf(type: protobuf.Type, declared: ReadonlySet<string>): Message 
   };
   return {
     name,
-    field: fieldsArray.map(fieldOf),
+    // The library adds the fields of an `extend` to the message.
+    field: fieldsArray.filter(({ declaringField }) => declaringField === null).map(fieldOf),
     nestedType,
     enumType: enumsIn(nestedArray),
     oneofDecl: oneofs.map((oneof) => ({ name: oneof.name })),
@@ -167,7 +169,6 @@ function typeOf(name: string, scope: protobuf.Type, declared: ReadonlySet<string
   const found = isDeclared ? scope.lookup(name, [protobuf.Type, protobuf.Enum]) : null;
   return {
     type: found instanceof protobuf.Enum ? "TYPE_ENUM" : "TYPE_MESSAGE",
-    // Clients bring the types of Google and Confluent themselves, so those need no reference.
     typeName: found === null ? name.replace(/^\.?/, ".") : fullNameOf(found),
   };
 }

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
+import { BUILT_IN_PROTOS } from "../../../../harness/codecs/built-in-protos.generated.ts";
 import type { Schema } from "../../../../harness/timeline/run-events.ts";
 
 const FORMATS: Readonly<Record<string, Schema["format"]>> = {
@@ -14,7 +15,7 @@ const REFERENCE = {
   protobuf: /\/\/.*|\/\*[^]*?\*\/|\bimport\s+(?:public\s+|weak\s+)?["']([^"']+)["']/g,
   "json-schema": /"\$ref"\s*:\s*"([^"#:]+)["#]/g,
 };
-/** The imports that every schema registry has. */
+/** The folders of imports that a serializer never registers. */
 const BUILT_IN = /^(google\/protobuf|confluent)\//;
 
 /** A parsed `schema` or `keySchema` option. */
@@ -45,7 +46,7 @@ export function readSchema(
   const pattern = REFERENCE[format];
   const names = [...(pattern ? text.matchAll(pattern) : [])].flatMap(([, name]) => name ?? []);
   const references = [...new Set(names)]
-    .filter((name) => !BUILT_IN.test(name))
+    .filter((name) => !BUILT_IN.test(name) && !BUILT_IN_PROTOS.has(name))
     .map((name) => ({
       name,
       schema: readSchema({ path: locate(name, path), format }, [...referrers, path]),

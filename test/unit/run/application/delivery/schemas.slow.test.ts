@@ -127,6 +127,20 @@ test("the audit finds a reported id with the schemas that the run has fetched", 
     expect(IdMatcher.of(["4711"], decoder).find(record)).toEqual([0]);
 });
 
+test("each read of a record whose schema does not load is an error that names both", async () => {
+  const { registry } = await startRegistry();
+  const { id } = await registry.register("a", { format: "avro", text: '"Absent"', references: [] });
+  const fetcher = new SchemaFetcher(registry, new Decoder(), { append: () => undefined });
+  const error = `the avro schema with the id ${id} in the registry does not load: the type Absent is not defined`;
+  await expect(fetcher.fetchFor([headerOf(id)])).rejects.toThrow(error);
+  await expect(fetcher.fetchFor([headerOf(id)])).rejects.toThrow(error);
+});
+
+test("a built-in import needs no file, and is no reference", () => {
+  const path = fileWith("a.proto", 'import "google/type/date.proto";');
+  expect(readSchema({ path, format: "protobuf" }).references).toEqual([]);
+});
+
 test("a cycle in the references of the user's registry is an error", async () => {
   const references = [{ name: "A", subject: "a", version: 1 }];
   const server = createServer((_, response) => {
