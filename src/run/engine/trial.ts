@@ -229,7 +229,10 @@ async function check(
   for (const event of unsupportedRequestsIn(logs)) timeline.append(event);
   failure.throwIfAborted();
   const audit = await owned.auditAndSave(config.audit);
-  const warnings = [...(replay?.warnings ?? []), ...announcer.warnings];
+  // An optional service that needs the application fails only after the stack's warnings have been announced.
+  const warnings = [
+    ...new Set([replay?.warnings ?? [], announcer.warnings, stack?.warnings ?? []].flat()),
+  ];
   return withRunWarnings(audit, warnings.map(redactor.redact));
 }
 

@@ -459,6 +459,8 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
       tracing: { ...common, profiles: ["debug"] },
       warmup: { ...common, command: ["sh", "-c", "echo no cache; exit 7"] },
       metrics: { ...common, healthcheck: { test: "false", interval: "1s", retries: 1 } },
+      smoke: { ...common, command: ["sh", "-c", "exit 3"], depends_on: ["worker"] },
+      last: { ...common, depends_on: { smoke: optional("service_completed_successfully") } },
       worker: {
         depends_on: {
           tracing: optional("service_started"),
@@ -473,6 +475,9 @@ describe.skipIf(isSkipped)("beside the user's running stack", () => {
     expect(code, stdout + stderr).toBe(0);
     expect(stderr).toContain("The optional service warmup exited with code 7 (no cache).");
     expect(stderr).toContain("The optional service metrics is unhealthy.");
+    expect(
+      reportIn(join(folder, "holdfast-report")).warnings.map(({ message }) => message),
+    ).toContain("The optional service smoke exited with code 3. The run goes on without it.");
   });
 
   test("a job that fails ends the run with its output, and leaves nothing behind", async ({
