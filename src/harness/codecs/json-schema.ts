@@ -23,6 +23,8 @@ async function encoderOf(schema: Schema): Promise<Encoder> {
   const ajv = new (DRAFTS.get(draft) ?? Ajv)({
     strict: false,
     validateFormats: false,
+    // The meta-schemas reject what registries accept, such as a repeated value in an `enum`. Compiling checks each keyword.
+    validateSchema: false,
     // Ajv needs `code` only to write a validator to a file.
     code: { regExp: Object.assign((pattern: string) => regExpOf(pattern), { code: "" }) },
     loadSchema(uri) {
@@ -33,8 +35,8 @@ async function encoderOf(schema: Schema): Promise<Encoder> {
       return Promise.resolve(objectOf(found.schema));
     },
   });
-  // Ajv rejects the `id` of draft 4 in later drafts.
-  if (draft !== "04") ajv.removeKeyword("id");
+  // The `id` of draft 4 is ignored: generators repeat it, and Ajv rejects it in later drafts.
+  ajv.removeKeyword("id").opts.schemaId = "$id";
   const validate = await ajv.compileAsync(objectOf(schema));
   const encode = (json: string): Buffer => {
     if (validate(JSON.parse(json))) return Buffer.from(json);

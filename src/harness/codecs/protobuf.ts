@@ -36,6 +36,8 @@ export function parse(schema: Schema): ParsedSchema {
     },
     decode(bytes) {
       const reader = protobuf.Reader.create(bytes);
+      // Invalid UTF-8 in one field must not hide the id in another.
+      reader.stringVerify = () => reader.string();
       const count = reader.sint32();
       let type = count === 0 ? messages[0] : undefined;
       for (let level = 0; level < count; level += 1) type = childrenOf(type)[reader.sint32()];
@@ -140,7 +142,8 @@ function convertMessage(type: Type, json: unknown, path: string): Record<string,
   const message: Record<string, unknown> = {};
   for (const [key, value] of Object.entries(json)) {
     const field = fields.find(({ name, jsonName }) =>
-      [name, jsonName, protobuf.util.jsonName(name)].includes(key),
+      // oxlint-disable-next-line typescript/no-deprecated -- protobufjs's own classes spell `line_1_id` as `line_1Id`.
+      [name, jsonName, protobuf.util.jsonName(name), protobuf.util.camelCase(name)].includes(key),
     );
     if (field === undefined) throw Mismatch.ofName(`${path}.${key}`, Object.keys(type.fields));
     if (value === null) continue;

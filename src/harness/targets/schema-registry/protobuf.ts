@@ -57,11 +57,22 @@ export function parseProtobuf(schema: string, referenced: readonly string[]) {
     return { text: textOf(file), serialized: schema, canonical: canonicalOf(file) };
   }
   const file = fileOf(schema, referenced);
-  const bytes = FileDescriptorProto.encode(FileDescriptorProto.fromObject(file)).finish();
+  const own = { ...file, messageType: file.messageType.map(withoutExtensions) };
+  const bytes = FileDescriptorProto.encode(FileDescriptorProto.fromObject(own)).finish();
   const serialized = Buffer.from(bytes).toString("base64");
   return { text: schema, serialized, canonical: canonicalOf(file) };
 }
 
+/** The library adds the fields of an `extend` to the message, under their full names. They count only for equality. */
+function withoutExtensions(message: Message): Message {
+  return {
+    ...message,
+    field: message.field.filter(({ name }) => !name.startsWith(".")),
+    nestedType: message.nestedType.map(withoutExtensions),
+  };
+}
+
+/** Files of earlier releases have no ids, so a change of this form can renumber their schemas. */
 function canonicalOf(file: File): string {
   return textOf({ ...file, options: undefined });
 }
@@ -131,8 +142,7 @@ function messageOf(type: protobuf.Type, declared: ReadonlySet<string>): Message 
   };
   return {
     name,
-    // The library adds the fields of an `extend` to the message.
-    field: fieldsArray.filter(({ declaringField }) => declaringField === null).map(fieldOf),
+    field: fieldsArray.map(fieldOf),
     nestedType,
     enumType: enumsIn(nestedArray),
     oneofDecl: oneofs.map((oneof) => ({ name: oneof.name })),

@@ -4,7 +4,14 @@ import * as z from "zod";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { parse as validate } from "../../../client/validate.ts";
 import { RegistryError } from "./errors.ts";
-import { formatOf, SCHEMA_TYPES, sortKeys, type Spellings } from "./formats.ts";
+import {
+  type Format,
+  formatOf,
+  SCHEMA_TYPES,
+  type SchemaType,
+  sortKeys,
+  type Spellings,
+} from "./formats.ts";
 
 const MAX_STORE_BYTES = 64 * 1024 ** 2;
 /** The memory of a version or a config besides its texts. */
@@ -23,20 +30,33 @@ export const definitionSchema = z.object({
 });
 export type Definition = z.infer<typeof definitionSchema>;
 
+/** A line that adds a version. Earlier releases saved no id and no guid. */
+const registrationSchema = z.object({
+  subject: z.string(),
+  definition: definitionSchema,
+  id: z.int().positive().optional(),
+  guid: z.string().optional(),
+});
+type Registration = z.infer<typeof registrationSchema>;
+
 /** A line of the file. The subject "" has the global config. */
 const changeSchema = z.union([
-  z.object({ subject: z.string(), definition: definitionSchema }),
+  registrationSchema,
   z.object({ subject: z.string(), compatibility: z.string() }),
 ]);
 
 export interface Schema extends Omit<Spellings, "canonical"> {
   readonly id: number;
-  /** A hash of the schema's canonical form. */
+  /** The `hash` that the schema had when it was registered. */
   readonly guid: string;
+  /** The same for all schemas that this release takes for equal. */
+  readonly hash: string;
   /** The fields that responses have besides its text. */
   readonly attributes: Omit<Definition, "schema">;
   readonly referenced: readonly Schema[];
 }
+
+type Parsed = Omit<Schema, "id" | "guid">;
 
 export interface Version {
   readonly subject: string;
@@ -46,10 +66,12 @@ export interface Version {
 
 /**
  * The schemas and subjects of a cluster, in memory. Records outlive a restart, and are unreadable without their
- * schemas, so each change is appended to a file before it is acknowledged. Replaying the file gives the same ids.
+ * schemas, so each change is appended to a file before it is acknowledged. The file has the ids too, because
+ * a later release may take other schemas for equal or valid.
  */
 export class SchemaStore {
-  readonly #schemas = new Map<string, Schema>();
+  readonly #schemas = new Map<number, Schema>();
+  readonly #schemasByHash = new Map<string, Schema>();
   readonly #subjects = new Map<string, readonly Version[]>();
   readonly #compatibilities = new Map<string, string>();
   #path: string | null = null;
@@ -67,8 +89,10 @@ export class SchemaStore {
     try {
       for (const line of path === null ? [] : completeLinesOf(path)) {
         const change = validate("invalid line", changeSchema, JSON.parse(line));
-        if ("definition" in change) await store.register(change.subject, change.definition);
-        else store.setCompatibility(change.subject, change.compatibility);
+        const schema = "definition" in change ? await store.#restore(change) : undefined;
+        if ("compatibility" in change)
+          store.#compatibilities.set(change.subject, change.compatibility);
+        store.#bytes += sizeOf(line, schema);
       }
     } catch (cause) {
       const message = `Cannot load the schema registry from ${path} (${messageOf(cause)}). Remove the file to start without its schemas.`;
@@ -89,31 +113,29 @@ export class SchemaStore {
 
   /** Adds a version, unless the subject has an equal schema. Equal schemas have one id in all subjects. */
   async register(subject: string, definition: Definition): Promise<Version> {
-    const parse = await this.#parserOf(definition);
-    const schema = parse();
-    const versions = this.#subjects.get(subject) ?? [];
-    const known = versions.find((each) => each.schema === schema);
+    const parsed = this.#parse(definition, await formatOf(typeOf(definition)));
+    // Nothing is awaited from here on, so no other registration can take the same id.
+    const known = this.#versionEqualTo(parsed, subject);
     if (known !== undefined) return known;
-    // The texts count for each version, because a list of the versions repeats them.
-    this.#save({ subject, definition }, [schema.text, schema.serialized]);
-    const added = { subject, version: versions.length + 1, schema };
-    this.#schemas.set(schema.guid, schema);
-    this.#subjects.set(subject, [...versions, added]);
-    return added;
+    const schema = this.#schemasByHash.get(parsed.hash) ?? this.#numbered(parsed);
+    this.#save({ subject, definition, id: schema.id, guid: schema.guid }, schema);
+    return this.#add(subject, schema);
   }
 
   async lookUp(subject: string, definition: Definition): Promise<Version> {
-    const parse = await this.#parserOf(definition);
-    const versions = this.versionsOf(subject);
-    const schema = parse();
-    const found = versions.find((each) => each.schema === schema);
+    const format = await formatOf(typeOf(definition));
+    // An unknown subject has its own error.
+    this.versionsOf(subject);
+    const found = this.#versionEqualTo(this.#parse(definition, format), subject);
     if (found !== undefined) return found;
     throw new RegistryError("schemaNotFound", `Schema not found under subject '${subject}'`);
   }
 
   /** Returns the schema with an id or a guid. */
   schema(key: string): Schema {
-    const found = this.#schemas.get(key) ?? [...this.#schemas.values()][Number(key) - 1];
+    const found =
+      this.#schemas.get(Number(key)) ??
+      [...this.#schemas.values()].find(({ guid }) => guid === key);
     if (found !== undefined) return found;
     throw new RegistryError("schemaNotFound", `Schema ${key} not found`);
   }
@@ -142,57 +164,92 @@ export class SchemaStore {
   /** The level is only stored: some clients set it when they register, and read it back. */
   setCompatibility(subject: string, compatibility: string): void {
     if (this.#compatibilities.get(subject) === compatibility) return;
-    this.#save({ subject, compatibility }, []);
+    this.#save({ subject, compatibility });
     this.#compatibilities.set(subject, compatibility);
   }
 
-  /**
-   * Returns a function that returns the stored schema that equals a definition, or else the next one to store. It is
-   * synchronous, so that no other registration can take that id before the caller has stored it.
-   */
-  async #parserOf({ schema, schemaType, ...rest }: Definition): Promise<() => Schema> {
-    const type = SCHEMA_TYPES.find((each) => each === schemaType) ?? "AVRO";
-    const format = await formatOf(type);
-    return () => {
+  /** Adds a saved version. A schema that no longer parses is served as it was written. */
+  async #restore({ subject, definition, id, guid }: Registration): Promise<Schema> {
+    const format = await formatOf(typeOf(definition));
+    const parsed = this.#parse(definition, (text, referenced) => {
       try {
-        const references = (rest.references ?? []).map(({ name, subject, version }) => ({
-          name,
-          ...this.version(subject, String(version)),
-        }));
-        const referenced = references.map((each) => each.schema);
-        const { canonical, ...spellings } = format(schema, textsOf(referenced));
-        const attributes = {
-          ...(type !== "AVRO" && { schemaType: type }),
-          ...(references.length > 0 && {
-            references: references.map(({ name, subject, version }) => ({
-              name,
-              subject,
-              version,
-            })),
-          }),
-          metadata: rest.metadata ?? undefined,
-          ruleSet: rest.ruleSet ?? undefined,
-        };
-        const guid = guidOf(JSON.stringify([canonical, attributes], sortKeys));
-        const id = this.#schemas.size + 1;
-        return this.#schemas.get(guid) ?? { id, guid, attributes, referenced, ...spellings };
-      } catch (error) {
-        throw new RegistryError("invalidSchema", `Invalid ${type} schema: ${messageOf(error)}`);
+        return format(text, referenced);
+      } catch {
+        return { text, serialized: text, canonical: text };
       }
-    };
+    });
+    if (id !== undefined) {
+      const schema = this.#schemas.get(id) ?? { ...parsed, id, guid: guid ?? parsed.hash };
+      return this.#add(subject, schema).schema;
+    }
+    // The line would not exist if its writer had found an equal version in the subject.
+    const isShared = this.#versionEqualTo(parsed, subject) === undefined;
+    const shared = isShared ? this.#schemasByHash.get(parsed.hash) : undefined;
+    return this.#add(subject, shared ?? this.#numbered(parsed)).schema;
   }
 
-  /** Counts a change and the `texts` that it adds against the limit, and saves it. */
-  #save(change: z.infer<typeof changeSchema>, texts: readonly string[]): void {
-    const line = `${JSON.stringify(change)}\n`;
-    const bytes = [line, ...texts].reduce((sum, { length }) => sum + length, OVERHEAD_BYTES);
+  #numbered(parsed: Parsed): Schema {
+    return { ...parsed, id: this.#schemas.size + 1, guid: parsed.hash };
+  }
+
+  #versionEqualTo({ hash }: Parsed, subject: string): Version | undefined {
+    return this.#subjects.get(subject)?.findLast(({ schema }) => schema.hash === hash);
+  }
+
+  #add(subject: string, schema: Schema): Version {
+    const versions = this.#subjects.get(subject) ?? [];
+    const added = { subject, version: versions.length + 1, schema };
+    this.#schemas.set(schema.id, schema);
+    this.#schemasByHash.set(schema.hash, schema);
+    this.#subjects.set(subject, [...versions, added]);
+    return added;
+  }
+
+  #parse(definition: Definition, format: Format): Parsed {
+    const type = typeOf(definition);
+    try {
+      const references = (definition.references ?? []).map(({ name, subject, version }) => ({
+        name,
+        ...this.version(subject, String(version)),
+      }));
+      const referenced = references.map((each) => each.schema);
+      const { canonical, ...spellings } = format(definition.schema, textsOf(referenced));
+      const attributes = {
+        ...(type !== "AVRO" && { schemaType: type }),
+        ...(references.length > 0 && {
+          references: references.map(({ name, subject, version }) => ({ name, subject, version })),
+        }),
+        metadata: definition.metadata ?? undefined,
+        ruleSet: definition.ruleSet ?? undefined,
+      };
+      const hash = guidOf(JSON.stringify([canonical, attributes], sortKeys));
+      return { hash, attributes, referenced, ...spellings };
+    } catch (error) {
+      throw new RegistryError("invalidSchema", `Invalid ${type} schema: ${messageOf(error)}`);
+    }
+  }
+
+  /** Counts a change and its schema against the limit, and saves it. */
+  #save(change: z.infer<typeof changeSchema>, schema?: Schema): void {
+    const line = JSON.stringify(change);
+    const bytes = sizeOf(line, schema);
     if (this.#bytes + bytes > this.#maxBytes) {
       const message = `Holdfast's schema registry is full: it holds at most ${this.#maxBytes / 1024 ** 2} MiB. Start a new cluster.`;
       throw new RegistryError("notPermitted", message);
     }
-    if (this.#path !== null) appendFileSync(this.#path, line, { flush: true });
+    if (this.#path !== null) appendFileSync(this.#path, `${line}\n`, { flush: true });
     this.#bytes += bytes;
   }
+}
+
+function typeOf({ schemaType }: Definition): SchemaType {
+  return SCHEMA_TYPES.find((each) => each === schemaType) ?? "AVRO";
+}
+
+/** The texts count for each version, because a list of the versions repeats them. */
+function sizeOf(line: string, schema?: Schema): number {
+  const { text = "", serialized = "" } = schema ?? {};
+  return OVERHEAD_BYTES + line.length + text.length + serialized.length;
 }
 
 /** Returns the texts of some schemas, and of all that they refer to. */

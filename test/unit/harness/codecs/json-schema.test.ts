@@ -16,6 +16,12 @@ test.for<[object, unknown, unknown]>([
   [{ pattern: String.raw`^\p{L}\-\\$` }, "é-\\", "1-\\"],
   [{ pattern: String.raw`^[\w-.]+]$` }, "a-.]", "a!]"],
   [{ $schema: DRAFT_4, id: "http://a/b", minimum: 0, exclusiveMinimum: true }, 1, 0],
+  [
+    { $schema: DRAFT_4, required: [], items: [{ id: "n", type: "null" }, { id: "n" }] },
+    [null],
+    [1],
+  ],
+  [{ enum: ["a", "b", "a"] }, "a", "c"],
 ])("%j accepts %j and rejects %j", async ([schema, valid, invalid]) => {
   const encoder = await (await load(schema)).encoderOf();
   expect(encoder.encode(JSON.stringify(valid)).toString()).toBe(JSON.stringify(valid));

@@ -104,5 +104,20 @@ describe("the built-in imports", () => {
 
 test("the registry leaves an extension out of the message that it extends", () => {
   const text = "message M { extensions 5 to 9; } extend M { optional bool a = 5; }";
-  expect(parseProtobuf(text, []).canonical).toContain("message M {\n}");
+  const { serialized } = parseProtobuf(text, []);
+  expect(parseProtobuf(serialized, []).text).toContain("message M {\n}");
+});
+
+describe("a message with two strings", () => {
+  const text = 'syntax = "proto3"; message M { string line_1_id = 1; string note = 2; }';
+  const schema = parse({ format: "protobuf", text, references: [] });
+
+  test("is decoded although one is not UTF-8", () => {
+    const decoded = schema.decode(Buffer.from("000a01311202ff41", "hex"));
+    expect(decoded).toEqual({ line_1_id: "1", note: "\uFFFDA" });
+  });
+
+  test.for(["line1Id", "line_1Id"])("takes the camel-case name %s", async (name) => {
+    expect((await schema.encoderOf()).encode(`{"${name}":"1"}`).toString("hex")).toBe("0a0131");
+  });
 });

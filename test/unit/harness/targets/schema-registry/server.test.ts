@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type IncomingMessage, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -187,10 +187,56 @@ test("rejects further schemas when it is full", async () => {
   expect(store.versions).toHaveLength(1);
 });
 
-test("keeps its ids over restarts, also after a crash during a write", async () => {
+/** Returns the path of a registry's file with these lines. */
+function fileWith(...lines: object[]): string {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-schemas-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "schemas.jsonl");
+  writeFileSync(path, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
+  return path;
+}
+
+describe("the file of another release keeps its ids", () => {
+  const proto = (text: string) => ({ schemaType: "PROTOBUF", schema: text });
+  const idsIn = async (path: string) =>
+    (await SchemaStore.open(path)).versions.map(({ schema }) => schema.id);
+
+  test("if it has none, and two schemas differ only in an extension", async () => {
+    const base = "message M { optional string id = 1; extensions 10 to 20; }";
+    const texts = [
+      base,
+      `${base} extend M { optional string x = 10; }`,
+      ` ${base}`,
+      "message N {}",
+    ];
+    const lines = texts.map((text, index) => ({ subject: `s${index}`, definition: proto(text) }));
+    expect(await idsIn(fileWith(...lines))).toEqual([1, 2, 1, 3]);
+  });
+
+  test("if it has none, and a subject has versions that are now equal or invalid", async () => {
+    const definitions = [STRING, { schema: '{"type":"string"}' }, proto("message {"), LONG];
+    const path = fileWith(...definitions.map((definition) => ({ subject: "a", definition })));
+    expect(await idsIn(path)).toEqual([1, 2, 3, 4]);
+    expect((await SchemaStore.open(path)).schema("3").text).toBe("message {");
+  });
+
+  test("and its guids, whichever schemas are now equal", async () => {
+    const path = fileWith(
+      { subject: "a", definition: STRING, id: 1, guid: "first" },
+      { subject: "b", definition: STRING, id: 2, guid: "second" },
+      { subject: "c", definition: LONG, id: 1, guid: "first" },
+    );
+    const store = await SchemaStore.open(path);
+    expect(store.schema("second").id).toBe(2);
+    expect((await store.register("a", STRING)).schema.id).toBe(1);
+    const { guid } = (await store.register("d", { schema: '"int"' })).schema;
+    expect(readFileSync(path, "utf8")).toContain(`"id":3,"guid":"${guid}"`);
+    expect(await idsIn(path)).toEqual([1, 2, 1, 3]);
+  });
+});
+
+test("keeps its ids over restarts, also after a crash during a write", async () => {
+  const path = fileWith();
   await (await start({}, path)).idOf(STRING);
   appendFileSync(path, '{"subject":"ord');
   expect(await (await start({}, path)).idOf(LONG)).toBe(2);
