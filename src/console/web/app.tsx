@@ -1,8 +1,9 @@
 import { ClusterError } from "../../client/errors.ts";
+import { useLink } from "./data/address.ts";
 import { ClusterContext } from "./data/cluster.ts";
 import { useQuery } from "./data/use-poll.ts";
 import { TokenPage } from "./pages/token.tsx";
-import { Router, useLink } from "./router.tsx";
+import { Router } from "./router.tsx";
 import { segmentsOf } from "./text/links.ts";
 import { TopBar } from "./top-bar.tsx";
 

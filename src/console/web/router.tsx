@@ -1,4 +1,3 @@
-import { useEffect, useState } from "preact/hooks";
 import { Page } from "./components/page.tsx";
 import { useCluster } from "./data/cluster.ts";
 import { FaultsPage } from "./pages/faults/page.tsx";
@@ -11,18 +10,6 @@ import { TopicsPage } from "./pages/topics.tsx";
 import { TransactionsPage } from "./pages/transactions.tsx";
 import { segmentsOf } from "./text/links.ts";
 
-/** The fragment of the browser's address. */
-export function useLink(): string {
-  const [link, setLink] = useState(location.hash);
-  useEffect(() => {
-    const update = (): void => setLink(location.hash);
-    update();
-    addEventListener("hashchange", update);
-    return () => removeEventListener("hashchange", update);
-  }, []);
-  return link;
-}
-
 /** The page for a link. The keys keep the data of one topic or group from showing under another's name. */
 export function Router({ link }: { link: string }) {
   const { hasControlApi } = useCluster();
@@ -33,7 +20,7 @@ export function Router({ link }: { link: string }) {
     case "topics":
       if (name === undefined) return <TopicsPage />;
       if (index === undefined) return <TopicPage key={name} topic={name} tab={tab} />;
-      return <PartitionPage key={link} topic={name} partition={Number(index)} />;
+      return <PartitionPage key={`${name}/${index}`} topic={name} partition={Number(index)} />;
     case "groups":
       return name === undefined ? <GroupsPage /> : <GroupPage key={name} group={name} />;
     case "transactions":

@@ -11,9 +11,9 @@ interface PagerProps extends Paging {
 export function Pager({ skip, setSkip, pageSize, total }: PagerProps) {
   const lastSkip = Math.max(Math.ceil(total / pageSize) - 1, 0) * pageSize;
   useLayoutEffect(() => {
-    // A live list can shrink below the page that is shown.
-    if (skip > lastSkip) setSkip(lastSkip);
-  }, [skip, lastSkip, setSkip]);
+    // A live list can shrink below the page that is shown. An empty one may still be loading.
+    if (skip > lastSkip && total > 0) setSkip(lastSkip);
+  }, [skip, lastSkip, total, setSkip]);
   if (lastSkip === 0) return null;
 
   // Unlike `disabled`, `aria-disabled` lets a button keep the keyboard focus.

@@ -1,7 +1,6 @@
 import type { ComponentChildren } from "preact";
-import { useState } from "preact/hooks";
 import type { Page } from "../../api/types.ts";
-import { PAGE_SIZE, type Paging } from "../data/use-list.ts";
+import { PAGE_SIZE, type Paging, usePaging } from "../data/use-list.ts";
 import type { Polled } from "../data/use-poll.ts";
 import { Loaded } from "./loaded.tsx";
 import { Pager } from "./pager.tsx";
@@ -32,7 +31,7 @@ export function Table<Row>({
   pageSize = PAGE_SIZE,
   ...options
 }: TableOptions<Row> & { rows: readonly Row[]; pageSize?: number }) {
-  const [skip, setSkip] = useState(0);
+  const { skip, setSkip } = usePaging(`${options.label.toLowerCase()}-page`, pageSize);
   return (
     <>
       <Rows {...options} rows={rows.slice(skip, skip + pageSize)} />

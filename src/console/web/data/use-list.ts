@@ -1,5 +1,5 @@
-import { useState } from "preact/hooks";
 import type { ConsoleInput, ConsoleOutput } from "../../api/operations.ts";
+import { useParameter } from "./address.ts";
 import { type Polled, useQuery } from "./use-poll.ts";
 
 type ListName = "topics" | "partitions" | "groups" | "groupPartitions" | "transactions";
@@ -14,14 +14,20 @@ export interface Paging {
   readonly setSkip: (skip: number) => void;
 }
 
-/** Polls one page of a list. A change of `filter` returns to the first page. */
+/** The position in a list, whose page number is the address's parameter `name`. */
+export function usePaging(name: `${string}page`, pageSize: number): Paging {
+  const [page, setPage] = useParameter(name);
+  return {
+    skip: /^[1-9]\d{0,8}$/.test(page) ? (Number(page) - 1) * pageSize : 0,
+    setSkip: (skip) => setPage(skip === 0 ? "" : String(skip / pageSize + 1)),
+  };
+}
+
+/** Polls one page of a list. */
 export function useList<Name extends ListName>(
   name: Name,
   filter: ConsoleInput<Name>,
 ): Polled<ConsoleOutput<Name>> & Paging {
-  const key = JSON.stringify(filter);
-  const [position, setPosition] = useState({ key, skip: 0 });
-  const skip = position.key === key ? position.skip : 0;
-  const polled = useQuery(name, { ...filter, skip, limit: PAGE_SIZE });
-  return { ...polled, skip, setSkip: (next) => setPosition({ key, skip: next }) };
+  const paging = usePaging("page", PAGE_SIZE);
+  return { ...useQuery(name, { ...filter, skip: paging.skip, limit: PAGE_SIZE }), ...paging };
 }

@@ -1,17 +1,16 @@
-import { useState } from "preact/hooks";
 import { GroupTable } from "../components/group-table.tsx";
 import { Page } from "../components/page.tsx";
-import { Search } from "../components/search.tsx";
+import { Search, useSearch } from "../components/search.tsx";
 
 export function GroupsPage() {
-  const [search, setSearch] = useState("");
+  const search = useSearch();
   const empty =
     search === "" ? "The cluster has no consumer groups." : "No group matches the filter.";
   return (
     <Page title="Groups">
       <div class="card stack">
         <div class="row toolbar">
-          <Search label="Filter groups" onInput={setSearch} />
+          <Search label="Filter groups" />
         </div>
         <GroupTable filter={{ search }} empty={empty} />
       </div>

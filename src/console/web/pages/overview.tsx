@@ -1,4 +1,3 @@
-import { useState } from "preact/hooks";
 import type { NodeSummary, PartitionProblem, Quorum, QuorumMember } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Card } from "../components/card.tsx";
@@ -8,6 +7,7 @@ import { PartitionTable } from "../components/partition-table.tsx";
 import { NodeStatus, PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { Tile, Tiles } from "../components/tiles.tsx";
+import { useChoice } from "../data/address.ts";
 import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
 import { capitalize, formatCompact, formatNumber, formatTime, UNKNOWN } from "../text/format.ts";
 
@@ -128,8 +128,9 @@ function QuorumCard({ quorum }: { quorum: Quorum | null }) {
 
 function ProblemsCard() {
   const isHealthKnown = useIsHealthKnown();
-  const [problem, setProblem] = useState<PartitionProblem | "any">("any");
-  const buttons = (["any", ...PROBLEM_KINDS.toReversed()] as const).map((kind) => (
+  const kinds = ["any", ...PROBLEM_KINDS.toReversed()] as const;
+  const [problem, setProblem] = useChoice("problem", kinds);
+  const buttons = kinds.map((kind) => (
     <button key={kind} aria-pressed={kind === problem} onClick={() => setProblem(kind)}>
       {kind === "any" ? "All" : PROBLEMS[kind].label}
     </button>

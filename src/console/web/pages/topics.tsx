@@ -1,11 +1,11 @@
-import { useState } from "preact/hooks";
 import type { TopicSummary } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Checkbox } from "../components/checkbox.tsx";
 import { Page } from "../components/page.tsx";
-import { Search } from "../components/search.tsx";
+import { Search, useSearch } from "../components/search.tsx";
 import { PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
 import { type Column, ListTable } from "../components/table.tsx";
+import { useParameter } from "../data/address.ts";
 import { useIsHealthKnown } from "../data/cluster.ts";
 import { useList } from "../data/use-list.ts";
 import { formatCompact, formatNumber } from "../text/format.ts";
@@ -53,18 +53,19 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
 ];
 
 export function TopicsPage() {
-  const [search, setSearch] = useState("");
-  const [includesInternal, setIncludesInternal] = useState(false);
+  const search = useSearch();
+  const [internal, setInternal] = useParameter("internal");
+  const includesInternal = internal === "true";
   const list = useList("topics", { search, includesInternal });
   return (
     <Page title="Topics" actions={<CreateTopicButton />}>
       <div class="card stack">
         <div class="row toolbar">
-          <Search label="Filter topics" onInput={setSearch} />
+          <Search label="Filter topics" />
           <Checkbox
             label="Show internal topics"
             isChecked={includesInternal}
-            onChange={setIncludesInternal}
+            onChange={(isChecked) => setInternal(isChecked ? "true" : "")}
           />
         </div>
         <ListTable

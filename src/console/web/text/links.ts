@@ -18,7 +18,7 @@ export function linkToPartition({
 /** The path segments of a link. A malformed one leads to the overview. */
 export function segmentsOf(link: string): string[] {
   try {
-    return link.split("/").slice(1).map(decodeURIComponent);
+    return link.replace(/\?.*/s, "").split("/").slice(1).map(decodeURIComponent);
   } catch {
     return [];
   }

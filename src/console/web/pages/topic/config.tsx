@@ -1,11 +1,10 @@
-import { useState } from "preact/hooks";
 import type { TopicConfig } from "../../../api/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Badge } from "../../components/badge.tsx";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input } from "../../components/field.tsx";
 import { Loaded } from "../../components/loaded.tsx";
-import { Search } from "../../components/search.tsx";
+import { Search, useSearch } from "../../components/search.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { call } from "../../data/client.ts";
 import { useQuery } from "../../data/use-poll.ts";
@@ -17,12 +16,12 @@ const INTERVAL_MS = 3000;
 const SOURCES = ["topic", "broker", "default"] as const;
 
 export function ConfigTab({ topic }: { topic: string }) {
-  const [search, setSearch] = useState("");
+  const search = useSearch();
   const details = useQuery("topic", { topic }, INTERVAL_MS);
   return (
     <div class="card stack">
       <div class="row toolbar">
-        <Search label="Filter configs" onInput={setSearch} />
+        <Search label="Filter configs" />
       </div>
       <Loaded from={details}>
         {({ configs }) => (

@@ -1,6 +1,5 @@
-import { useState } from "preact/hooks";
 import { formatFlushMs } from "../../../../base/flush-config.ts";
-import { type Acks, FAULTS } from "../../../../lab/matrix/cells.ts";
+import { FAULTS } from "../../../../lab/matrix/cells.ts";
 import type { FaultExplanation } from "../../../../lab/matrix/explain.ts";
 import type { TopicExplanation } from "../../../../lab/matrix/topic-explanation.ts";
 import { Badge } from "../../components/badge.tsx";
@@ -9,9 +8,11 @@ import { Loaded } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { Tile, Tiles } from "../../components/tiles.tsx";
+import { useChoice } from "../../data/address.ts";
 import { useQuery } from "../../data/use-poll.ts";
 import { capitalize, UNKNOWN } from "../../text/format.ts";
 
+const ACKS = ["all", 1, 0] as const;
 const INTERVAL_MS = 5000;
 
 const SITUATIONS = [
@@ -46,13 +47,13 @@ const COLUMNS: readonly Column<FaultExplanation>[] = [
 
 /** The result of `holdfast explain`: what an acknowledged record survives. */
 export function DurabilityTab({ topic }: { topic: string }) {
-  const [acks, setAcks] = useState<Acks>("all");
+  const [acks, setAcks] = useChoice("acks", ACKS);
   const explanation = useQuery("explain", { topic, acks }, INTERVAL_MS);
   return (
     <>
       <div class="row">
         <span class="muted">Producer:</span>
-        {(["all", 1, 0] as const).map((each) => (
+        {ACKS.map((each) => (
           <button key={each} aria-pressed={each === acks} onClick={() => setAcks(each)}>
             acks={each}
           </button>
