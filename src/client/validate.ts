@@ -6,13 +6,31 @@ import { ClusterError } from "./errors.ts";
 
 /** Validates a value. Throws ClusterError with the code INVALID_ARGUMENT, and names `subject`. */
 export function parse<T>(subject: string, schema: z.ZodType<T>, value: unknown): T {
-  const result = schema.safeParse(value);
+  const result = schema.safeParse(value, { error: limitOf });
   if (result.success) return result.data;
-  const problems = result.error.issues.flatMap((issue) => describeIssue(issue, []));
+  // A schema that narrows another repeats the check of a limit, and the last one decides.
+  const { issues } = result.error;
+  const keyOf = (issue: z.core.$ZodIssue, index: number): unknown =>
+    "inclusive" in issue ? `${issue.code} ${toDotPath(issue.path)}` : index;
+  const distinct = new Map(issues.map((issue, index) => [keyOf(issue, index), issue]));
+  const problems = [...distinct.values()].flatMap((issue) => describeIssue(issue, []));
   throw new ClusterError(
     "INVALID_ARGUMENT",
     `${subject}: ${firstFew(problems).join(". ").replaceAll("?. ", "? ")}`,
   );
+}
+
+/** Words the limit that a number or a text has passed, unless its schema has a message for it. */
+function limitOf(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === "invalid_type" && issue.expected === "int") return "must be a whole number";
+  if (issue.code !== "too_small" && issue.code !== "too_big") return undefined;
+  const isExclusive = issue.inclusive === false;
+  const limit =
+    issue.code === "too_small"
+      ? `${isExclusive ? "more than" : "at least"} ${issue.minimum}`
+      : `${isExclusive ? "less than" : "at most"} ${issue.maximum}`;
+  if (typeof issue.input === "number") return `must be ${limit}`;
+  return limit === "at least 1" ? "must not be empty" : `must have a length of ${limit}`;
 }
 
 /** Describes an issue. For a union, it prefers the alternative that has the value's type. */

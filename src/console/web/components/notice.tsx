@@ -22,7 +22,19 @@ export function ErrorNotice({ message }: { message: string | null }) {
   if (message === null) return null;
   return (
     <p class="notice error" role="alert">
-      {message}
+      {withLabels(message)}
     </p>
   );
+}
+
+/** The start of a problem with an input, such as "createTopic: partitions: ", or ". fault.times: " for a later one. */
+const PROPERTY = /(?:^\w+: |(?<=\. ))(?:\w+\.)*(\w+)[\d[\]]*: /g;
+
+/** Replaces the properties that the server names with the labels of their fields. */
+function withLabels(message: string): string {
+  const scope = document.querySelector("dialog[open]") ?? document;
+  return message.replaceAll(PROPERTY, (property, name: string) => {
+    const label = scope.querySelector<HTMLInputElement>(`[name="${name}"]`)?.labels?.[0];
+    return label === undefined ? property : `${label.textContent}: `;
+  });
 }

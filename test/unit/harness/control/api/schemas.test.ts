@@ -15,7 +15,7 @@ describe("the options of a cluster", () => {
   test.each([
     [{ node: 3 }, 'startCluster: unknown option "node"; did you mean "nodes"?'],
     [{ nodes: "3" }, "nodes: must be a number of nodes or a list of node options"],
-    [{ nodes: 0 }, "nodes: Too small"],
+    [{ nodes: 0 }, "nodes: must be at least 1"],
     [{ security: { ssl: true } }, 'unknown option "ssl"; did you mean "tls"?'],
     [{ nodes: [{}, { role: "broker" }] }, 'nodes[1]: unknown option "role"; did you mean "roles"?'],
     [
