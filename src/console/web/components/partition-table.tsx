@@ -7,12 +7,18 @@ import { linkToPartition } from "../text/links.ts";
 import { PartitionStatus, Replicas } from "./status.tsx";
 import { type Column, ListTable } from "./table.tsx";
 
+/** Shortens a long topic name, and never the partition's number. */
+export const PARTITION_COLUMN: Column<{ topic: string; partition: number }> = {
+  title: "Partition",
+  cell: (row) => (
+    <a href={linkToPartition(row)} title={row.topic} aria-label={partitionName(row)}>
+      <span class="clipped">{row.topic}</span>-{row.partition}
+    </a>
+  ),
+};
+
 const COLUMNS: readonly Column<PartitionSummary>[] = [
-  {
-    title: "Partition",
-    layout: "clipped",
-    cell: (row) => <a href={linkToPartition(row)}>{partitionName(row)}</a>,
-  },
+  PARTITION_COLUMN,
   { title: "Status", cell: ({ problems }) => <PartitionStatus problems={problems} /> },
   { title: "Replicas", cell: (row) => <Replicas {...row} /> },
   { title: "Leader", isSecondary: true, layout: "number", cell: ({ leader }) => leader ?? UNKNOWN },

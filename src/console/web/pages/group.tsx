@@ -4,13 +4,14 @@ import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";
 import { Loaded } from "../components/loaded.tsx";
 import { Page } from "../components/page.tsx";
+import { PARTITION_COLUMN } from "../components/partition-table.tsx";
 import { GroupState } from "../components/status.tsx";
 import { type Column, ListTable, Table } from "../components/table.tsx";
 import { Tile, Tiles } from "../components/tiles.tsx";
 import { useList } from "../data/use-list.ts";
 import { useQuery } from "../data/use-poll.ts";
 import { formatNumber, formatPartitions, UNKNOWN } from "../text/format.ts";
-import { linkTo, linkToPartition } from "../text/links.ts";
+import { linkTo } from "../text/links.ts";
 
 const CLIENT_COLUMNS: readonly Column<GroupMember>[] = [
   { title: "Client id", layout: "clipped", cell: ({ clientId }) => printable(clientId) },
@@ -45,11 +46,7 @@ const ID_COLUMNS: readonly Column<GroupMember>[] = [
 ];
 
 const PARTITION_COLUMNS: readonly Column<PartitionLag>[] = [
-  {
-    title: "Partition",
-    layout: "clipped",
-    cell: (row) => <a href={linkToPartition(row)}>{partitionName(row)}</a>,
-  },
+  PARTITION_COLUMN,
   {
     title: "Assigned to",
     isSecondary: true,

@@ -18,7 +18,7 @@ const COLUMNS: readonly Column<LoggedRequest>[] = [
   { title: "Client id", layout: "clipped", cell: ({ clientId }) => printable(clientId ?? UNKNOWN) },
   {
     title: "Partitions",
-    layout: "fill",
+    layout: "prose",
     cell: ({ topics }) => printable(formatPartitions(topics)),
   },
   {
