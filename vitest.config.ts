@@ -130,7 +130,7 @@ export default defineConfig({
         globalSetup: [BUILD],
       }),
       project("e2e/kill", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
-      project("e2e/console-kafka", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS] }),
+      project("e2e/console-kafka", { ...SERIAL, globalSetup: [BUILD, STOCK_CLIENTS, CHROMIUM] }),
       project("e2e/kafka-target", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/quorum", { ...SERIAL, globalSetup: [BUILD] }),
       project("e2e/docker", {

@@ -197,7 +197,7 @@ const NIGHTLY_JOBS: readonly Job[] = [
         withKafka(suite("package", 37, { name: "guide", files: [GUIDE] })),
         suite("audit", 3, { name: "long-audits", files: LONG_AUDITS, needs: ["kafka"] }),
         withKafka(suite("kafka-target", 1, { files: ["test/e2e/kafka-target/replay.test.ts"] })),
-        suite("console-kafka", 2, { needs: ["kafka"] }),
+        suite("console-kafka", 2, { needs: ["kafka", "chromium"] }),
         ...NIGHTLY_IN_ANY_LANE,
       ],
     ],

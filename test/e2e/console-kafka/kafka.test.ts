@@ -2,6 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
+import { hasBrowser, openUrl } from "../../support/browser.ts";
 import { killProcessesIn } from "../../support/child-processes.ts";
 import {
   checkLag,
@@ -15,6 +16,7 @@ import { type ConsoleClient, startConsole } from "../../support/console-client.t
 import { KafkaProcess } from "../../support/kafka-process.ts";
 import { KafkaTools } from "../../support/kafka-tools.ts";
 import { kafkaClient } from "../../support/kafkajs-log.ts";
+import { User } from "../console-pages/user.ts";
 
 // The tests share three Kafka nodes, and the last one kills a node.
 describe("holdfast console with Apache Kafka", () => {
@@ -75,6 +77,50 @@ describe("holdfast console with Apache Kafka", () => {
     });
     await consumer.stop();
   });
+
+  test.skipIf(!hasBrowser)(
+    "shows the cluster, records and a KIP-848 group in Chromium",
+    async () => {
+      const topic = "browsed";
+      const group = "browsing";
+      await createTopic(api, topic, 1);
+      const { page, problems } = await openUrl(api.url);
+      const user = new User(page);
+      await user.sees(user.tile("Nodes online"), "3 of 3");
+      await user.sees(user.rows("Controller quorum"), "Leader");
+      // Kafka has no control API, and so no Faults page.
+      await user.sees(page.getByRole("navigation", { name: "Sections" }), /Transactions$/);
+      await user.checksAccessibility();
+
+      await user.visit("Topics", topic);
+      await user.sees(user.rows("Partitions"), "browsed-0 Healthy");
+      await user.submit("Produce a record", { Value: "a teapot" });
+      await user.follow("Records");
+      await user.sees(user.rows("Records"), "a teapot");
+      await user.visit("Topics", topic, "browsed-0");
+      await user.sees(user.tile("ISR"), "1, 2, 3");
+      await user.sees(user.tile("High watermark"), /^1$/);
+      // Kafka does not report what it has fsynced.
+      expect(await page.getByRole("main").innerText()).not.toContain("would take no");
+      await user.checksAccessibility();
+
+      const args = ["--topic", topic, "--group", group, "--from-beginning"];
+      const protocol = ["--command-property", "group.protocol=consumer"];
+      const tools = new KafkaTools(nodes[0]!);
+      const consumer = tools.start("kafka-console-consumer", [...args, ...protocol], folder);
+      await user.visit("Groups");
+      await user.sees(user.rows("Groups"), /browsing Stable browsed consumer \d 1 0/);
+      await user.follow(group);
+      await user.sees(user.rows("Members"), /browsed \[0\] browsed \[0\] \d+ consumer/);
+      await user.sees(user.rows("Partitions"), /^browsed-0 \S+ 1 1 0$/);
+      await user.checksAccessibility();
+      await consumer.stop();
+
+      await user.visit("Transactions");
+      await user.sees(page.getByRole("main"), "No transaction is open");
+      expect(problems).toEqual([]);
+    },
+  );
 
   test("follows the loss of the active controller", async () => {
     const id = { topic: "survivor", partition: 0 };

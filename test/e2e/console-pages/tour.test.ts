@@ -143,7 +143,9 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
   test("shows the epochs and target assignments of a KIP-848 group", async () => {
     await checkReconcilingGroup(new ConsoleClient(cluster.controlUrl));
     const user = await openConsole();
-    await user.visit("Groups", "handover");
+    await user.visit("Groups");
+    await user.sees(user.rows("Groups"), /handover Reconciling handover consumer \d 2 /);
+    await user.follow("handover");
     await user.sees(user.tile("Protocol"), "consumer");
     await user.sees(user.tile("Assignment epoch"), /^\d+$/);
     await user.sees(user.rows("Members"), /handover \[0-1\] handover \[0\] \d+ consumer/);
