@@ -39,6 +39,7 @@ p, ul { margin: 8px 0 0; }
 ul { padding-left: 20px; }
 a { color: var(--accent); }
 code { padding: 1px 5px; border-radius: 4px; background: var(--grid); color: var(--text); font: 13px ui-monospace, monospace; }
+pre { white-space: pre-wrap; }
 summary { margin-top: 10px; color: var(--accent); cursor: pointer; }
 footer { margin-top: 32px; }
 .muted, footer { color: var(--muted); font-size: 13px; }
@@ -105,7 +106,7 @@ td { border-top: 1px solid var(--border); }
 .plan { margin-top: 12px; padding: 10px 14px; border-radius: 6px; background: var(--fault-fill); }
 .plan ol { margin: 4px 0 0; padding-left: 22px; }
 .plan summary { margin-top: 4px; font-size: 14px; }
-.plan pre { white-space: pre-wrap; margin: 6px 0 0; padding: 8px 12px; border-radius: 6px; background: var(--surface); font: 13px/1.4 ui-monospace, monospace; }
+.plan pre { margin: 6px 0 0; padding: 8px 12px; border-radius: 6px; background: var(--surface); font: 13px/1.4 ui-monospace, monospace; }
 article > .fields { margin-top: 12px; font-size: 14px; line-height: 22px; }
 @media (max-width: 640px) {
   :root { --label-width: 76px; }
