@@ -81,7 +81,6 @@ function reporterOf(
   return terminalReporter(terminalOf(flags.json === true, options), {
     htmlPath: reportPathsOf(options.report).html,
     isVerbose: flags.verbose === true,
-    bails: options.bail === true,
   });
 }
 

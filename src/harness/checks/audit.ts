@@ -140,6 +140,7 @@ function resultsOfRun(run: CheckedRun, audit: Omit<StepAudit, "absent">) {
   return {
     coverage: run.coverage.result,
     steps: run.steps.results({ ...audit, absent: run.arrivals?.absent ?? [] }),
+    earlyEnd: run.steps.earlyEnd(audit.verdict),
     ...(scope && { dependencies: scope }),
   };
 }

@@ -1,6 +1,6 @@
 // The time and the result of each step. One function decides a result, during the run without findings and after it with them.
 import { groupBy } from "../../base/group-by.ts";
-import type { RunEvent, StepEndEvent } from "../timeline/run-events.ts";
+import type { EarlyEnd, RunEvent, StepEndEvent } from "../timeline/run-events.ts";
 import type { EventReader } from "../timeline/writer.ts";
 import type { CodedFinding, TalliedFinding, Tally } from "./findings/findings.ts";
 import { timesOf } from "./known.ts";
@@ -76,6 +76,7 @@ export class Steps implements EventReader {
   #stopMs = Infinity;
   /** When the last input arrived that a step had left behind. */
   #lateArrivalMs = 0;
+  #planEnd: EarlyEnd | null = null;
 
   /**
    * `liveness` must read each event before this does. `onSettled` gets each step in order, with its result so far: as soon
@@ -110,6 +111,8 @@ export class Steps implements EventReader {
       this.#endWait(event.timeMs);
     } else if (isPrematureEnd(event)) {
       this.#hasRecovered = false;
+    } else if (event.kind === "plan-end") {
+      this.#planEnd = { cause: event.cause, unplayedSteps: [...this.#playing, ...event.upcoming] };
     } else if (isStopping) {
       this.#end();
       // A step that the stop has cancelled gets no result. Its harm must not count for the step before it.
@@ -138,6 +141,13 @@ export class Steps implements EventReader {
         blamed.get(step)?.map(({ finding }) => finding),
       ),
     );
+  }
+
+  /** A passed run has not ended early: any planned step that it left out no longer applied to the application. */
+  earlyEnd(verdict: Verdict): EarlyEnd | undefined {
+    const end = this.#planEnd;
+    if (verdict === "passed" || this.#startMs === 0 || !end?.unplayedSteps.length) return undefined;
+    return end.cause === "bail" && verdict !== "failed" ? { ...end, cause: "other" } : end;
   }
 
   /** Gives an error or a known finding the names of the steps on which `results` blames it. */

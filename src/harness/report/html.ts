@@ -7,6 +7,7 @@ import { renderPage } from "./page.ts";
 import type { Part, Report, RunDetails } from "./reporter.ts";
 import { describeDetails } from "./scope.ts";
 import { MATRIX_STYLES, renderStateMatrix } from "./state-matrix.ts";
+import { describeStepTotals } from "./steps.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
@@ -87,7 +88,7 @@ function renderVerdict(
   return markup`<header class="verdict ${verdict}">
 <span class="badge">${label}</span> <span class="muted">${context}</span>
 <h1>${headline}</h1>
-${notes.map((note) => markup`<p>${prose(note)}</p>`)}
+${[...notes, ...describeStepTotals(report)].map((note) => markup`<p>${prose(note)}</p>`)}
 ${lead}${list([...others, ...report.doubts.map(renderDoubt)])}
 </header>`;
 }

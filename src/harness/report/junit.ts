@@ -1,5 +1,6 @@
 import { FINDING_KINDS, type FindingKind } from "../checks/types.ts";
 import type { Report } from "./reporter.ts";
+import { titleOfStep } from "./steps.ts";
 import { formatDoubt, formatGroup, formatSummary } from "./summary.ts";
 import { escapeMarkup } from "./text.ts";
 import type { Step } from "./types.ts";
@@ -27,6 +28,7 @@ interface TestCase {
  * exploration one for each point. Known harm is `skipped`, as pytest reports an expected failure.
  */
 export function renderJunit(report: Report): string {
+  const unplayed = (report.earlyEnd?.unplayedSteps ?? []).map((name) => ({ name }));
   const cases = [
     ...(report.run === undefined ? [] : [reasonsCase("the application ran", breakdownsIn(report))]),
     reasonsCase(
@@ -35,7 +37,7 @@ export function renderJunit(report: Report): string {
       report.doubts.flatMap((doubt) => formatDoubt(doubt).split("\n")),
     ),
     ...FINDING_KINDS.map((kind) => findingsCase(kind, report)),
-    ...(report.steps ?? []).map(stepCase),
+    ...[...(report.steps ?? []), ...unplayed].map(stepCase),
     ...(report.exploration?.points ?? []).map((point) => pointCase(point, report)),
   ];
   const count = (element: TestCase["element"]): number =>
@@ -75,14 +77,16 @@ function propertiesOf(report: Report): Record<string, string | undefined> {
 }
 
 /** A CI server takes test cases with the same name for one, so a repetition of a step gets a number. */
-function stepCase(step: Step, index: number, all: readonly Step[]): TestCase {
-  const { name, aim, title, result, note, durationMs } = step;
-  const { length } = all.slice(0, index).filter((each) => each.name === name && each.aim === aim);
+function stepCase(step: Partial<Step>, index: number, all: readonly Partial<Step>[]): TestCase {
+  const { name = "", aim = "", result, note = "not played", durationMs = 0 } = step;
+  const { length } = all
+    .slice(0, index)
+    .filter((each) => each.name === name && (each.aim ?? "") === aim);
   return {
     name: [name, aim, length > 0 ? `#${length + 1}` : ""].filter(Boolean).join(" "),
     failure: note,
     element: result === "failed" ? "failure" : "skipped",
-    details: [title],
+    details: [step.title ?? titleOfStep(name)],
     durationMs,
   };
 }

@@ -4,8 +4,7 @@ import type { StepResult } from "../checks/steps.ts";
 import { COMBINATIONS, partsOf, STATE_NAMES } from "../faults/combinations/table.ts";
 import { card, type Content, type Markup, markup, section } from "./markup.ts";
 import type { Report } from "./reporter.ts";
-import { formatStepTotals, labelOfResult } from "./steps.ts";
-import type { Step } from "./types.ts";
+import { labelOfResult } from "./steps.ts";
 import type { ShownGroup } from "./verdict.ts";
 
 /** The CSS class of each result. The classes are the coverage map's. */
@@ -39,15 +38,15 @@ interface Cell {
 
 /**
  * Shows the result that the checks have given each step. `groups` are the findings in the order of the page. A report
- * without a played step has no table.
+ * without steps has no table.
  */
 export function renderStateMatrix(report: Report, groups: readonly ShownGroup[]): Content {
-  const { steps = [], coverage, exploration, verdict } = report;
-  if (steps.length === 0 || exploration !== undefined) return false;
-  const stepsByName = groupBy(steps, ({ name }) => name);
-  // A run that ends early leaves planned steps unplayed. Only `coverage.missed` has their names.
-  const names = new Set([...stepsByName.keys(), ...(coverage?.missed ?? [])]);
-  const cells = Array.from(names, (name) => cellOf(name, report));
+  const { steps = [], earlyEnd, exploration, verdict } = report;
+  const unplayed = earlyEnd?.unplayedSteps ?? [];
+  if (steps.length + unplayed.length === 0 || exploration !== undefined) return false;
+  const all = [...steps, ...unplayed.map((name) => ({ name, result: null }))];
+  const stepsByName = groupBy(all, ({ name }) => name);
+  const cells = Array.from(stepsByName.keys(), (name) => cellOf(name, report));
   const states = STATE_NAMES.filter((state) => cells.some((cell) => cell.state === state));
   const renderCell = (cell: Cell | undefined): Markup =>
     markup`<td>${cell !== undefined && renderResults(cell.name, stepsByName.get(cell.name) ?? [], groups)}</td>`;
@@ -64,8 +63,7 @@ export function renderStateMatrix(report: Report, groups: readonly ShownGroup[])
     others.length > 0 &&
     markup`<tr><th scope="rowgroup" colspan="${states.length + 1}">Other steps</th></tr>`;
   return section("States and faults", [
-    card(markup`<p>Steps: ${formatStepTotals(steps, verdict)}</p>
-<p class="muted">Each planned fault, by the state of the application.${verdict === "failed" && " One failure can hide another, so run again after a fix."}</p>
+    card(markup`<p class="muted">Each planned fault, by the state of the application.${verdict === "failed" && " One failure can hide another, so run again after a fix."}</p>
 <div class="matrix" role="region" aria-label="States and faults" tabindex="0"><table>
 <thead><tr><th scope="col">Fault</th>${states.map((state) => markup`<th scope="col">${state}</th>`)}</tr></thead>
 <tbody>${renderRows(combinations)}</tbody>
@@ -93,20 +91,22 @@ function isSingleFault(name: string, { timeline: { faults } }: Report): boolean 
   );
 }
 
-/** A step that was played several times shows each of its results, with a count. A failure links to its finding. */
+/** A step that was played several times shows each of its results, with a count. A failure links to its finding. Null is not played. */
 function renderResults(
   name: string,
-  plays: readonly Step[],
+  plays: readonly { readonly result: StepResult | null }[],
   groups: readonly ShownGroup[],
 ): Content {
-  if (plays.length === 0) return markup`<span class="cell" title="${name}">not played</span>`;
   const index = groups.findIndex(
     ({ severity, steps }) => severity === "error" && steps.includes(name),
   );
   return Array.from(
     groupBy(plays, ({ result }) => result),
     ([result, { length }]) => {
-      const text = labelOfResult(result) + (length > 1 ? ` ×${length}` : "");
+      const times = length > 1 ? ` ×${length}` : "";
+      if (result === null)
+        return markup`<span class="cell" title="${name}">not played${times}</span>`;
+      const text = labelOfResult(result) + times;
       return result === "failed" && index >= 0
         ? markup`<a class="cell ${STYLES[result]}" title="${name}" href="#finding-${index + 1}">${text}</a>`
         : markup`<span class="cell ${STYLES[result]}" title="${name}">${text}</span>`;

@@ -1,6 +1,5 @@
 // The words for the steps of a run, and their lines in the list that it prints.
 import type { CodedStep, StepResult } from "../checks/steps.ts";
-import type { Verdict } from "../checks/types.ts";
 import { COMBINATIONS, partsOf } from "../faults/combinations/table.ts";
 import type { FaultName } from "../faults/combinations/faults.ts";
 import type { StateName } from "../faults/combinations/states.ts";
@@ -8,7 +7,7 @@ import { IRREGULAR_INPUT_SCENARIOS } from "../faults/scenarios/irregular-input.t
 import type { SCENARIOS } from "../faults/scenarios/table.ts";
 import { type Line, wrap } from "./layout.ts";
 import { formatSeconds, records } from "./text.ts";
-import type { Step } from "./types.ts";
+import type { AuditReport, Step } from "./types.ts";
 import { titlesOf } from "./verdict.ts";
 
 /** A step's line ends with its time in this column, so that it fits a terminal of 80 columns. */
@@ -24,6 +23,12 @@ const RESULT_WORDS: Readonly<
   undecided: { mark: "?", style: "warning", word: "undecided" },
   missed: { mark: "-", style: "warning", word: "did not hit" },
   skipped: { mark: "-", word: "had nothing to test" },
+};
+
+const EARLY_ENDS = {
+  bail: "The run stopped early, at its first failure. Leave out --bail to play all steps.",
+  interruption: "The run stopped early, because it was interrupted.",
+  other: "The run stopped early.",
 };
 
 const SCENARIO_TITLES: Readonly<Record<keyof typeof SCENARIOS, string>> = {
@@ -196,21 +201,17 @@ export function labelOfResult(result: StepResult): string {
   return `${mark} ${word}`;
 }
 
-/** For example "21 passed, 2 failed, 1 undecided, 19 not played". `plannedCount` includes the steps that were not played. */
-export function formatStepTotals(
-  steps: readonly Step[],
-  verdict: Verdict,
-  plannedCount = steps.length,
-): string {
-  // A passed run has not ended early: any planned step that it left out no longer applied to the application.
-  const unplayedCount = verdict === "passed" ? 0 : plannedCount - steps.length;
+/** Returns the totals, such as "Steps: 21 passed, 2 failed, 19 not played", and the reason for an early end. Every format shows them. */
+export function describeStepTotals({ steps = [], earlyEnd, verdict }: AuditReport): string[] {
   const totals = Object.entries(RESULT_WORDS)
     .flatMap(([result, { word }]) => {
       const { length } = steps.filter((step) => step.result === result);
       return length === 0 ? [] : `${length} ${word}`;
     })
-    .concat(unplayedCount > 0 ? `${unplayedCount} not played` : [])
+    .concat(earlyEnd ? `${earlyEnd.unplayedSteps.length} not played` : [])
     .join(", ");
+  if (totals === "") return [];
   const isUnblamed = verdict === "failed" && steps.every(({ result }) => result !== "failed");
-  return isUnblamed ? `${totals}. The harm is not blamed on any step.` : totals;
+  const line = `Steps: ${totals}${isUnblamed ? ". The harm is not blamed on any step." : ""}`;
+  return earlyEnd ? [line, EARLY_ENDS[earlyEnd.cause]] : [line];
 }

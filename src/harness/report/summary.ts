@@ -14,6 +14,7 @@ import {
 } from "./layout.ts";
 import type { Report } from "./reporter.ts";
 import { describeDetails } from "./scope.ts";
+import { describeStepTotals } from "./steps.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target.ts";
 import {
   countOf,
@@ -71,7 +72,7 @@ export function summaryOf(report: Report): Summary {
       ...report.warnings.map(warningEntry),
       ...unsupportedEntries(report.target, report.run?.unsupportedScenarios ?? []),
     ],
-    details: describeDetails(report),
+    details: [...describeStepTotals(report), ...describeDetails(report)],
     totals: totalsOf(report),
   };
 }

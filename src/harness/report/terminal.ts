@@ -4,7 +4,7 @@ import type { LikelyFinding } from "../checks/likely-findings.ts";
 import { describeLikelyFinding } from "./findings.ts";
 import { formatLines, formatScreen, type Line, type Pointer, SCREEN, wrap } from "./layout.ts";
 import type { Reporter, RunPhase, RunProgress, RunReport } from "./reporter.ts";
-import { formatStepTotals, type RowLayout, rowLines, stepLines, titleOfStep } from "./steps.ts";
+import { describeStepTotals, type RowLayout, rowLines, stepLines, titleOfStep } from "./steps.ts";
 import { summaryOf } from "./summary.ts";
 import { labeledReplaysOf } from "./target.ts";
 import { countOf, formatCount, formatList, formatSeconds } from "./text.ts";
@@ -30,8 +30,6 @@ export interface Terminal {
 }
 
 const SPINNER = "⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏";
-const BAIL_NOTICE =
-  "With --bail, the run stops at its first failure. Leave it out to play all steps.";
 /** How long a log stays silent before it gets the status. */
 const LOGGED_PROGRESS_INTERVAL_MS = 30_000;
 /** How much of the application's output is shown if it does not work. */
@@ -48,14 +46,12 @@ export interface TerminalOptions {
   readonly htmlPath: string;
   /** Whether to print what each step does. The run then prints the application's output to the same terminal. */
   readonly isVerbose?: boolean;
-  /** Whether the run has the option `bail`. */
-  readonly bails?: boolean;
 }
 
 /** Prints the steps of a run or the progress of an exploration, and the summary. */
 export function terminalReporter(
   terminal: Terminal,
-  { htmlPath, isVerbose = false, bails = false }: TerminalOptions,
+  { htmlPath, isVerbose = false }: TerminalOptions,
   clock: Pick<Clock, "nowMs"> = new SystemClock(),
 ): Reporter {
   const log = new ProgressLog(terminal, clock, isVerbose);
@@ -80,13 +76,8 @@ export function terminalReporter(
     onOutput: (text) => log.makeWayFor(text),
     async onEnd(report) {
       await whole.onEnd?.(report);
-      const { steps = [], verdict } = report;
-      const plannedCount = [...log.stepCounts.values()].reduce((sum, count) => sum + count, 0);
-      if (steps.length > 0)
-        log.setApart([
-          ...log.wrap("Steps: ", formatStepTotals(steps, verdict, plannedCount)),
-          ...(bails && verdict === "failed" ? log.wrap("", BAIL_NOTICE) : []),
-        ]);
+      const totals = describeStepTotals(report);
+      if (totals.length > 0) log.setApart(totals.flatMap((text) => log.wrap("", text)));
       const screen = formatScreen(
         summaryOf({ ...report, warnings: report.warnings.filter((each) => isNews(each, log)) }),
         pointersOf(report, htmlPath),
@@ -121,7 +112,6 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
     onStepResult(step, count) {
       log.print(stepLines(withAim(step, [...shown.values()]), layoutOf(count)));
       shown.set(step.number, step);
-      log.stepCounts.set(part, count ?? step.number);
     },
     onRecoveryTimeout(timeoutMs) {
       const seconds = Math.round(timeoutMs / 1000);
@@ -136,13 +126,14 @@ function stepReporter(log: ProgressLog, part: number | null): Reporter {
       if (!log.notices.has(sentence)) log.say(prefix + sentence);
       log.notices.add(sentence);
     },
-    onEnd({ steps = [] }) {
+    onEnd({ steps = [], earlyEnd }) {
+      const count = steps.length + (earlyEnd?.unplayedSteps.length ?? 0);
       log.showStatus(part, null);
       const corrected = steps.flatMap((step) => {
         const earlier = shown.get(step.number);
         if (earlier === undefined || earlier.result === step.result) return [];
         const note = step.note || "no finding is blamed on this step";
-        return stepLines({ ...step, note }, layoutOf(steps.length));
+        return stepLines({ ...step, note }, layoutOf(count));
       });
       if (corrected.length > 0)
         log.setApart([{ text: `${prefix}The audit has changed these results:` }, ...corrected]);
@@ -226,8 +217,6 @@ class ProgressLog {
   readonly isVerbose: boolean;
   /** The warnings that were printed during the run. */
   readonly notices = new Set<string>();
-  /** The number of planned steps that the latest step line has shown, for the run or for each of its parts. */
-  readonly stepCounts = new Map<number | null, number>();
   readonly #terminal: Terminal;
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #statuses = new Map<number | null, (mark: string) => readonly Line[]>();

@@ -12,6 +12,7 @@ import type { DependencyScope } from "../checks/dependency-use.ts";
 import type { CodedDoubt } from "../checks/doubt.ts";
 import type { StackFrame } from "../checks/output/stack-frames.ts";
 import type { StepFacts } from "../checks/steps.ts";
+import type { EarlyEnd } from "../timeline/run-events.ts";
 import type { CodedWarning } from "../checks/warning.ts";
 import type { TargetInfo } from "../faults/target.ts";
 
@@ -35,6 +36,8 @@ export interface AuditReport {
   readonly coverage?: FaultCoverage | undefined;
   /** The steps that the run has played, in order and part by part. An exploration has its points instead. */
   readonly steps?: readonly Step[] | undefined;
+  /** Set if the run has stopped early, with the steps that it has not played. */
+  readonly earlyEnd?: EarlyEnd | undefined;
   /** The servers besides Kafka that were and were not broken. Absent if the run knows of none. */
   readonly dependencies?: DependencyScope | undefined;
   /** Errors first. */

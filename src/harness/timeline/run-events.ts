@@ -30,6 +30,7 @@ export type RunFact =
   | StepPlannedEvent
   | StepWithdrawnEvent
   | QuickSetEvent
+  | PlanEndEvent
   | StepBeginEvent
   | StepEndEvent
   | CrashEvent
@@ -281,6 +282,20 @@ export interface QuickSetEvent {
   readonly kind: "quick-set";
   /** The steps that the set `default` would add, each with its aim, such as "write-outage to invoices". */
   readonly leftOut: readonly string[];
+}
+
+/** The end of a run that has stopped after its first step had begun, and before its last had ended. */
+export interface EarlyEnd {
+  /** `bail` is a failure with that option. A finding or a doubt explains `other`. */
+  readonly cause: "bail" | "interruption" | "other";
+  /** The names of the planned steps that have no result, in order. */
+  readonly unplayedSteps: readonly string[];
+}
+
+/** The run plays no further step. `upcoming` names those that have not begun, and `cause` applies if the run has ended early. */
+export interface PlanEndEvent extends Pick<EarlyEnd, "cause"> {
+  readonly kind: "plan-end";
+  readonly upcoming: readonly string[];
 }
 
 /** Steps of the plan have begun. They follow each other without a pause. */

@@ -96,10 +96,12 @@ export function reportOfParts(
   if (isUntested && run.shard === undefined && open.length === 0)
     open.push(describeDoubt({ code: "no-fault-hit" }));
   const scenarios = runs.flatMap((each) => each.scenarios);
+  const ends = reports.flatMap(({ earlyEnd }) => earlyEnd ?? []);
   return withVerdict({
     ...sum,
     doubts: open,
     steps: reports.flatMap(({ steps = [] }) => steps),
+    earlyEnd: ends[0] && { ...ends[0], unplayedSteps: ends.flatMap((end) => end.unplayedSteps) },
     run: { ...run, scenarios, exitCode, exitStatus, failedPlan: failedPlanOfParts(reports) },
     parts,
   });

@@ -4,12 +4,15 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
 import { writeReports } from "../../../src/harness/report/files.ts";
+import type { Report } from "../../../src/harness/report/reporter.ts";
 import {
   auditReport,
+  HOSTILE,
   HOSTILE_SHOWN,
   hostileAudit,
   LOST,
   poison,
+  RUN,
 } from "../../support/audit-reports.ts";
 import { axeViolations, hasBrowser, openPage, openUrl } from "../../support/browser.ts";
 import { FAILED_EXPLORATION } from "../../support/exploration-reports.ts";
@@ -18,6 +21,20 @@ import { FAILED_EXPLORATION } from "../../support/exploration-reports.ts";
 
 const directory = await mkdtemp(join(tmpdir(), "holdfast-pages-"));
 afterAll(() => rm(directory, { recursive: true }));
+
+const FACTS = { number: 1, aim: "", startMs: 0, durationMs: 0, title: "", note: "" };
+const STEP = { ...FACTS, name: "x".repeat(120), result: "failed" } as const;
+const SIGNATURE = { principle: "output-first", process: "", sink: "", after: "sigkill" } as const;
+const EARLY_END = { cause: "bail", unplayedSteps: ["throttling"] } as const;
+
+/** Makes every free text one long word. */
+function withLongTexts(report: Report): Report {
+  const json = JSON.stringify(poison(report));
+  const long = JSON.parse(
+    json.replaceAll(JSON.stringify(HOSTILE), `"${"x".repeat(120)}"`),
+  ) as Report;
+  return { ...long, steps: report.steps, earlyEnd: report.earlyEnd };
+}
 
 describe.skipIf(!hasBrowser)("in Chromium", () => {
   test.each(["light", "dark"] as const)(
@@ -82,6 +99,25 @@ describe.skipIf(!hasBrowser)("in Chromium", () => {
       await expect.poll(() => axisOf(".u-over"), { timeout: 60_000 }).toEqual(laneAxis);
       expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
     }
+  });
+
+  test.each<[string, Report]>([
+    ["an audit", auditReport({ findings: [LOST] })],
+    ["a run", { ...hostileAudit(), steps: [STEP], earlyEnd: EARLY_END }],
+    [
+      "an entry for holdfast.yaml",
+      { ...auditReport({ findings: [{ ...LOST, signatures: [SIGNATURE] }] }), run: RUN },
+    ],
+    ["an exploration", FAILED_EXPLORATION],
+  ])("the page of %s does not scroll sideways on a phone", async (_name, report) => {
+    const { html } = await writeReports(directory, withLongTexts(report));
+    const { page } = await openUrl(pathToFileURL(html).href, {
+      viewport: { width: 375, height: 800 },
+    });
+    await page.evaluate(
+      `document.querySelectorAll("details").forEach((each) => (each.open = true))`,
+    );
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(375);
   });
 
   test.each([

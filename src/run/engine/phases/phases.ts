@@ -85,6 +85,8 @@ export class Phases {
     } finally {
       // Abort any wait that is still in progress, so that its timer does not keep the process alive.
       ended.abort();
+      const cause = interrupted.aborted ? "interruption" : this.#config.bails ? "bail" : "other";
+      state.append({ kind: "plan-end", upcoming: faults.upcoming, cause });
     }
   }
 

@@ -31,9 +31,10 @@ test("shows the result of each planned step under its state, and nothing else", 
     stepOf("lost-ack", "missed"),
     stepOf("schema-registry-error", "skipped"),
   ];
-  const missed = ["lost-ack", "throttling"];
+  const earlyEnd = { cause: "bail", unplayedSteps: ["throttling"] } as const;
+  const missed = ["lost-ack"];
   const coverage = { hit: [], missed, untested: ["leader-move"], skipped: ["full-disk"] };
-  expect(tableOf(runOf(steps, { coverage }))).toEqual([
+  expect(tableOf(runOf(steps, { coverage, earlyEnd }))).toEqual([
     ["Fault", "steady", "waiting", "retrying", "starting"],
     ["kill", "", "✓ passed", "", ""],
     ["sigterm", "? undecided", "", "✗ failed", ""],
@@ -73,6 +74,14 @@ test("in a split run, the steps that show one mistake link to one finding", () =
   const html = renderHtml(reportOfParts(reports, { run: RUN, parts, doubts: [] }));
   expect(html.match(/href="#finding-1">✗ failed/g)).toHaveLength(2);
   expect(html).not.toContain('id="finding-2"');
+});
+
+test("a split run counts the unplayed steps of all parts", () => {
+  const earlyEnd = { cause: "interruption", unplayedSteps: ["throttling"] } as const;
+  const reports = [runOf([stepOf("lost-ack")], { earlyEnd }), runOf([], { earlyEnd })];
+  const whole = reportOfParts(reports, { run: RUN, parts: [], doubts: [] });
+  expect(tableOf(whole)[2]).toEqual(["throttling", "not played ×2"]);
+  expect(renderHtml(whole)).toContain("Steps: 1 passed, 2 not played");
 });
 
 test("escapes the name of a scenario, and an audit without a run has no table", () => {

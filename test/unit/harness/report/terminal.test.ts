@@ -33,7 +33,7 @@ function stepOf(name: string, changes: Partial<Step> = {}): Step {
 const LATE = stepOf("application-crash", { result: "undecided", note: "5 records not there yet" });
 
 /** Without columns, the terminal is a log. */
-function setUp(columns: number | null, isVerbose = false, bails = false) {
+function setUp(columns: number | null, isVerbose = false) {
   const screen = { status: "", lines: [] as string[], nowMs: 0 };
   const terminal = {
     hasColor: false,
@@ -46,7 +46,7 @@ function setUp(columns: number | null, isVerbose = false, bails = false) {
   const clock = { nowMs: () => screen.nowMs };
   return {
     screen,
-    reporter: terminalReporter(terminal, { htmlPath: "", isVerbose, bails }, clock),
+    reporter: terminalReporter(terminal, { htmlPath: "", isVerbose }, clock),
   };
 }
 
@@ -119,19 +119,13 @@ test("a run that fails although every step has passed says so", async () => {
   expect(screen.lines).toContain("Steps: 1 passed. The harm is not blamed on any step.");
 });
 
-test("a failed run that ends early counts the steps that it has not played", async () => {
+test("a corrected step of a run that has stopped early keeps the number of all steps", async () => {
   const { screen, reporter } = setUp(null);
-  const steps = [stepOf("lost-ack"), stepOf("revocation", { number: 2, result: "failed" })];
-  // The plan grows with the application's traffic.
-  for (const step of steps) reporter.onStepResult!(step, 20 + step.number);
-  await reporter.onEnd!({ ...auditReport({ findings: [LOST] }), run: RUN, steps });
-  expect(screen.lines).toContain("Steps: 1 passed, 1 failed, 20 not played");
-});
-
-test.for([true, false])("a failed run says whether --bail has stopped it: %s", async (bails) => {
-  const { screen, reporter } = setUp(null, false, bails);
-  await reporter.onEnd!({ ...auditReport({ findings: [LOST] }), run: RUN, steps: [LATE] });
-  expect(screen.lines.some((line) => line.startsWith("With --bail, the run stops"))).toBe(bails);
+  reporter.onStepResult!(LATE, 3);
+  const steps = [{ ...LATE, result: "failed" } as const];
+  const earlyEnd = { cause: "bail", unplayedSteps: ["lost-ack", "revocation"] } as const;
+  await reporter.onEnd!({ ...auditReport({ findings: [LOST], steps, earlyEnd }), run: RUN });
+  expect(screen.lines).toContainEqual(expect.stringMatching(/^ {2}✗ +1\/3 /));
 });
 
 test("a likely finding has its cause and its fix, and says how long the run will wait", () => {

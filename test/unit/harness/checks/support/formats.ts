@@ -81,13 +81,15 @@ function expectSameTerms(
 }
 
 function expectSameSteps(
-  { steps = [], findings }: RunReport,
-  { screen, junit, html }: Texts,
+  { steps = [], earlyEnd, findings }: RunReport,
+  { screen, markdown, junit, html }: Texts,
 ): void {
+  const unplayed = earlyEnd?.unplayedSteps ?? [];
   const cases = junit.matchAll(/classname="holdfast.steps".*\n *<([\w-]+)/g);
-  expect(Array.from(cases, ([, element]) => element)).toEqual(
-    steps.map(({ result }) => SHOWN[result].junit),
-  );
+  expect(Array.from(cases, ([, element]) => element)).toEqual([
+    ...steps.map(({ result }) => SHOWN[result].junit),
+    ...unplayed.map(() => "skipped"),
+  ]);
   const cells = [...html.matchAll(/class="cell is-[\w-]+" title="(.*?)".*?>(.*?)(?: ×(\d+))?</g)];
   const inTable = cells.flatMap(([, name, label, count = 1]) =>
     Array<string>(Number(count)).fill(`${name} ${label}`),
@@ -101,6 +103,16 @@ function expectSameSteps(
       steps.filter((step) => step.result === result),
       stepTotals,
     ).toHaveLength(countIn(stepTotals, new RegExp(`(\\d+) ${word}`, "g")));
+  expect(countIn(stepTotals, /(\d+) not played/g), stepTotals).toBe(unplayed.length);
+  expect(stepTotals.includes("stopped early"), stepTotals).toBe(unplayed.length > 0);
+  const unplayedCells = html.matchAll(/title="([^"]*)">not played(?: ×(\d+))?</g);
+  expect(
+    [...unplayedCells]
+      .flatMap(([, name, count = 1]) => Array<string>(Number(count)).fill(name!))
+      .sort(),
+  ).toEqual(unplayed.toSorted());
+  for (const text of [markdown, junit, html.replaceAll(/<.*?>/g, " ")])
+    expect(text.replaceAll(/\s+/g, " ")).toContain(stepTotals);
   const blamed = findings.flatMap((each) => (each.severity === "error" ? (each.steps ?? []) : []));
   for (const { name } of steps)
     expect(blamed.includes(name), `a finding names ${name}`).toBe(
