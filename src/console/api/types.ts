@@ -2,9 +2,10 @@
 import type { SecurityInfo } from "../../harness/control/api/security.ts";
 import type { GroupMember, Membership, TopicPartitions } from "../../client/groups.ts";
 import type { ReplicaOffsets } from "../../client/replica-offsets.ts";
-import type { ClusterStatus, NodeRole, NodeState } from "../../harness/control/api/types.ts";
+import type { NodeRole, NodeState } from "../../harness/control/api/types.ts";
 import type { RecordedFault } from "../../harness/timeline/source.ts";
 
+export type { ActiveFaults } from "../../harness/control/api/active-faults.ts";
 export type { GroupMember, TopicPartitions };
 
 /** The cluster to which the server is attached. It does not change while the server runs. */
@@ -234,9 +235,6 @@ export interface OpenTransaction {
   readonly timeoutMs: number;
   readonly topics: readonly TopicPartitions[];
 }
-
-/** The network, request and disk faults that are in force. Empty without the control API. */
-export type ActiveFaults = Pick<ClusterStatus, "links" | "faults">;
 
 /** The cluster's history. Both lists are oldest first, and hold the latest 500 entries. */
 export interface Timeline {

@@ -33,7 +33,9 @@ export function viewsOf(cluster: Attachment) {
         ...(target.supervisor && { security: target.supervisor.currentInfo.security }),
       }),
     activeFaults: () =>
-      Promise.resolve(target.supervisor?.activeFaults ?? { links: [], faults: [] }),
+      Promise.resolve(
+        target.supervisor?.activeFaults ?? { links: [], faults: [], states: [], scenarios: [] },
+      ),
     overview: async () => sampled(cluster, overviewOf(cluster, await monitor.latest())),
     topics: async ({ search, includesInternal = false, ...query }) => {
       const all = [...(await monitor.latest()).topics.values()].map(({ summary }) => summary);

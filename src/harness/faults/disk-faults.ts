@@ -22,7 +22,7 @@ export type DiskFailure =
 /** A fault on a node's file system calls. It has the format of a rule in `holdfast.disk.faults`. */
 export interface DiskFaultRule {
   readonly fault: DiskFailure;
-  /** Default: any. */
+  /** `shortWrite` can hit only `writev`, and `flipBit` also `read`. Default: any that the fault can hit. */
   readonly operation?: DiskOperation | readonly DiskOperation[] | undefined;
   /** A glob for the end of the file's path, such as `"orders-0/*.log"`. Default: any. */
   readonly path?: string | undefined;

@@ -1,4 +1,5 @@
 import * as z from "zod";
+import { canHit } from "../../base/disk-operations.ts";
 import { input, oneOf, variants } from "../../base/schema-builders.ts";
 import { ClusterError } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
@@ -70,7 +71,12 @@ const fault = variants(
       ACTION_NAMES.filter((action) => !(action in CLUSTER_FAULTS)),
     ),
   ],
-);
+).transform((planned) => {
+  if (planned.kind !== "disk-fault") return planned;
+  // Saved runs must open, so an operation that the fault cannot hit is left to the default.
+  const { operation = [], ...onAnyOperation } = planned;
+  return canHit(planned.fault.kind, [operation].flat()) ? planned : onAnyOperation;
+});
 
 const aim = { topic: name.optional(), group: name.optional(), timeoutMs: count.optional() };
 

@@ -1,4 +1,9 @@
-import { DISK_OPERATIONS, type DiskOperation } from "../../base/disk-operations.ts";
+import {
+  canHit,
+  DISK_OPERATIONS,
+  type DiskOperation,
+  OPERATIONS_BY_FAULT,
+} from "../../base/disk-operations.ts";
 import { type Fault, type FaultRule, faultRule } from "./fault-rules.ts";
 
 /**
@@ -123,6 +128,8 @@ export function parseFaultRule(value: unknown, where: string): FaultRule {
     after: item.count("after", 0),
     times: isSticky ? Infinity : item.count("times", 1),
   });
+  if (!canHit(fault.kind, rule.operations))
+    item.reject("operation", `${OPERATIONS_BY_FAULT[fault.kind].join(" or ")} for ${fault.kind}`);
   return item.has("name") ? { ...rule, name: item.text("name", "") } : rule;
 }
 

@@ -1,4 +1,4 @@
-import type { DiskOperation } from "../../base/disk-operations.ts";
+import { type DiskOperation, OPERATIONS_BY_FAULT } from "../../base/disk-operations.ts";
 import { type Clock, delay } from "../../base/clock.ts";
 import {
   type Disk,
@@ -282,7 +282,7 @@ function matches(
   const { operations, fault } = rule;
   if (operations.length > 0 && !operations.includes(operation)) return false;
   if (!matchesPath(path) && (target === null || !matchesPath(target))) return false;
-  if (fault.kind === "shortWrite") return operation === "writev";
+  if (!OPERATIONS_BY_FAULT[fault.kind].includes(operation)) return false;
   if (fault.kind !== "flipBit") return true;
   if (range === null || range.length === 0) return false;
   const { position } = fault;

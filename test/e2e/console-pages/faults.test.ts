@@ -74,7 +74,7 @@ describe.skipIf(!hasBrowser)("the Faults page", () => {
     const active = user.page.getByRole("region", { name: "Active faults" });
     const heal = async () => {
       await user.press("Heal the network");
-      await user.sees(active, "No network, request or disk fault");
+      await user.sees(active, "No fault is in force");
     };
     await user.submit("Partition the network", { Groups: "1 | 2", Direction: "left to right" });
     await user.sees(active, /Network: 1 → 2 blocked$/);
@@ -85,7 +85,7 @@ describe.skipIf(!hasBrowser)("the Faults page", () => {
     await user.press("Isolate node 3");
     await user.sees(active, "3 → 1 blocked");
     await restore(user);
-    await user.sees(active, "No network, request or disk fault");
+    await user.sees(active, "No fault is in force");
   });
 
   test("injects request faults and disk faults, and aims at a client", async () => {

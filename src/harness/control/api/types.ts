@@ -221,6 +221,7 @@ export interface ClusterStatus {
   readonly controller: number | null;
   readonly partitions: readonly PartitionStatus[];
   readonly links: readonly LinkFault[];
+  /** The request faults and disk faults that can still hit. */
   readonly faults: readonly FaultInfo[];
   /** One sentence for each reason why the cluster is not healthy. Empty if it is. */
   readonly problems: readonly string[];

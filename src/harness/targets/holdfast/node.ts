@@ -74,8 +74,8 @@ export async function openHoldfast(context: BackendContext, spec: ClusterSpec): 
 /** A Holdfast broker. It alone can lose power, and have faults on its disk and its clock. */
 export class HoldfastNode extends SupervisedNode<NodeProcess> {
   #config: BrokerConfig;
-  #clockSkewMs = 0;
-  #certificateKind: CertificateKind = "valid";
+  clockSkewMs = 0;
+  certificateKind: CertificateKind = "valid";
   /** The process that has lost power. It never runs again, and exists only to keep its connections open. */
   #frozen: NodeProcess | null = null;
 
@@ -122,10 +122,10 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
   }
 
   /** Writes a new certificate for the node's current addresses, if it has a TLS listener. */
-  async renewCertificate(kind = this.#certificateKind): Promise<void> {
+  async renewCertificate(kind = this.certificateKind): Promise<void> {
     const security = this.#listenerSecurity();
     if (security?.hasTls !== true) return;
-    this.#certificateKind = kind;
+    this.certificateKind = kind;
     const advertisedHost = this.settings.advertisedAddress.replace(/^\[|\]?:\d+$/g, "");
     await security.writeKeystore(this.id, [this.address.host, advertisedHost], kind);
   }
@@ -143,7 +143,7 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
         },
       }),
     );
-    this.send("skewClock", { ms: this.#clockSkewMs });
+    this.send("skewClock", { ms: this.clockSkewMs });
     this.listeners.onSpawn(this);
     const nodes = this.cluster.nodes.map(({ id, ports }) => ({
       nodeId: id,
@@ -218,7 +218,7 @@ export class HoldfastNode extends SupervisedNode<NodeProcess> {
 
   /** Sets the offset of the wall clock, for this and all later processes. */
   async skewClock(ms: number): Promise<void> {
-    this.#clockSkewMs = ms;
+    this.clockSkewMs = ms;
     await this.call("skewClock", { ms });
   }
 

@@ -105,6 +105,7 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   /** The state when there is no process. It is null while a process runs that has not been killed. */
   protected exitState: ExitState | null = "stopped";
   readonly #program: BrokerProgram;
+  readonly #advertiseOption: string | undefined;
   /** The client port that the node does not use now, once it has had two. */
   #sparePort: number | null = null;
   #lastExit: { readonly code: number | string; readonly reason: string } | null = null;
@@ -120,10 +121,10 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
     this.listeners = listeners;
     this.#program = program;
     const { rack, config } = layout.options;
-    const { host, port } = this.address;
+    this.#advertiseOption = spec.advertise?.[layout.id];
     this.settings = {
       config: { ...spec.config, ...(rack !== undefined && { "broker.rack": rack }), ...config },
-      advertisedAddress: spec.advertise?.[layout.id] ?? addressText({ host, port }),
+      advertisedAddress: this.defaultAdvertisedAddress,
     };
   }
 
@@ -143,6 +144,11 @@ export abstract class SupervisedNode<Process extends BrokerProcess = BrokerProce
   /** The address at which applications on this machine reach the node. Requests to it pass the interceptor. */
   get address(): Address {
     return { host: reachableHostOf(this.cluster.host), port: this.layout.ports.client };
+  }
+
+  /** The `host:port` that the node advertises unless the operation `advertise` has changed it. */
+  get defaultAdvertisedAddress(): string {
+    return this.#advertiseOption ?? addressText(this.address);
   }
 
   /** False while the node is down. Its interceptor has then ended, and its ledger is complete. */

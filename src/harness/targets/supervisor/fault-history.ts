@@ -145,7 +145,7 @@ export class FaultHistory {
     };
     if (!nodeIds.has(nodeId)) this.#dependencies.append({ kind: "fault-hit", faultNumber, nodeId });
     this.#injected.set(id, { faultNumber, nodeIds: nodeIds.add(nodeId) });
-    if (fault.hits >= maxHitsOf(fault)) this.onRemoved(id);
+    if (isSpent(fault)) this.onRemoved(id);
   }
 
   onRemoved(faultId: number): void {
@@ -185,7 +185,8 @@ function summaryOf(info: FaultInfo): FaultSummary {
   return { kind: rule.action, description, nodeIds: [] };
 }
 
-function maxHitsOf(fault: FaultInfo): number {
-  if (fault.kind === "request") return fault.rule.times ?? Infinity;
-  return fault.rule.sticky === true ? Infinity : (fault.rule.times ?? 1);
+/** Whether a request fault or disk fault has had all its hits. */
+export function isSpent({ kind, rule, hits }: FaultInfo): boolean {
+  if (kind === "request") return hits >= (rule.times ?? Infinity);
+  return rule.sticky !== true && hits >= (rule.times ?? 1);
 }

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../../client/errors.ts";
 import type { FaultInfo } from "../../control/api/types.ts";
-import type { FaultHistory } from "./fault-history.ts";
+import { type FaultHistory, isSpent } from "./fault-history.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 import { type Deadline, Pending } from "../../../client/wait.ts";
 
@@ -33,9 +33,12 @@ export class FaultRegistry {
     this.#history = history;
   }
 
-  /** The faults that have not been removed. */
+  /** The faults that have not been removed, and can still hit. */
   get active(): readonly FaultInfo[] {
-    return [...this.#entries.values()].filter(({ isRemoved }) => !isRemoved).map(infoOf);
+    return [...this.#entries.values()]
+      .filter(({ isRemoved }) => !isRemoved)
+      .map(infoOf)
+      .filter((fault) => !isSpent(fault));
   }
 
   /** Adds the fault that `create` returns for a new id, and resolves when it is in force. */

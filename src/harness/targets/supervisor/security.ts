@@ -12,7 +12,7 @@ import { createAcls, deleteAcls, describeAcls, replaceScramUsers } from "./secur
 import { idsOf } from "./selectors.ts";
 
 /** The end of the sentence "Node 2 got …". */
-const CERTIFICATES: Readonly<Record<CertificateKind, string>> = {
+export const CERTIFICATES: Readonly<Record<CertificateKind, string>> = {
   valid: "a new certificate",
   expired: "an expired certificate",
   untrusted: "an untrusted certificate",
@@ -27,6 +27,8 @@ const SUPERVISOR_ACL: Acl = { user: SUPERVISOR_USER, operations: ["All"], cluste
 
 /** The operations on a cluster's users, ACLs, sessions and certificates. */
 export class SecurityOperations {
+  /** The rights that were taken away, by their text: each Allow that was removed, and each Deny that was added. */
+  readonly aclFaults = new Map<string, Acl>();
   readonly #security: ClusterSecurity | null;
   readonly #history: FaultHistory;
   /** Whether a disk was wiped since the users and ACLs were last known to exist. */
@@ -64,6 +66,7 @@ export class SecurityOperations {
     );
     await createAcls(admin, bindings);
     record();
+    this.#onAclChange("added", acl);
     await admin.waitForMetadata();
   }
 
@@ -76,6 +79,8 @@ export class SecurityOperations {
     // A revocation without effect would let a test pass that never met its fault.
     const missing = bindings.map(textOf).find((text) => !existing.includes(text));
     if (missing !== undefined) {
+      // A client or a wipe may have removed a Deny.
+      if (acl.deny === true) this.aclFaults.delete(missing);
       throw new ClusterError(
         "NOT_FOUND",
         `There is no ACL "${missing}". The user's ACLs are: ${existing.join("; ") || "none"}. ` +
@@ -88,6 +93,7 @@ export class SecurityOperations {
     );
     await deleteAcls(admin, bindings);
     record();
+    this.#onAclChange("removed", acl);
     await admin.waitForMetadata();
   }
 
@@ -126,6 +132,21 @@ export class SecurityOperations {
     const failure = failures.find((each) => typeof each === "string");
     if (failure !== undefined)
       throw new ClusterError("INVALID_STATE", `Cannot rotate a certificate: ${failure}`);
+  }
+
+  #onAclChange(change: "added" | "removed", whole: Acl): void {
+    const { topic, group, transactionalId, cluster, ...acl } = whole;
+    const ofOptions = this.#security?.acls.flatMap(bindingsOf).map(textOf) ?? [];
+    const parts = [{ topic }, { group }, { transactionalId }, { cluster }].flatMap((resource) =>
+      acl.operations.map((operation) => ({ ...acl, ...resource, operations: [operation] })),
+    );
+    for (const part of parts) {
+      for (const text of bindingsOf(part).map(textOf)) {
+        const isNew = change === "added" && !ofOptions.includes(text);
+        if (acl.deny === true ? isNew : change === "removed") this.aclFaults.set(text, part);
+        else this.aclFaults.delete(text);
+      }
+    }
   }
 
   #checkUser(action: string, user: string): void {

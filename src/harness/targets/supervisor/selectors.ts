@@ -1,3 +1,4 @@
+import type { AffectedNodes } from "../../control/api/operations.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import type { CoordinatorKey, RequestMatch } from "../../control/api/types.ts";
@@ -142,4 +143,8 @@ function roleOf(selector: string): Role {
     return { topic: name.slice(0, slash), partition: Number(name.slice(slash + 1)) };
   }
   return role === "coordinator" ? { group: name } : { transactionalId: name };
+}
+
+export function infoOf(nodes: readonly SupervisedNode[]): AffectedNodes {
+  return { nodes: nodes.map(({ info }) => info) };
 }

@@ -1,5 +1,4 @@
 import { must } from "../../../base/assert.ts";
-import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../client/wait.ts";
 import { playCombination } from "../../faults/play-combination.ts";
@@ -8,23 +7,38 @@ import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../faults/selection.ts";
 import type { Target, TargetSession } from "../../faults/target.ts";
 import type { ScenarioAim } from "../../faults/types.ts";
+import type { StartedScenario } from "../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../control/api/operations.ts";
 
 type ScenarioResult = OutputOf<"scenario">;
 
 /** The scenarios that were started through the control API, with their results. Ids count from 1. */
 export class StartedScenarios {
+  readonly #started: StartedScenario[] = [];
   readonly #results: Promise<ScenarioResult>[] = [];
+
+  /** The scenarios that have not ended, after the last one that has. They end in the order of their start. */
+  get listed(): readonly StartedScenario[] {
+    const index = this.#started.findLastIndex(({ result, error }) => result ?? error);
+    return this.#started.slice(Math.max(index, 0));
+  }
 
   /** Resolves with the scenario's id once earlier scenarios have ended and the brokers hold the requests that trigger it. */
   async start(target: Target, input: InputOf<"scenario">): Promise<number> {
     const { name } = input;
     const scenario = must(BUILT_IN_SCENARIOS.get(name), "the name has been validated");
     const { apis } = scenario;
-    const result = play(await target.open({ scenario: name, apis }), scenario, input);
-    // The caller may never ask for the result.
-    result.catch(ignore);
-    return this.#results.push(result);
+    const opening = target.open({ scenario: name, apis });
+    const playing = opening.then((session) => play(session, scenario, input));
+    const started: StartedScenario = { ...input };
+    playing.then(
+      (result) => (started.result = result),
+      (error: unknown) => (started.error = error instanceof Error ? error.message : String(error)),
+    );
+    this.#started.push(started);
+    const id = this.#results.push(playing);
+    await opening;
+    return id;
   }
 
   /** Resolves when the scenario has restored the cluster. Rejects with `NOT_FOUND` for an unknown id. */

@@ -5,6 +5,7 @@ import type { PartitionView } from "../../../server/process/parent.ts";
 import type { RecordedFault } from "../../timeline/source.ts";
 import type { NodeSelector } from "../../faults/faults.ts";
 import { type ClusterFaultKind, type Injected, sentenceOf } from "../../faults/table.ts";
+import type { ActiveFaults } from "../../control/api/active-faults.ts";
 import { clientConfigOf } from "../../control/api/client-config.ts";
 import { coordinatorKeyOf } from "../../control/api/coordinator-key.ts";
 import type { AffectedNodes, InputOf, Operations, OutputOf } from "../../control/api/operations.ts";
@@ -45,12 +46,14 @@ import {
   brokersIn,
   brokerWithId,
   idsOf,
+  infoOf,
   invalidState,
   receiversOf,
   Selection,
   withProcesses,
 } from "./selectors.ts";
 import { clusterDeadline, Snapshot } from "./snapshot.ts";
+import { stateFaultsOf } from "./state-faults.ts";
 import { checkStoredCluster } from "./stored-cluster.ts";
 import { StartedScenarios } from "./started-scenarios.ts";
 import { type Deadline, Pending, within } from "../../../client/wait.ts";
@@ -76,10 +79,7 @@ export interface SupervisorHost extends Pick<NodeListeners, "onLine">, TimelineH
 type NodeList = readonly SupervisedNode[];
 
 /** The nodes that are to serve after a start or restart, and those of them that need a new process. */
-interface Launch {
-  readonly nodes: NodeList;
-  readonly toSpawn: NodeList;
-}
+type Launch = Readonly<Record<"nodes" | "toSpawn", NodeList>>;
 
 /** The operations on one cluster. `Cluster` and `ClusterNode` document what they do. */
 export class Supervisor implements Operations {
@@ -163,9 +163,11 @@ export class Supervisor implements Operations {
     };
   }
 
-  /** The faults that are in force. Unlike `status`, this sends no request to a node. */
-  get activeFaults(): Pick<ClusterStatus, "links" | "faults"> {
-    return { links: this.#links.all, faults: this.#faults.active };
+  /** The faults that are in force, and the scenarios. Unlike `status`, this sends no request to a node. */
+  get activeFaults(): ActiveFaults {
+    const states = stateFaultsOf(this.nodes, this.#securityOperations.aclFaults);
+    const scenarios = this.#scenarios.listed;
+    return { links: this.#links.all, faults: this.#faults.active, states, scenarios };
   }
 
   /** Every fault so far, oldest first. */
@@ -797,7 +799,8 @@ export class Supervisor implements Operations {
       profile: this.#backend.profile,
       ...infoOf(this.nodes),
       controller: snapshot.controller?.id ?? null,
-      ...this.activeFaults,
+      links: this.#links.all,
+      faults: this.#faults.active,
       problems: snapshot.problems(),
       partitions: await partitionStatusesOf(snapshot.partitions, this.nodes),
     };
@@ -817,8 +820,4 @@ export class Supervisor implements Operations {
     if (topic === undefined || api === "CreateTopics" || api === "Metadata") return;
     (await this.#snapshot()).findPartition({ topic, partition });
   }
-}
-
-function infoOf(nodes: NodeList): AffectedNodes {
-  return { nodes: nodes.map(({ info }) => info) };
 }

@@ -20,7 +20,7 @@ test("the pages call every operation of the control API that they have no equiva
     "faults",
     "fault",
     "waitForHit",
-    "startScenario",
+    "scenario",
     "waitForScenario",
     "createTopic",
     "readTopic",

@@ -141,3 +141,14 @@ test("a test cannot name a scenario that controls the application or its input, 
     expect(() => parseInput("scenario", { name })).toThrow(`${name} needs a run`);
   }
 });
+
+test.each([
+  ["shortWrite", "datasync", undefined],
+  ["flipBit", ["open", "close"], undefined],
+  ["shortWrite", ["read", "writev"], ["read", "writev"]],
+  ["error", "open", "open"],
+])("a plan's %s on %j keeps its operation only if it can hit", (kind, operation, expected) => {
+  const fault = { kind: "disk-fault", node: 1, fault: { kind } };
+  const { steps } = parsePlan("plan", { version: 1, steps: [{ fault: { ...fault, operation } }] });
+  expect(steps).toEqual([{ fault: { ...fault, operation: expected } }]);
+});

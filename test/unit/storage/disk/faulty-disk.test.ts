@@ -252,6 +252,14 @@ describe("parseFaultRules", () => {
     ['[{"fault":{"kind":"error"},"sticky":true,"times":2}]', /mutually exclusive/],
     ['[{"fault":{"kind":"error"},"after":-1}]', /after is -1, must be an integer/],
     ['[{"fault":{"kind":"error"},"at":"moon"}]', /at is "moon", must be "call" or "device"/],
+    [
+      '[{"fault":{"kind":"shortWrite"},"operation":"read"}]',
+      /is "read", must be writev for shortWrite/,
+    ],
+    [
+      '[{"fault":{"kind":"flipBit"},"operation":["open","datasync"]}]',
+      /must be read or writev for flipBit/,
+    ],
     ['[{"fault":{"kind":"flipBit","bit":8}}]', /bit is 8, must be an integer from 0 to 7/],
   ])("rejects %s, naming the field and the allowed values", (text, message) => {
     expect(() => parseFaultRules(text)).toThrow(FaultRuleError);

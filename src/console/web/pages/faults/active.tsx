@@ -5,11 +5,9 @@ import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Loaded } from "../../components/loaded.tsx";
 import { control } from "../../data/client.ts";
-import { useQuery } from "../../data/use-poll.ts";
+import type { Polled } from "../../data/use-poll.ts";
 
-/** The network, request and disk faults that are in force. */
-export function ActiveFaultsCard() {
-  const active = useQuery("activeFaults", {});
+export function ActiveFaultsCard({ active }: { active: Polled<ActiveFaults> }) {
   const hasLinkFaults = (active.data?.links.length ?? 0) > 0;
   return (
     <Card
@@ -27,13 +25,15 @@ export function ActiveFaultsCard() {
   );
 }
 
-function FaultList({ links, faults }: ActiveFaults) {
-  if (links.length + faults.length === 0) {
-    return <p class="muted">No network, request or disk fault is in force.</p>;
-  }
+function FaultList({ links, faults, states }: ActiveFaults) {
+  if (links.length + faults.length + states.length === 0)
+    return <p class="muted">No fault is in force.</p>;
   return (
     <ul class="item-list">
       {links.length > 0 && <li>Network: {links.map(describeLink).join(", ")}</li>}
+      {states.map(({ text }) => (
+        <li key={text}>{text}</li>
+      ))}
       {faults.map((fault) => (
         <li key={fault.id}>
           <span class="grow">

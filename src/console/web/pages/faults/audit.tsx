@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { AuditReport, Finding } from "../../../../harness/report/types.ts";
 import { formatList, formatOffsets, printable } from "../../../../harness/report/text.ts";
 import {
@@ -9,14 +9,19 @@ import {
 } from "../../../../harness/report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
+import { Input } from "../../components/field.tsx";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
 import { type Column, Table } from "../../components/table.tsx";
 import { Tile, Tiles } from "../../components/tiles.tsx";
 import { control } from "../../data/client.ts";
 import { useAction } from "../../data/use-action.ts";
-import { formatNumber, formatTime, UNKNOWN } from "../../text/format.ts";
+import { useQuery } from "../../data/use-poll.ts";
+import { textOf } from "../../text/form.ts";
+import { formatDuration, formatNumber, formatTime, UNKNOWN } from "../../text/format.ts";
 
 const TIMEOUT_MS = 120_000;
+/** A pass is green only for this long, because records that are produced later are not in it. */
+const CURRENT_MS = 60_000;
 const TONES = { passed: "good", failed: "error", inconclusive: "warning" } as const;
 
 const FINDING_COLUMNS: readonly Column<Finding>[] = [
@@ -37,23 +42,32 @@ const FINDING_COLUMNS: readonly Column<Finding>[] = [
   },
 ];
 
+/** The last audit, which may be in progress. It outlasts the page. */
+let latest: { readonly topics: string; readonly report: Promise<AuditReport> } | undefined;
+
 export function AuditCard() {
   const action = useAction();
   const [report, setReport] = useState<AuditReport | null>(null);
-  const audit = async (): Promise<void> =>
-    setReport(await control("audit", { timeoutMs: TIMEOUT_MS }));
-  const aside = (
-    <>
-      {report !== null && (
-        <span class="muted small">As of {formatTime(report.timeline.endMs)}</span>
-      )}
-      <button class="primary" aria-disabled={action.isRunning} onClick={() => action.run(audit)}>
-        {action.isRunning ? "Auditing…" : "Run the audit"}
-      </button>
-    </>
-  );
+  const show = async (): Promise<void> => setReport((await latest?.report) ?? null);
+  // oxlint-disable-next-line react/exhaustive-deps -- It runs only when the page is opened.
+  useEffect(() => action.run(show), []);
   return (
-    <Card title="Audit" aside={aside}>
+    <Card title="Audit">
+      <form
+        class="inline-form"
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (action.isRunning) return;
+          audit(textOf(new FormData(event.currentTarget), "topics"));
+          setReport(null);
+          action.run(show);
+        }}
+      >
+        <Input label="Topics" name="topics" initial={latest?.topics ?? ""} placeholder="All" />
+        <button class="primary" aria-disabled={action.isRunning}>
+          {action.isRunning ? "Auditing…" : "Run the audit"}
+        </button>
+      </form>
       <ErrorNotice message={action.error} />
       <div class="stack" aria-live="polite">
         {report === null ? (
@@ -69,13 +83,29 @@ export function AuditCard() {
   );
 }
 
+function audit(text: string): void {
+  const topics = text.match(/[^\s,]+/g) ?? undefined;
+  latest = { topics: text.trim(), report: control("audit", { topics, timeoutMs: TIMEOUT_MS }) };
+}
+
 function Report({ report }: { report: AuditReport }) {
+  const { data: timeline, error } = useQuery("timeline", {});
+  const { endMs } = report.timeline;
+  const ageMs = (timeline?.nowMs ?? endMs) - endMs;
+  const hasLaterFault = timeline?.faults.some((fault) => (fault.endMs ?? Infinity) > endMs);
+  const isCurrent = error === null && hasLaterFault === false && ageMs < CURRENT_MS;
   const { verdict, headline, notes } = conclusionOf(report);
+  const tone = verdict === "passed" && !isCurrent ? "neutral" : TONES[verdict];
   const doubts = report.doubts.map(({ reason, remedy }) => `${reason} ${remedy}`);
   const { totals, findings, warnings } = report;
   return (
     <>
-      <Notice tone={TONES[verdict]} title={`${verdict.toUpperCase()}: ${headline}`}>
+      <Notice tone={tone} title={`${verdict.toUpperCase()}: ${headline}`}>
+        <p>
+          Audit of {latest?.topics || "all topics"} at {formatTime(endMs)}
+          {timeline && `, ${formatDuration(ageMs)} ago`}.
+          {hasLaterFault === true && " A fault has been in force since then, so run it again."}
+        </p>
         {[...doubts, ...notes].map((text) => (
           <p key={text}>{printable(text)}</p>
         ))}

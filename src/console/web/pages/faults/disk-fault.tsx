@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { DISK_OPERATIONS } from "../../../../base/disk-operations.ts";
+import { DISK_OPERATIONS, OPERATIONS_BY_FAULT } from "../../../../base/disk-operations.ts";
 import type { DiskFailure } from "../../../../harness/faults/disk-faults.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
@@ -59,7 +59,7 @@ function DiskFaultFields() {
       {kind === "delay" && (
         <Input label="Delay (ms)" name="ms" type="number" initial={1000} isRequired />
       )}
-      <Select label="Operation" name="operation" choices={[...DISK_OPERATIONS, "any"]} />
+      <Select label="Operation" name="operation" choices={["any", ...OPERATIONS_BY_FAULT[kind]]} />
       <Input label="Path" name="path" placeholder="Any" hint="A glob such as orders-0/*.log" />
       <Select label="Fails at" name="at" choices={LAYERS} textOf={(each) => LAYER_TEXTS[each]} />
       <Input label="Calls to skip first" name="after" type="number" placeholder="0" />

@@ -141,7 +141,7 @@ export const SKEW_CLOCK: FaultForm = {
 
 export const RECONFIGURE: FaultForm = {
   label: "Restart with configs",
-  description: "Restarts nodes with broker configs that apply to this and all later starts.",
+  description: "Restarts nodes with broker configs for all later starts. Restore keeps them.",
   Fields: () => (
     <>
       <NodeSelect label="Node" name="node" none="All nodes" />

@@ -1,4 +1,4 @@
-import type { NodeInfo } from "../../../../harness/control/api/types.ts";
+import type { LinkFault, NodeInfo } from "../../../../harness/control/api/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
@@ -14,7 +14,7 @@ const LOG_LINES = 500;
 const LOG_INTERVAL_MS = 2000;
 
 /** The processes of the cluster, with the buttons that end and start them. */
-export function NodesCard() {
+export function NodesCard({ links }: { links: readonly LinkFault[] }) {
   const info = usePoll("info", (signal) => control("info", {}, signal));
   const all = info.data && (
     <>
@@ -28,7 +28,7 @@ export function NodesCard() {
         {({ nodes }) => (
           <ul class="item-list">
             {nodes.map((node) => (
-              <NodeItem key={node.id} node={node} />
+              <NodeItem key={node.id} node={node} links={links} />
             ))}
           </ul>
         )}
@@ -37,8 +37,14 @@ export function NodesCard() {
   );
 }
 
-function NodeItem({ node }: { node: NodeInfo }) {
-  const { quorum, isDisconnected } = useCluster();
+function NodeItem({ node, links }: { node: NodeInfo; links: readonly LinkFault[] }) {
+  const { quorum, isDisconnected, nodes } = useCluster();
+  const blocked = links.filter(
+    ({ from, to, isBlocked }) => isBlocked && [from, to].includes(node.id),
+  );
+  const peers = new Set(blocked.map(({ from, to }) => (from === node.id ? to : from)));
+  const cutOff =
+    peers.size === nodes.length - 1 ? "Isolated" : `Partitioned from ${[...peers].join(", ")}`;
   const isActiveController =
     node.id === quorum?.leaderId && node.state === "running" && !isDisconnected;
   return (
@@ -46,6 +52,7 @@ function NodeItem({ node }: { node: NodeInfo }) {
       <span class="row">
         <strong>Node {node.id}</strong>
         <NodeStateBadge state={node.state} />
+        {peers.size > 0 && <Badge tone="warning">{cutOff}</Badge>}
         {isActiveController && <Badge tone="accent">Active controller</Badge>}
       </span>
       <Actions node={node} />

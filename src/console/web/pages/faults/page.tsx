@@ -1,6 +1,7 @@
 import { ActionButton } from "../../components/action-button.tsx";
 import { Page } from "../../components/page.tsx";
 import { call, control } from "../../data/client.ts";
+import { useQuery } from "../../data/use-poll.ts";
 import { ActiveFaultsCard } from "./active.tsx";
 import { AuditCard } from "./audit.tsx";
 import { InjectCard } from "./inject.tsx";
@@ -10,25 +11,26 @@ import { ScenarioCard } from "./scenario.tsx";
 import { TimelineCard } from "./timeline.tsx";
 
 export function FaultsPage() {
+  const active = useQuery("activeFaults", {});
   const actions = (
     <>
       <RequestLogButton />
       <ActionButton
         label="Restore the cluster"
         class="primary"
-        title="Remove network, request and disk faults, resume and start all nodes, and wait until the cluster is healthy"
+        title="Cancel the scenarios, end all active faults, and wait until the cluster is healthy"
         run={restore}
       />
     </>
   );
   return (
     <Page title="Faults" actions={actions}>
-      <NodesCard />
+      <NodesCard links={active.data?.links ?? []} />
       <div class="columns">
         <InjectCard />
         <div class="stack filling">
-          <ActiveFaultsCard />
-          <ScenarioCard />
+          <ActiveFaultsCard active={active} />
+          <ScenarioCard scenarios={active.data?.scenarios ?? []} />
         </div>
       </div>
       <TimelineCard />
@@ -40,12 +42,9 @@ export function FaultsPage() {
 async function restore(): Promise<void> {
   await control("cancelScenarios", {});
   await control("heal", {});
-  const { nodes } = await control("info", {});
-  const { faults } = await call("activeFaults", {});
-  const paused = nodes.filter(({ state }) => state === "paused").map(({ id }) => id);
-  const down = nodes.filter(({ pid }) => pid === null).map(({ id }) => id);
-  if (paused.length > 0) await control("resume", { nodes: paused });
-  for (const { id } of faults) await control("removeFault", { id });
-  if (down.length > 0) await control("start", { nodes: down, wait: false });
+  for (const { id } of (await call("activeFaults", {})).faults)
+    await control("removeFault", { id });
+  // A disk fault may have crashed a node in the meantime.
+  for (const { undo } of (await call("activeFaults", {})).states) await control(undo[0], undo[1]);
   await control("waitUntilHealthy", { timeoutMs: 120_000 });
 }

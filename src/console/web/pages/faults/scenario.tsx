@@ -1,6 +1,5 @@
-import { useState } from "preact/hooks";
 import { isCrashScenario, SCENARIO_NAMES } from "../../../../harness/faults/scenarios/table.ts";
-import type { ScenarioResult } from "../../../../harness/faults/types.ts";
+import type { StartedScenario } from "../../../../harness/control/api/active-faults.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";
@@ -13,14 +12,12 @@ import { choiceOf, optionalTextOf } from "../../text/form.ts";
 const NAMES = SCENARIO_NAMES.filter((name) => !isCrashScenario(name));
 
 /** Runs a sequence of faults that is aimed at the clients' traffic. */
-export function ScenarioCard() {
+export function ScenarioCard({ scenarios }: { scenarios: readonly StartedScenario[] }) {
   const action = useAction();
-  const [result, setResult] = useState<ScenarioResult | null>(null);
-  const run = async (form: FormData): Promise<void> => {
-    setResult(null);
+  const run = (form: FormData): Promise<unknown> => {
     const name = choiceOf(form, "name", NAMES) ?? "lost-ack";
     const aim = { topic: optionalTextOf(form, "topic"), group: optionalTextOf(form, "group") };
-    setResult(await control("scenario", { name, ...aim }));
+    return control("startScenario", { name, ...aim });
   };
   return (
     <Card title="Scenario">
@@ -40,27 +37,33 @@ export function ScenarioCard() {
           <ActionButton
             label="Cancel"
             subject="scenarios"
-            isEnabled={action.isRunning}
+            isEnabled={scenarios.some(({ result, error }) => (result ?? error) === undefined)}
             run={() => control("cancelScenarios", {})}
           />
         </div>
       </form>
-      {action.isRunning && (
-        <p class="muted">The scenario starts with the next request that it can aim at.</p>
-      )}
       <ErrorNotice message={action.error} />
-      {result !== null && <Result {...result} />}
+      {scenarios.map((scenario, index) => (
+        <div key={index} class="stack">
+          <h3>{[scenario.name, scenario.topic, scenario.group].filter(Boolean).join(", ")}</h3>
+          <Outcome {...scenario} />
+        </div>
+      ))}
     </Card>
   );
 }
 
-function Result({ metTraffic, steps }: ScenarioResult) {
-  if (!metTraffic) {
+function Outcome({ result, error }: StartedScenario) {
+  if (error !== undefined) return <ErrorNotice message={error} />;
+  if (result === undefined)
+    return (
+      <p class="muted">In progress. Its faults start with the next request that it can aim at.</p>
+    );
+  if (result.steps.length === 0)
     return <Notice tone="warning">The scenario was cancelled, so nothing was injected.</Notice>;
-  }
   return (
     <ol>
-      {steps.map((step, index) => (
+      {result.steps.map((step, index) => (
         <li key={index}>{step}</li>
       ))}
     </ol>
