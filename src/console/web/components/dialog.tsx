@@ -1,6 +1,8 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { useAction } from "../data/use-action.ts";
+import { messageOf } from "../text/format.ts";
+import { showLateResult } from "./late-results.tsx";
 import { ErrorNotice } from "./notice.tsx";
 
 interface DialogProps {
@@ -36,25 +38,45 @@ export function Dialog({ title, isWide = false, onClose, children }: DialogProps
 interface FormDialogProps extends DialogProps {
   readonly submitLabel: string;
   readonly isDestructive?: boolean;
-  /** The dialog closes when this resolves, and shows the error if it rejects. */
+  /** The dialog closes when this resolves, and shows the error if it rejects. A string describes the success. */
   readonly onSubmit: (form: FormData) => Promise<unknown>;
+  /** The link to follow after a success, unless the user has closed the dialog. */
+  readonly nextLink?: (form: FormData) => string;
 }
 
 /** A dialog with a form whose fields are the children. */
 export function FormDialog(props: FormDialogProps) {
-  const { title, submitLabel, isDestructive = false, onSubmit, onClose, children } = props;
+  const {
+    title,
+    submitLabel,
+    isDestructive = false,
+    onSubmit,
+    nextLink,
+    onClose,
+    children,
+  } = props;
   const action = useAction();
+  const submit = async (element: HTMLFormElement): Promise<void> => {
+    const form = new FormData(element);
+    try {
+      const result = await onSubmit(form);
+      const text = typeof result === "string" ? result : "Done.";
+      if (element.isConnected) {
+        onClose();
+        if (nextLink !== undefined) location.hash = nextLink(form);
+      } else showLateResult({ title, text, tone: "good" });
+    } catch (error) {
+      if (element.isConnected) throw error;
+      showLateResult({ title, text: messageOf(error), tone: "error" });
+    }
+  };
   return (
     <Dialog title={title} onClose={onClose}>
       <form
         class="stack"
         onSubmit={(event) => {
           event.preventDefault();
-          const form = new FormData(event.currentTarget);
-          action.run(async () => {
-            await onSubmit(form);
-            onClose();
-          });
+          action.run(() => submit(event.currentTarget));
         }}
       >
         {children}

@@ -8,7 +8,13 @@ export function CreateTopicButton() {
   return (
     <DialogButton label="Create topic" class="primary">
       {(close) => (
-        <FormDialog title="Create a topic" submitLabel="Create" onSubmit={create} onClose={close}>
+        <FormDialog
+          title="Create a topic"
+          submitLabel="Create"
+          onSubmit={create}
+          nextLink={(form) => linkTo("topics", textOf(form, "topic").trim())}
+          onClose={close}
+        >
           <Input label="Name" name="topic" isRequired />
           <div class="fields">
             <Input
@@ -44,5 +50,4 @@ async function create(form: FormData): Promise<void> {
     replicationFactor: optionalNumberOf(form, "replicationFactor"),
     config: Object.fromEntries(pairsOf(form, "config")),
   });
-  location.hash = linkTo("topics", topic);
 }

@@ -8,7 +8,6 @@ export function DeleteTopicButton({ topic }: { topic: string }) {
   const remove = async (form: FormData): Promise<void> => {
     if (textOf(form, "name") !== topic) throw new Error(`Type "${topic}" to delete the topic.`);
     await call("deleteTopic", { topic });
-    location.hash = linkTo("topics");
   };
   return (
     <DialogButton label="Delete" subject={topic} class="danger">
@@ -18,6 +17,7 @@ export function DeleteTopicButton({ topic }: { topic: string }) {
           submitLabel="Delete"
           isDestructive
           onSubmit={remove}
+          nextLink={() => linkTo("topics")}
           onClose={close}
         >
           <p>This deletes the topic and all its records. It cannot be undone.</p>
