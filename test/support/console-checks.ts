@@ -77,7 +77,13 @@ export async function checkRecords(api: ConsoleClient, kafka: Kafka): Promise<vo
   expect(last).toMatchObject({ timestampMs: startMs + 99, compression: "gzip", transaction: null });
   // The console sends a key to the same partition as kafkajs, which imitates Java's producer.
   const key = Buffer.from("key-99").toString("hex");
-  const produced = await api.call("produce", { topic, key, value: "00ff3c", encoding: "hex" });
+  const produced = await api.call("produce", {
+    topic,
+    key,
+    value: "00ff3c",
+    keyEncoding: "hex",
+    encoding: "hex",
+  });
   expect(produced).toEqual({ partition: last!.partition, offset: last!.offset + 1 });
   expect(await api.readAll({ topic, from: { cursor: newest.newer } })).toMatchObject([
     { ...produced, key: { data: "key-99" }, value: { encoding: "hex", data: "00ff3c" } },
@@ -121,7 +127,12 @@ export async function checkTransactions(api: ConsoleClient, kafka: Kafka): Promi
     const topics = [{ topic, partitions: [0] }];
     expect(items).toMatchObject([{ transactionalId, state: "Ongoing", topics }]);
   });
+  const { tail } = await api.until("records", { topic, from: "newest" }, isComplete);
   await open.commit();
+  await api.until("records", { topic, from: { tail } }, ({ records, losses, warnings }) => {
+    expect(records).toMatchObject([{ offset: 4, transaction: "committed" }, { offset: 5 }]);
+    expect([...losses, ...warnings]).toEqual([]);
+  });
   await api.until("transactions", {}, ({ total }) => total === 0);
 }
 

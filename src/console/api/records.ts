@@ -5,7 +5,7 @@
  * may return few records or none, and a cursor with which to go on.
  *
  * - To browse, start at `"newest"` or `"oldest"`, and pass the page's `older` or `newer` cursor.
- * - To tail, start at `"newest"`, then keep passing the latest `newer` cursor.
+ * - To tail, start at `"newest"`, then keep passing the latest `tail`.
  */
 export interface RecordQuery {
   readonly topic: string;
@@ -20,7 +20,8 @@ export interface RecordQuery {
     | "oldest"
     | { readonly offset: number }
     | { readonly timestampMs: number }
-    | { readonly cursor: string };
+    | { readonly cursor: string }
+    | { readonly tail: Tail };
   /** The max number of records, up to 500. Default: 50. */
   readonly limit?: number | undefined;
   readonly filter?: RecordFilter | undefined;
@@ -29,6 +30,23 @@ export interface RecordQuery {
    * default, it also has aborted records, the records of open transactions, and transaction markers.
    */
   readonly isolation?: "read_committed" | "read_uncommitted" | undefined;
+  /** Whether to return records in full, however large they are. Default: false. */
+  readonly isWhole?: boolean | undefined;
+}
+
+/** The state of a tail, with a position for each selected partition. */
+export interface Tail {
+  readonly topicId: string;
+  readonly positions: readonly TailPosition[];
+}
+
+export interface TailPosition {
+  /** The next offset to read. Null stands for the log's end. */
+  readonly offset: number | null;
+  /** The newest record that has been read. */
+  readonly newest: { readonly offset: number; readonly leaderEpoch: number } | null;
+  /** The first record that has been returned as pending. */
+  readonly pendingOffset: number | null;
 }
 
 /** Texts that a record must contain, ignoring case. It matches if it contains all that are not empty. */
@@ -48,6 +66,11 @@ export interface RecordPage {
   readonly older: string | null;
   /** The cursor for the records after the scanned range, including those that are yet to be written. */
   readonly newer: string;
+  readonly tail: Tail;
+  /** By partition, the offset at which this page starts. It replaces what a tail has returned from there on. */
+  readonly startOffsets: Readonly<Record<number, number | null>>;
+  /** One sentence for each log that has been truncated or replaced since the tail's previous page. */
+  readonly losses: readonly string[];
   /** Whether there are records after the scanned range now. If not, a tail should wait before it calls again. */
   readonly hasNewer: boolean;
   /** The number of records that were compared with the filter. */
@@ -63,7 +86,8 @@ export interface TopicRecord {
   readonly timestampMs: number;
   readonly key: Payload | null;
   readonly value: Payload | null;
-  /** The first 100 headers. */
+  /** Whether a part is left out: of the key, the value or a header, or the headers after the first 100. */
+  readonly isTruncated: boolean;
   readonly headers: readonly { readonly name: string; readonly value: Payload | null }[];
   readonly compression: "none" | "gzip" | "snappy" | "lz4" | "zstd";
   /** Null unless the producer is idempotent or transactional. */
@@ -102,7 +126,9 @@ export interface NewRecord {
   /** Null is a tombstone. */
   readonly value: string | null;
   readonly headers?: readonly { readonly name: string; readonly value: string }[] | undefined;
-  /** The encoding of `key` and `value`. Default: "utf8". */
+  /** The encoding of `key`. Default: "utf8". */
+  readonly keyEncoding?: "utf8" | "hex" | undefined;
+  /** The encoding of `value`. Default: "utf8". */
   readonly encoding?: "utf8" | "hex" | undefined;
   /** Default: "all". */
   readonly acks?: "all" | 1 | undefined;

@@ -3,6 +3,7 @@ import { partitionForKey } from "../../client/partitioner.ts";
 import { Limiter } from "../../base/limiter.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
+import { isInternalTopic } from "../../protocol/topic-names.ts";
 import type { ConsoleOperations } from "../api/operations.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "../api/records.ts";
 import type { Attachment } from "./attachment.ts";
@@ -13,6 +14,8 @@ import { TopicSource } from "./records/topic-source.ts";
 
 /** Each read may hold its whole byte budget in memory. */
 const MAX_CONCURRENT_READS = 4;
+/** The errors that a leader returns only before the append. After any other, the record may be in its log. */
+const REJECTED_BEFORE_APPEND = /\((NOT_ENOUGH_REPLICAS|TOPIC_AUTHORIZATION_FAILED)\)$/;
 
 export function recordOperationsOf(cluster: Attachment) {
   const reads = new Limiter(MAX_CONCURRENT_READS);
@@ -21,6 +24,12 @@ export function recordOperationsOf(cluster: Attachment) {
     records: (query) => reads.run(() => read(cluster, query)),
     produce: async (record) => {
       const key = bytesOf(record, "key");
+      if (isInternalTopic(record.topic)) {
+        throw new ClusterError(
+          "INVALID_ARGUMENT",
+          `Cannot produce to ${record.topic}: it is internal.`,
+        );
+      }
       const { length } = (await cluster.findTopic(record.topic)).partitions;
       const partition =
         record.partition ?? (key === null ? keylessCount++ % length : partitionForKey(key, length));
@@ -31,10 +40,9 @@ export function recordOperationsOf(cluster: Attachment) {
 
 async function read(cluster: Attachment, query: RecordQuery): Promise<RecordPage> {
   const { topic, partition } = query;
+  const { topicId, partitions: all } = await cluster.findTopic(topic);
   const partitions =
-    partition === undefined
-      ? (await cluster.findTopic(topic)).partitions
-      : [await cluster.findPartition(topic, partition)];
+    partition === undefined ? all : [await cluster.findPartition(topic, partition)];
   const { nodes } = await cluster.monitor.latest();
   cluster.checkConnected();
   // Each request to a broker that is known to be offline would only wait for its timeout.
@@ -45,7 +53,7 @@ async function read(cluster: Attachment, query: RecordQuery): Promise<RecordPage
     const send = senders.get(each.leader);
     return send ? [[each.partition, send] as const] : [];
   });
-  const source = new TopicSource(topic, new Map(leaders));
+  const source = new TopicSource(topic, topicId, new Map(leaders));
   return readRecords({ clock: cluster.clock, source }, partitions, query);
 }
 
@@ -62,6 +70,17 @@ async function produce(
   const { leader } = await cluster.findPartition(record.topic, partition);
   const send = cluster.senderTo(leader, "change");
   if (send === null) throw new ClusterError("INVALID_STATE", `Cannot ${action}: it has no leader.`);
-  const result = await sendRecord(send, record, { partition, timestampMs: cluster.clock.wallMs() });
-  return { partition, offset: checked(action, result).baseOffset };
+  try {
+    const result = await sendRecord(send, record, {
+      partition,
+      timestampMs: cluster.clock.wallMs(),
+    });
+    return { partition, offset: checked(action, result).baseOffset };
+  } catch (error) {
+    if (!(error instanceof ClusterError) || error.code === "INVALID_ARGUMENT") throw error;
+    const outcome = REJECTED_BEFORE_APPEND.test(error.message)
+      ? "was not stored"
+      : "may have been stored";
+    throw new ClusterError(error.code, `The record ${outcome}. ${error.message}`, { cause: error });
+  }
 }

@@ -11,6 +11,11 @@ const count = z.int().min(0);
 const partition = z.int32().min(0);
 const page = { skip: count.optional(), limit: count.max(1000).optional() };
 const search = text.optional();
+const tailPosition = input({
+  offset: count.nullable(),
+  newest: input({ offset: z.int(), leaderEpoch: z.int32() }).nullable(),
+  pendingOffset: count.nullable(),
+});
 const nothing = input({});
 
 /** The schema of each operation's input. */
@@ -41,7 +46,9 @@ export const INPUTS: { readonly [Name in ConsoleOperationName]: z.ZodType<Consol
       input({ offset: count }),
       input({ timestampMs: count }),
       input({ cursor: z.string() }),
+      input({ tail: input({ topicId: text, positions: z.array(tailPosition) }) }),
     ]),
+    isWhole: z.boolean().optional(),
     limit: count.min(1).max(500).optional(),
     filter: input({ key: search, header: search, text: search }).optional(),
     isolation: z.enum(["read_committed", "read_uncommitted"]).optional(),
@@ -60,6 +67,7 @@ export const INPUTS: { readonly [Name in ConsoleOperationName]: z.ZodType<Consol
     key: z.string().nullable().optional(),
     value: z.string().nullable(),
     headers: z.array(input({ name: text, value: z.string() })).optional(),
+    keyEncoding: z.enum(["utf8", "hex"]).optional(),
     encoding: z.enum(["utf8", "hex"]).optional(),
     acks: z.literal(["all", 1]).optional(),
   }),

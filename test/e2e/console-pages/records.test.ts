@@ -32,8 +32,8 @@ test.skipIf(!hasBrowser)(
 
     const { page, problems } = await openUrl(cluster.controlUrl, { timezoneId: "UTC" });
     const user = new User(page);
-    const seesOffsets = (newest: number, oldest: number) =>
-      user.sees(user.rows("Records").getByRole("button"), new RegExp(`^${newest} .* ${oldest}$`));
+    const seesOffsets = (first: number, last: number) =>
+      user.sees(user.rows("Records").getByRole("button"), new RegExp(`^${first} .* ${last}$`));
     await user.visit("Topics", "orders", "Records");
     await seesOffsets(119, 70);
     await user.press("Older");
@@ -45,7 +45,8 @@ test.skipIf(!hasBrowser)(
 
     await user.fill({ "Start at": "offset", Offset: "5" });
     await user.press("Search");
-    await seesOffsets(54, 5);
+    await seesOffsets(5, 54);
+    await user.sees(user.rows("Records").first().locator("mark"), /^5$/);
     await user.fill({ "Start at": "time", Time: "2100-01-01T01:40" });
     await user.press("Search");
     await seesOffsets(119, 100);

@@ -1,6 +1,7 @@
 // Turns the batches of a Fetch response into records.
 import {
   batchCompression,
+  batchLeaderEpoch,
   batchProducerId,
   isBatchCrcValid,
   isControl,
@@ -26,7 +27,9 @@ const ITEM_OVERHEAD_BYTES = 100;
 
 /** A record with what its batch says about it. Its buffers are slices of the batch. */
 export interface DecodedRecord
-  extends LogRecord, Pick<TopicRecord, "compression" | "producerId" | "transaction"> {}
+  extends LogRecord, Pick<TopicRecord, "compression" | "producerId" | "transaction"> {
+  readonly leaderEpoch: number;
+}
 
 const MARKERS: Readonly<Record<number, TopicRecord["transaction"]>> = {
   [ABORT]: "abort-marker",
@@ -48,6 +51,7 @@ export async function decodeBatch({
   await loadCodec(compression);
   const body = decompressSync(compression, batchBody(bytes, 0).body, MAX_BATCH_BYTES);
   const producerId = batchProducerId(bytes) < 0 ? null : batchProducerId(bytes);
+  const leaderEpoch = batchLeaderEpoch(bytes);
   const records: DecodedRecord[] = [];
   let itemCount = 0;
   for (const record of iterateBatchRecords(bytes, 0, body, MAX_BATCH_ITEMS)) {
@@ -60,13 +64,14 @@ export async function decodeBatch({
     }
     if (!isControl(bytes)) {
       const transaction = isTransactional(bytes) ? outcome : null;
-      records.push({ compression, producerId, transaction, ...record });
+      records.push({ compression, producerId, leaderEpoch, transaction, ...record });
       continue;
     }
     // A control record's key is an int16 version and an int16 type.
     const transaction = record.key?.length === 4 ? MARKERS[record.key.readInt16BE(2)] : undefined;
     if (transaction === undefined) continue;
-    records.push({ compression, producerId, transaction, ...record, key: null, value: null });
+    const marker = { ...record, key: null, value: null };
+    records.push({ compression, producerId, leaderEpoch, transaction, ...marker });
   }
   return { records, sizeBytes: body.length + itemCount * ITEM_OVERHEAD_BYTES };
 }

@@ -26,28 +26,41 @@ export function matcherOf(filter: RecordFilter = {}): (record: DecodedRecord) =>
       inHeaders(record, text));
 }
 
-export function toTopicRecord(partition: number, record: DecodedRecord): TopicRecord {
+export function toTopicRecord(
+  partition: number,
+  record: DecodedRecord,
+  isWhole = false,
+): TopicRecord {
   const { offset, compression, producerId, transaction } = record;
+  const limit = (max: number) => (isWhole ? Infinity : max);
+  const maxBytes = limit(MAX_PAYLOAD_BYTES);
+  const key = payloadOf(record.key, maxBytes);
+  const value = payloadOf(record.value, maxBytes);
+  const headers = record.headers.slice(0, limit(MAX_HEADERS)).map((header) => ({
+    name: header.key.slice(0, limit(MAX_HEADER_NAME_LENGTH)),
+    value: payloadOf(header.value, maxBytes),
+  }));
+  const isTruncated =
+    [key, value, ...headers.map((header) => header.value)].some((each) => each?.isTruncated) ||
+    record.headers.some((header, index) => header.key !== headers[index]?.name);
   return {
     partition,
     offset,
     timestampMs: Number(record.timestamp),
-    key: payloadOf(record.key),
-    value: payloadOf(record.value),
-    headers: record.headers.slice(0, MAX_HEADERS).map(({ key, value }) => ({
-      name: key.slice(0, MAX_HEADER_NAME_LENGTH),
-      value: payloadOf(value),
-    })),
+    key,
+    value,
+    headers,
+    isTruncated,
     compression,
     producerId,
     transaction,
   };
 }
 
-export function payloadOf(bytes: Buffer | null): Payload | null {
+export function payloadOf(bytes: Buffer | null, maxBytes = MAX_PAYLOAD_BYTES): Payload | null {
   if (bytes === null) return null;
-  const isTruncated = bytes.length > MAX_PAYLOAD_BYTES;
-  const head = bytes.subarray(0, MAX_PAYLOAD_BYTES);
+  const isTruncated = bytes.length > maxBytes;
+  const head = bytes.subarray(0, maxBytes);
   // As a stream, the decoder leaves out a character that the truncation has split.
   const text = isUtf8(bytes)
     ? new TextDecoder("utf-8", { ignoreBOM: true }).decode(head, { stream: true })

@@ -9,6 +9,7 @@ import type { PartitionScan } from "./partition-scan.ts";
 export interface MergeOptions {
   readonly direction: Direction;
   readonly limit: number;
+  readonly isWhole: boolean | undefined;
   readonly matches: (record: DecodedRecord) => boolean;
   /** Carries out the scans' plans, and returns the number of bytes received. */
   readonly fetch: (scans: readonly PartitionScan[]) => Promise<number>;
@@ -51,7 +52,7 @@ export class Merge {
 
   /** Runs the merge. Afterwards, each scan's offset is where the next page starts. */
   async run(): Promise<MergeResult> {
-    const { direction, limit, matches } = this.#options;
+    const { direction, limit, isWhole, matches } = this.#options;
     const records: TopicRecord[] = [];
     let scannedCount = 0;
     let pageLength = 0;
@@ -62,7 +63,7 @@ export class Merge {
     for (let scan = this.#ready.pop(); scan?.head !== undefined; scan = this.#ready.pop()) {
       if (this.#slice.isOver) await this.#slice.next();
       if (matches(scan.head)) {
-        records.push(toTopicRecord(scan.partition, scan.head));
+        records.push(toTopicRecord(scan.partition, scan.head, isWhole));
         pageLength += JSON.stringify(records.at(-1)).length;
       }
       scan.take();

@@ -67,6 +67,7 @@ export class PartitionScan {
   #windowCount: number;
   #fetchBytes: number;
   #hasFailed = false;
+  #newest: DecodedRecord | undefined;
 
   constructor(options: ScanOptions) {
     this.partition = options.partition;
@@ -92,6 +93,11 @@ export class PartitionScan {
     return this.#isForward ? Math.max(from, batch.baseOffset) : Math.min(to, batch.nextOffset);
   }
 
+  /** The newest record below the offset at which a tail continues, if the scan has read one. */
+  get newest(): DecodedRecord | undefined {
+    return this.#newest;
+  }
+
   get hasAdvanced(): boolean {
     return this.offset !== this.#options.startOffset;
   }
@@ -106,7 +112,8 @@ export class PartitionScan {
   }
 
   take(): void {
-    this.#records.pop();
+    const record = this.#records.pop();
+    if (this.#isForward) this.#newest = record;
   }
 
   /** Returns the next fetch, which never crosses the last stable offset. */
@@ -161,6 +168,7 @@ export class PartitionScan {
       const { from, to } = this.#range;
       this.#records = records.filter(({ offset }) => offset >= from && offset < to);
       if (this.#isForward) this.#records.reverse();
+      else this.#newest ??= this.head;
       return sizeBytes;
     } catch (error) {
       if (!isCorruptMessage(error)) throw error;

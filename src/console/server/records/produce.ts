@@ -8,7 +8,8 @@ import { CHANGE_TIMEOUT_MS } from "../kafka/topics.ts";
 
 /** Returns the bytes of a new record's key or value. Throws INVALID_ARGUMENT. */
 export function bytesOf(record: NewRecord, field: "key" | "value"): Buffer | null {
-  const { [field]: text = null, encoding = "utf8" } = record;
+  const text = record[field] ?? null;
+  const encoding = (field === "key" ? record.keyEncoding : record.encoding) ?? "utf8";
   if (text === null) return null;
   const bytes = Buffer.from(text, encoding);
   // Node stops at the first character that is not a hex digit.

@@ -1,5 +1,5 @@
 import type { Clock } from "../../../base/clock.ts";
-import type { RecordPage, RecordQuery } from "../../api/records.ts";
+import type { RecordPage, RecordQuery, TailPosition } from "../../api/records.ts";
 import type { PartitionSummary } from "../../api/types.ts";
 import { HIGH_WATERMARK, LAST_STABLE, LOG_START } from "../kafka/offsets.ts";
 import type { DecodedRecord } from "./batches.ts";
@@ -7,6 +7,7 @@ import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
 import { matcherOf } from "./format.ts";
 import { Merge } from "./merge.ts";
 import { type Bounds, MAX_FETCH_BYTES, PartitionScan } from "./partition-scan.ts";
+import { LOG_BEGINNING, pendingOffsetsOf, rewindPending, validateTail } from "./tail.ts";
 import type { TopicSource } from "./topic-source.ts";
 
 const DEFAULT_LIMIT = 50;
@@ -14,10 +15,19 @@ const MIN_FETCH_BYTES = 32 * 1024;
 const MAX_WARNINGS = 5;
 
 /** One partition's part of a page. It has no scan if its leader did not respond. */
-interface Lane {
+interface Lane extends Omit<TailPosition, "offset"> {
+  readonly partition: number;
   readonly startOffset: number | null;
   readonly bounds?: Bounds;
   readonly scan?: PartitionScan;
+}
+
+/** The start of a page. `unresolved` has the partitions whose leader did not look up the position. */
+interface Start {
+  readonly direction: Cursor["direction"];
+  readonly positions: readonly TailPosition[];
+  readonly unresolved?: ReadonlySet<number>;
+  readonly losses?: readonly string[];
 }
 
 /** Reads one page of records from the selected partitions of a topic. */
@@ -26,31 +36,35 @@ export async function readRecords(
   partitions: readonly PartitionSummary[],
   query: RecordQuery,
 ): Promise<RecordPage> {
-  const { limit = DEFAULT_LIMIT, isolation } = query;
-  const [{ direction, offsets, unresolved }, boundsOf] = await Promise.all([
+  const { limit = DEFAULT_LIMIT, isolation, isWhole } = query;
+  const [{ direction, positions, unresolved, losses = [] }, boundsOf] = await Promise.all([
     startOf(source, partitions, query),
     readBounds(source, isolation),
   ]);
   const warnings: string[] = [];
   const lanes = partitions.map(({ topic, partition, highWatermark }, index): Lane => {
     const warn = (problem: string) => warnings.push(sentence(`${topic}-${partition}: ${problem}`));
-    // A partition that the cursor lacks has been added since, so all its records are newer.
-    const offset = index < offsets.length ? (offsets[index] ?? null) : 0;
     const bounds = unresolved?.has(partition) === true ? undefined : boundsOf(partition);
+    // A partition that the cursor lacks has been added since, so all its records are newer.
+    const { offset, ...rest } = rewindPending(
+      positions[index] ?? LOG_BEGINNING,
+      bounds?.lastStableOffset,
+    );
     if (bounds === undefined) {
       warn("no leader responds");
-      return { startOffset: offset ?? highWatermark };
+      return { partition, startOffset: offset ?? highWatermark, ...rest };
     }
     const startOffset = clamp(offset ?? Infinity, bounds.logStartOffset, bounds.endOffset);
     const expectedCount = Math.ceil(limit / partitions.length);
     const fetchBytes = Math.max(MIN_FETCH_BYTES, Math.floor(MAX_FETCH_BYTES / partitions.length));
     const options = { partition, direction, bounds, startOffset, expectedCount, fetchBytes, warn };
-    return { startOffset, bounds, scan: new PartitionScan(options) };
+    return { partition, startOffset, bounds, scan: new PartitionScan(options), ...rest };
   });
   const scans = lanes.flatMap(({ scan }) => scan ?? []);
   const { records, scannedCount, unreadCount } = await new Merge(clock, scans, {
     direction,
     limit,
+    isWhole,
     matches: selectorOf(query),
     fetch: (waiting) => source.fetch(waiting),
   }).run();
@@ -61,24 +75,31 @@ export async function readRecords(
       `This page has no records of ${unreadCount} partitions, which later pages include.`,
     );
   }
-  return { records, scannedCount, warnings, ...cursorsOf(lanes, direction) };
+  const cursors = cursorsOf(lanes, direction, source.topicId, pendingOffsetsOf(records));
+  return { records, scannedCount, warnings, losses, ...cursors };
 }
 
-/** Returns where a page starts. `unresolved` has the partitions whose leader did not look up the timestamp. */
 async function startOf(
   source: TopicSource,
   partitions: readonly PartitionSummary[],
   { from }: RecordQuery,
-): Promise<Cursor & { readonly unresolved?: ReadonlySet<number> }> {
-  if (from === "newest") return { direction: "older", offsets: partitions.map(() => null) };
-  if (from === "oldest") return { direction: "newer", offsets: partitions.map(() => 0) };
-  if ("cursor" in from) return decodeCursor(from.cursor);
-  if ("offset" in from) return { direction: "newer", offsets: partitions.map(() => from.offset) };
+): Promise<Start> {
+  const at = ({ direction, offsets }: Cursor): Start => ({
+    direction,
+    positions: offsets.map((offset) => ({ ...LOG_BEGINNING, offset })),
+  });
+  if (from === "newest") return at({ direction: "older", offsets: partitions.map(() => null) });
+  if (from === "oldest") return at({ direction: "newer", offsets: [] });
+  if ("cursor" in from) return at(decodeCursor(from.cursor));
+  if ("tail" in from)
+    return { direction: "newer", ...(await validateTail(source, partitions, from.tail)) };
+  if ("offset" in from)
+    return at({ direction: "newer", offsets: partitions.map(() => from.offset) });
   const found = await source.offsets({ timestamp: BigInt(from.timestampMs) });
   const indexes = partitions.map(({ partition }) => partition);
   const offsets = indexes.map((index) => found.get(index) ?? -1).map((n) => (n < 0 ? null : n));
   const unresolved = new Set(indexes.filter((index) => !found.has(index)));
-  return { direction: "newer", offsets, unresolved };
+  return { unresolved, ...at({ direction: "newer", offsets }) };
 }
 
 async function readBounds(
@@ -110,12 +131,23 @@ function selectorOf({ filter, isolation }: RecordQuery): (record: DecodedRecord)
 function cursorsOf(
   lanes: readonly Lane[],
   direction: Cursor["direction"],
-): Pick<RecordPage, "older" | "newer" | "hasNewer"> {
+  topicId: string,
+  pendingOffsets: ReadonlyMap<number, number>,
+): Pick<RecordPage, "older" | "newer" | "hasNewer" | "tail" | "startOffsets"> {
   const starts = lanes.map(({ startOffset }) => startOffset);
   const stops = lanes.map(({ startOffset, scan }) => scan?.offset ?? startOffset);
   const [lows, highs] = direction === "newer" ? [starts, stops] : [stops, starts];
   const hasOlder = lanes.some(({ bounds }, index) => lows[index] !== (bounds?.logStartOffset ?? 0));
+  const positions = lanes.map(({ partition, scan, newest, pendingOffset }, index) => ({
+    offset: highs[index] ?? null,
+    newest: scan?.newest
+      ? { offset: scan.newest.offset, leaderEpoch: scan.newest.leaderEpoch }
+      : newest,
+    pendingOffset: pendingOffset ?? pendingOffsets.get(partition) ?? null,
+  }));
   return {
+    tail: { topicId, positions },
+    startOffsets: Object.fromEntries(lanes.map((lane) => [lane.partition, lane.startOffset])),
     older: hasOlder ? encodeCursor({ direction: "older", offsets: lows }) : null,
     newer: encodeCursor({ direction: "newer", offsets: highs }),
     hasNewer: lanes.some(({ bounds }, index) => bounds && highs[index] !== bounds.endOffset),

@@ -23,11 +23,13 @@ type FetchedPartition = FetchResponse["responses"][number]["partitions"][number]
 
 /** The requests for the records of one topic. It sends one to each leader, not to each partition. */
 export class TopicSource {
+  readonly topicId: string;
   readonly #topic: string;
   readonly #leaders: ReadonlyMap<number, SendRequest>;
 
   /** `leaders` has the partitions whose leader can be reached. Partitions of one leader share the function. */
-  constructor(topic: string, leaders: ReadonlyMap<number, SendRequest>) {
+  constructor(topic: string, topicId: string, leaders: ReadonlyMap<number, SendRequest>) {
+    this.topicId = topicId;
     this.#topic = topic;
     this.#leaders = leaders;
   }
@@ -43,6 +45,28 @@ export class TopicSource {
       }),
     );
     return new Map(tables.flatMap((table) => [...(table?.get(topic) ?? [])]));
+  }
+
+  /** Looks up where a leader epoch of each partition ends. Those whose leader does not report it are left out. */
+  async epochEnds(
+    epochs: ReadonlyMap<number, { readonly leaderEpoch: number } | null | undefined>,
+  ): Promise<ReadonlyMap<number, { readonly leaderEpoch: number; readonly endOffset: number }>> {
+    const wanted = [...this.#leaders].flatMap(([partition, send]) => {
+      const leaderEpoch = epochs.get(partition)?.leaderEpoch;
+      return leaderEpoch === undefined ? [] : { send, partition, leaderEpoch };
+    });
+    const responses = await Promise.all(
+      [...groupBy(wanted, ({ send }) => send)].map(([send, partitions]) => {
+        const topics = [{ topic: this.#topic, partitions }];
+        return send(APIS.offsetForLeaderEpoch, 3, { replicaId: CONSUMER_REPLICA_ID, topics }).catch(
+          nullIfFailed,
+        );
+      }),
+    );
+    const ends = responses.flatMap((response) => response?.topics[0]?.partitions ?? []);
+    return new Map(
+      ends.filter(({ endOffset }) => endOffset >= 0).map((end) => [end.partition, end]),
+    );
   }
 
   /** Carries out the plan of each scan, and returns the number of bytes received. */

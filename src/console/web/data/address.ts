@@ -45,6 +45,6 @@ export function setParameters(changes: Readonly<Record<string, string>>): void {
   dispatchEvent(new Event("hashchange"));
 }
 
-function parametersOf(link: string): URLSearchParams {
+export function parametersOf(link: string): URLSearchParams {
   return new URLSearchParams(/\?.*/s.exec(link)?.[0]);
 }

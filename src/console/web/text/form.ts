@@ -27,14 +27,19 @@ export function choiceOf<const Choice extends string | number>(
   return choices.find((choice) => String(choice) === textOf(form, name));
 }
 
-/** Parses lines of the form `name=value`. Throws if a line has no name. */
+/** Like `exactPairsOf`, without the white space around each name and value. */
 export function pairsOf(form: FormData, name: string): [name: string, value: string][] {
+  return exactPairsOf(form, name).map(([key, value]) => [key.trim(), value.trim()]);
+}
+
+/** Parses lines of the form `name=value`. Throws if a line has no name. */
+export function exactPairsOf(form: FormData, name: string): [name: string, value: string][] {
   const lines = textOf(form, name).split(/\r?\n/);
   return lines
     .filter((line) => line.trim() !== "")
     .map((line) => {
       const position = line.indexOf("=");
       if (position < 1) throw new Error(`The line "${line}" must have the form name=value.`);
-      return [line.slice(0, position).trim(), line.slice(position + 1).trim()];
+      return [line.slice(0, position), line.slice(position + 1)];
     });
 }

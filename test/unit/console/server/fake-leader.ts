@@ -29,6 +29,8 @@ export class FakeLog {
   readonly aborted: { producerId: number; firstOffset: number; lastOffset: number }[] = [];
   startOffset = 0;
   endOffset = 0;
+  /** The end offset of the first leader epoch, if there is a second. */
+  epochEndOffset: number | undefined;
   readonly #partition: number;
   readonly #nextTimeMs: () => number;
   readonly #records: { -readonly [Key in keyof Expected]: Expected[Key] }[] = [];
@@ -104,7 +106,7 @@ export class FakeLog {
   }
 }
 
-/** The leader of all partitions of a topic. It serves ListOffsets and Fetch with Kafka's size limits. */
+/** The leader of all partitions of a topic. It serves ListOffsets, OffsetForLeaderEpoch and Fetch with Kafka's size limits. */
 export class FakeLeader {
   readonly logs: readonly FakeLog[];
   requestCount = 0;
@@ -117,8 +119,17 @@ export class FakeLeader {
 
   readonly send = ((api: unknown, _version: number, body: never) => {
     this.requestCount += 1;
+    if (api === APIS.offsetForLeaderEpoch) return Promise.resolve(this.#epochEnds(body));
     return Promise.resolve(api === APIS.fetch ? this.#fetch(body) : this.#listOffsets(body));
   }) as unknown as SendRequest;
+
+  #epochEnds({ topics: [topic] }: { topics: { partitions: { partition: number }[] }[] }) {
+    const partitions = topic!.partitions.map(({ partition }) => {
+      const log = this.logs[partition]!;
+      return { partition, leaderEpoch: 0, endOffset: log.epochEndOffset ?? log.endOffset };
+    });
+    return { topics: [{ partitions }] };
+  }
 
   #listOffsets({ topics: [topic], isolationLevel }: ListOffsetsRequest) {
     const partitions = topic!.partitions.map(({ partitionIndex, timestamp }) => {

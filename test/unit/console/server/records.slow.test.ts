@@ -35,7 +35,7 @@ function read(leader: FakeLeader, query: Query, conditions: Conditions = {}): Pr
   );
   const leaders = new Map(partitions.map(({ partition }) => [partition, leader.send]));
   leaders.delete(offlinePartition ?? -1);
-  const source = new TopicSource("t", leaders);
+  const source = new TopicSource("t", "id", leaders);
   return readRecords({ clock, source }, partitions, { topic: "t", ...query });
 }
 
@@ -145,6 +145,45 @@ describe("browsing", () => {
     const { newer } = await read(leader, { from: { cursor: "newer:7" } });
     leader.logs[0]!.append(bytes("a"));
     expect(valuesIn(await read(leader, { from: { cursor: newer } }))).toEqual(["a"]);
+  });
+
+  test("a tail reads a pending record again when its outcome is known, and not before or after", async () => {
+    const leader = new FakeLeader(1);
+    const log = leader.logs[0]!;
+    log.append(bytes("plain"));
+    log.append(bytes("first"), { producerId: 1 });
+    log.append(bytes("second"), { producerId: 2 });
+    let page = await read(leader, { from: "newest" });
+    const next = async () => {
+      page = await read(leader, { from: { tail: page.tail } });
+      expect(page.losses).toEqual([]);
+      return [page.startOffsets[0], ...page.records.map(({ transaction }) => transaction)];
+    };
+    expect(await next()).toEqual([3]);
+    log.end(1, false);
+    expect(await next()).toEqual([1, "aborted", "pending", "abort-marker"]);
+    log.end(2, true);
+    expect(await next()).toEqual([2, "committed", "abort-marker", "commit-marker"]);
+    expect(await next()).toEqual([5]);
+  });
+
+  test("a tail notices a truncation in a partition that comes back late and has grown again", async () => {
+    const before = new FakeLeader(2);
+    const after = new FakeLeader(2);
+    for (const log of [...before.logs, ...after.logs]) log.append(bytes("kept"));
+    before.logs[0]!.append(bytes("lost"));
+    before.logs[1]!.append(bytes("kept"));
+    after.logs[1]!.append(bytes("kept"));
+    after.logs[0]!.epochEndOffset = 1;
+    after.logs[0]!.append(bytes("a", "b"));
+    // The page has no record of the partition that is truncated.
+    const first = await read(before, { from: "newest", limit: 1 });
+    const offline = await read(after, { from: { tail: first.tail } }, { offlinePartition: 0 });
+    expect(offline).toMatchObject({ losses: [], warnings: ["t-0: no leader responds."] });
+    const back = await read(after, { from: { tail: offline.tail } });
+    expect(back.losses).toEqual([expect.stringContaining("t-0 was truncated to offset 1.")]);
+    expect(back.startOffsets).toEqual({ 0: 1, 1: 2 });
+    expect(valuesIn(back)).toEqual(["a", "b"]);
   });
 
   test("needs a few requests for 10,000 partitions", async () => {

@@ -1,3 +1,4 @@
+import { isInternalTopic } from "../../../../protocol/topic-names.ts";
 import { GroupTable } from "../../components/group-table.tsx";
 import { Page } from "../../components/page.tsx";
 import { PartitionTable } from "../../components/partition-table.tsx";
@@ -28,10 +29,12 @@ export function TopicPage({
       title={topic}
       parents={[["Topics", linkTo("topics")]]}
       actions={
-        <>
-          <DeleteTopicButton topic={topic} />
-          <ProduceButton topic={topic} />
-        </>
+        !isInternalTopic(topic) && (
+          <>
+            <DeleteTopicButton topic={topic} />
+            <ProduceButton topic={topic} />
+          </>
+        )
       }
     >
       <Tabs label="Topic" tabs={tabs} current={linkTo("topics", topic, tab)} />

@@ -1,28 +1,33 @@
 import { useState } from "preact/hooks";
+import { ClusterError, messageOf } from "../../../../client/errors.ts";
 import { partitionName } from "../../../../harness/report/text.ts";
+import { isInternalTopic } from "../../../../protocol/topic-names.ts";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input, Select, TextArea } from "../../components/field.tsx";
 import { call } from "../../data/client.ts";
-import { choiceOf, optionalNumberOf, optionalTextOf, pairsOf, textOf } from "../../text/form.ts";
+import {
+  choiceOf,
+  exactPairsOf,
+  optionalNumberOf,
+  optionalTextOf,
+  textOf,
+} from "../../text/form.ts";
 
 const ACKS = ["all", 1] as const;
+const ENCODINGS = ["utf8", "hex"] as const;
 const FORMATS = { utf8: "Text (UTF-8)", hex: "Hex", tombstone: "Tombstone (null value)" } as const;
+const nameOf = (format: keyof typeof FORMATS) => FORMATS[format];
 
 /** The button that produces one record, beside the position of the last one. */
 export function ProduceButton({ topic, partition }: { topic: string; partition?: number }) {
   const [result, setResult] = useState("");
-  const produce = async (form: FormData): Promise<void> => {
-    const format = textOf(form, "format");
-    const produced = await call("produce", {
-      topic,
-      partition: optionalNumberOf(form, "partition"),
-      key: optionalTextOf(form, "key"),
-      value: format === "tombstone" ? null : textOf(form, "value"),
-      headers: pairsOf(form, "headers").map(([name, value]) => ({ name, value })),
-      encoding: format === "hex" ? "hex" : "utf8",
-      acks: choiceOf(form, "acks", ACKS),
-    });
-    setResult(`Produced to ${partitionName({ topic, ...produced })} at offset ${produced.offset}`);
+  if (isInternalTopic(topic)) return null;
+  const produce = async (form: FormData): Promise<string> => {
+    setResult("");
+    const produced = await send(topic, form);
+    const text = `Produced to ${partitionName({ topic, ...produced })} at offset ${produced.offset}`;
+    setResult(text);
+    return text;
   };
   return (
     <>
@@ -47,12 +52,18 @@ export function ProduceButton({ topic, partition }: { topic: string; partition?:
                 placeholder="Chosen by the key"
               />
               <TextArea label="Value" name="value" rows={5} />
-              <TextArea label="Headers" name="headers" rows={2} hint="One name=value per line" />
+              <TextArea
+                label="Headers"
+                name="headers"
+                rows={2}
+                hint="One name=value per line, stored as typed"
+              />
+              <Select label="Key format" name="keyFormat" choices={ENCODINGS} textOf={nameOf} />
               <Select
-                label="Format"
+                label="Value format"
                 name="format"
                 choices={["utf8", "hex", "tombstone"]}
-                textOf={(format) => FORMATS[format]}
+                textOf={nameOf}
               />
               <Select label="acks" name="acks" choices={ACKS} />
             </div>
@@ -61,4 +72,22 @@ export function ProduceButton({ topic, partition }: { topic: string; partition?:
       </DialogButton>
     </>
   );
+}
+
+function send(topic: string, form: FormData) {
+  const format = textOf(form, "format");
+  return call("produce", {
+    topic,
+    partition: optionalNumberOf(form, "partition"),
+    key: optionalTextOf(form, "key"),
+    value: format === "tombstone" ? null : textOf(form, "value"),
+    headers: exactPairsOf(form, "headers").map(([name, value]) => ({ name, value })),
+    keyEncoding: choiceOf(form, "keyFormat", ENCODINGS),
+    encoding: format === "hex" ? "hex" : "utf8",
+    acks: choiceOf(form, "acks", ACKS),
+  }).catch((cause: unknown) => {
+    // The server's own errors say what has become of the record.
+    if (cause instanceof ClusterError) throw cause;
+    throw new Error(`The record may have been stored. ${messageOf(cause)}`, { cause });
+  });
 }

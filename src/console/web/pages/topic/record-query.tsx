@@ -1,27 +1,36 @@
-import { useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { RecordQuery } from "../../../api/records.ts";
 import { Input, Select } from "../../components/field.tsx";
+import { setParameters } from "../../data/address.ts";
+import { refresh } from "../../data/repeat.ts";
 import type { Reading } from "../../data/use-records.ts";
 import { choiceOf, numberOf, optionalNumberOf, textOf } from "../../text/form.ts";
 import { capitalize } from "../../text/format.ts";
 
 const STARTS = ["newest", "oldest", "offset", "time"] as const;
+const FIELDS = ["text", "key", "header", "partition", "isolation", "start", "offset", "time"];
+const START_FIELDS = {
+  offset: { label: "Offset", name: "offset", type: "number" },
+  time: { label: "Time", name: "time", type: "datetime-local" },
+} as const;
 const ISOLATION_LEVELS = ["read_uncommitted", "read_committed"] as const;
 
-interface RecordQueryFormProps {
-  readonly topic: string;
-  readonly isTailing: boolean;
-  readonly onSubmit: (reading: Reading) => void;
-}
-
-/** The filters and the starting point for reading records. */
-export function RecordQueryForm({ topic, isTailing, onSubmit }: RecordQueryFormProps) {
+/** The filters and the starting point for reading records. Each field is a parameter of the address. */
+export function RecordQueryForm({ parameters }: { parameters: FormData }) {
   const ref = useRef<HTMLFormElement>(null);
   const [start, setStart] = useState<(typeof STARTS)[number]>("newest");
+  const isTailing = parameters.has("tail");
+  useLayoutEffect(() => {
+    setStart(choiceOf(parameters, "start", STARTS) ?? "newest");
+    for (const field of ref.current?.querySelectorAll<HTMLInputElement>("[name]") ?? []) {
+      field.value = textOf(parameters, field.name) || (field.querySelector("option")?.value ?? "");
+    }
+  }, [parameters]);
   const submit = (shouldTail: boolean): void => {
-    const query = queryOf(topic, new FormData(ref.current ?? undefined));
-    if (shouldTail) onSubmit({ query: { ...query, from: "newest" }, mode: "tail" });
-    else onSubmit({ query, mode: query.from === "newest" ? "older" : "newer" });
+    const form = new FormData(ref.current ?? undefined);
+    const fields = Object.fromEntries(FIELDS.map((name) => [name, textOf(form, name)]));
+    setParameters({ ...fields, cursor: "", tail: shouldTail ? "on" : "" });
+    refresh();
   };
   return (
     <form
@@ -44,8 +53,14 @@ export function RecordQueryForm({ topic, isTailing, onSubmit }: RecordQueryFormP
         textOf={capitalize}
         onChange={setStart}
       />
-      {start === "offset" && <Input label="Offset" name="offset" type="number" isRequired />}
-      {start === "time" && <Input label="Time" name="time" type="datetime-local" isRequired />}
+      {(start === "offset" || start === "time") && (
+        <Input
+          {...START_FIELDS[start]}
+          key={start}
+          initial={textOf(parameters, start)}
+          isRequired
+        />
+      )}
       <div class="row">
         <button>Search</button>
         <button type="button" aria-pressed={isTailing} onClick={() => submit(!isTailing)}>
@@ -56,8 +71,9 @@ export function RecordQueryForm({ topic, isTailing, onSubmit }: RecordQueryFormP
   );
 }
 
-function queryOf(topic: string, form: FormData): RecordQuery {
-  return {
+/** The reading that the parameters of an address describe. */
+export function readingOf(topic: string, form: FormData): Reading {
+  const query = {
     topic,
     partition: optionalNumberOf(form, "partition"),
     from: startOf(form),
@@ -67,6 +83,13 @@ function queryOf(topic: string, form: FormData): RecordQuery {
       text: textOf(form, "text"),
     },
     isolation: choiceOf(form, "isolation", ISOLATION_LEVELS),
+  };
+  const cursor = textOf(form, "cursor");
+  if (form.has("tail")) return { query: { ...query, from: "newest" }, mode: "tail" };
+  if (cursor === "") return { query, mode: query.from === "newest" ? "older" : "newer" };
+  return {
+    query: { ...query, from: { cursor } },
+    mode: cursor.startsWith("older") ? "older" : "newer",
   };
 }
 

@@ -3,10 +3,12 @@
 import { useState } from "preact/hooks";
 import { countOf, partitionName, printable } from "../../../../harness/report/text.ts";
 import type { Payload, TopicRecord } from "../../../api/records.ts";
+import { ActionButton } from "../../components/action-button.tsx";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { Dialog } from "../../components/dialog.tsx";
 import { Facts } from "../../components/facts.tsx";
 import { type Column, Table } from "../../components/table.tsx";
+import { call } from "../../data/client.ts";
 import { MAX_TAIL_RECORDS } from "../../data/use-records.ts";
 import { formatNumber, formatTimestamp } from "../../text/format.ts";
 
@@ -26,10 +28,12 @@ const TRANSACTIONS: Readonly<
 interface RecordTableProps {
   readonly topic: string;
   readonly records: readonly TopicRecord[];
+  /** The offset that the user has searched for. */
+  readonly markedOffset: number | undefined;
   readonly empty: string;
 }
 
-export function RecordTable({ topic, records, empty }: RecordTableProps) {
+export function RecordTable({ topic, records, markedOffset, empty }: RecordTableProps) {
   // The table holds the open record, so that its dialog stays when a tail drops the row.
   const [open, setOpen] = useState<TopicRecord | null>(null);
   const columns: Column<TopicRecord>[] = [
@@ -39,7 +43,11 @@ export function RecordTable({ topic, records, empty }: RecordTableProps) {
       layout: "number",
       cell: (record) => (
         <button class="plain link" aria-haspopup="dialog" onClick={() => setOpen(record)}>
-          {formatNumber(record.offset)}
+          {record.offset === markedOffset ? (
+            <mark>{formatNumber(record.offset)}</mark>
+          ) : (
+            formatNumber(record.offset)
+          )}
         </button>
       ),
     },
@@ -54,7 +62,7 @@ export function RecordTable({ topic, records, empty }: RecordTableProps) {
       title: "Headers",
       isSecondary: true,
       layout: "clipped",
-      cell: (record) => <code>{headersOf(record).join(", ").slice(0, PREVIEW_LENGTH)}</code>,
+      cell: (record) => <code>{previewOf(headersOf(record).join(", "))}</code>,
     },
   ];
   return (
@@ -88,28 +96,55 @@ function Preview({ payload }: { payload: Payload | null }) {
   return (
     <>
       {payload.encoding === "hex" && <i class="muted">hex </i>}
-      <code>{printable(payload.data.slice(0, PREVIEW_LENGTH).replace(/[\t\r\n]+/g, " "))}</code>
+      <code>{printable(previewOf(payload.data).replace(/[\t\r\n]+/g, " "))}</code>
     </>
   );
 }
 
+function previewOf(text: string): string {
+  return text.length > PREVIEW_LENGTH ? `${text.slice(0, PREVIEW_LENGTH)}…` : text;
+}
+
 function RecordDialog({
   topic,
-  record,
+  record: listed,
   onClose,
 }: {
   topic: string;
   record: TopicRecord;
   onClose: () => void;
 }) {
-  const { offset, timestampMs, compression, producerId, transaction, key, value } = record;
+  const [record, setRecord] = useState(listed);
+  const { partition, offset, timestampMs, compression, producerId, transaction, key, value } =
+    record;
   const headers = headersOf(record);
+  const readWhole = async (): Promise<void> => {
+    const page = await call("records", {
+      topic,
+      partition,
+      from: { offset },
+      limit: 1,
+      isWhole: true,
+    });
+    const whole = page.records.find(
+      (each) => each.offset === offset && each.timestampMs === timestampMs,
+    );
+    if (whole === undefined)
+      throw new Error(page.warnings[0] ?? "The log no longer has this record.");
+    setRecord(whole);
+  };
   return (
     <Dialog
       title={`${partitionName({ topic, ...record })}, offset ${offset}`}
       isWide
       onClose={onClose}
     >
+      {record.isTruncated && (
+        <div class="notice warning">
+          This record is long, and only a part is shown.{" "}
+          <ActionButton label="Show all" run={readWhole} />
+        </div>
+      )}
       <Facts
         facts={{
           Timestamp: `${formatTimestamp(timestampMs)} (${timestampMs})`,

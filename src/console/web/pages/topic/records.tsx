@@ -1,49 +1,54 @@
-import { useState } from "preact/hooks";
+import { useMemo } from "preact/hooks";
 import { countOf } from "../../../../harness/report/text.ts";
 import type { RecordPage } from "../../../api/records.ts";
 import { ErrorNotice, Notice } from "../../components/notice.tsx";
-import { type Reading, type Records, useRecords } from "../../data/use-records.ts";
-import { RecordQueryForm } from "./record-query.tsx";
+import { parametersOf, setParameters, useLink } from "../../data/address.ts";
+import { type Records, useRecords } from "../../data/use-records.ts";
+import { optionalNumberOf } from "../../text/form.ts";
+import { readingOf, RecordQueryForm } from "./record-query.tsx";
 import { RecordTable } from "./record-table.tsx";
 
 /** Browses, searches and tails a topic. */
 export function RecordsTab({ topic }: { topic: string }) {
-  const [reading, setReading] = useState<Reading>({
-    query: { topic, from: "newest" },
-    mode: "older",
-  });
+  const link = useLink();
+  const { parameters, reading } = useMemo(() => {
+    const form = new FormData();
+    for (const [name, value] of parametersOf(link)) form.set(name, value);
+    return { parameters: form, reading: readingOf(topic, form) };
+  }, [topic, link]);
   const records = useRecords(reading);
   const { page, isScanning, error } = records;
   const isTailing = reading.mode === "tail";
+  const offset = isTailing ? undefined : optionalNumberOf(parameters, "offset");
 
-  const turnButton = (label: string, mode: Reading["mode"], cursor: string | null) => {
+  const turnButton = (label: string, cursor: string | null) => {
     const isEnabled = cursor !== null && !isScanning && !isTailing;
-    const turn = () =>
-      isEnabled && setReading({ query: { ...reading.query, from: { cursor } }, mode });
     return (
-      <button aria-disabled={!isEnabled} onClick={turn}>
+      <button aria-disabled={!isEnabled} onClick={() => isEnabled && setParameters({ cursor })}>
         {label}
       </button>
     );
   };
   return (
     <div class="card stack">
-      <RecordQueryForm topic={topic} isTailing={isTailing} onSubmit={setReading} />
+      <RecordQueryForm parameters={parameters} />
       <ErrorNotice message={error} />
-      {page?.warnings.map((warning) => (
-        <Notice key={warning} tone="warning">
+      {page?.losses.concat(page.warnings).map((warning, index) => (
+        <Notice key={index} tone="warning">
           {warning}
         </Notice>
       ))}
       <div class="row">
-        <span class="muted small grow">{summaryOf(records, isTailing)}</span>
-        {turnButton("Newer", "newer", page?.hasNewer === true ? page.newer : null)}
-        {turnButton("Older", "older", page?.older ?? null)}
+        <span class="muted small grow">{summaryOf(records, isTailing, offset)}</span>
+        {turnButton("Newer", page?.hasNewer === true ? page.newer : null)}
+        {turnButton("Older", page?.older ?? null)}
       </div>
       {page !== null && (
         <RecordTable
           topic={topic}
-          records={page.records.toReversed()}
+          // The record at the offset is the oldest, and must be in view.
+          records={offset === undefined ? page.records.toReversed() : page.records}
+          markedOffset={offset}
           empty={isTailing || isScanning ? "Waiting for records…" : emptyTextOf(page)}
         />
       )}
@@ -58,11 +63,17 @@ function emptyTextOf({ warnings }: RecordPage): string {
     : "No records found so far. Not all records have been searched.";
 }
 
-function summaryOf({ page, isScanning }: Records, isTailing: boolean): string {
+function summaryOf(
+  { page, isScanning, error }: Records,
+  isTailing: boolean,
+  offset?: number,
+): string {
   if (page === null) return isScanning ? "Loading…" : "";
   const scanned = `${countOf(page.scannedCount, "record")} scanned`;
   if (isScanning) return `Searching: ${scanned}`;
-  const summary = `${countOf(page.records.length, "record")}, newest first · ${scanned}`;
+  const order = offset === undefined ? "newest" : "oldest";
+  const summary = `${countOf(page.records.length, "record")}, ${order} first · ${scanned}`;
+  if (error !== null) return `Last known · ${summary}`;
   if (!isTailing) return summary;
   return `${page.hasNewer ? "Tailing, behind the log end" : "Tailing"} · ${summary}`;
 }
