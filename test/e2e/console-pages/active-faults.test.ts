@@ -4,7 +4,7 @@ import { type Cluster, startCluster } from "../../../src/index.ts";
 import { hasBrowser, openUrl, WAIT_MS } from "../../support/browser.ts";
 import { User } from "./user.ts";
 
-// The Faults page shows what is in force, whoever has injected it and whenever the page was opened.
+// The Faults page shows what is in force, also after a change of page or a reload.
 
 const NO_FAULT = /No fault is in force\.$/;
 
