@@ -127,11 +127,16 @@ export class ClusterClient {
   /** Requests the metadata of some topics, or of all for null, and updates the brokers. Creates no topic. */
   async metadata(topics: readonly string[] | null): Promise<MetadataResponse> {
     const response = await this.withAnyBroker((send) => requestMetadata(send, topics));
+    this.updateBrokers(response);
+    return response;
+  }
+
+  /** Replaces the known brokers with those of a Metadata response. */
+  updateBrokers({ brokers }: MetadataResponse): void {
     const { directAddresses } = this.#options;
     this.#brokers = new Map(
-      response.brokers.map((each) => [each.nodeId, directAddresses?.get(each.nodeId) ?? each]),
+      brokers.map((each) => [each.nodeId, directAddresses?.get(each.nodeId) ?? each]),
     );
-    return response;
   }
 
   /** Repeats `attempt` with a partition's current leader, also after a request without a response. */

@@ -22,6 +22,7 @@ import type {
   PartitionLag,
   PartitionProblem,
   PartitionSummary,
+  Rated,
   Sampled,
   Session,
   Timeline,
@@ -47,7 +48,7 @@ export interface ConsoleOperations {
   /** Sorted by name. Internal topics are left out unless `includesInternal` is true. */
   topics(
     input: PageQuery & Search & { readonly includesInternal?: boolean | undefined },
-  ): Promise<Sampled<Page<TopicSummary>>>;
+  ): Promise<Sampled<Page<Rated<TopicSummary>>>>;
   /** The partitions of one topic or of all, sorted by topic and index. */
   partitions(
     input: PageQuery & {
@@ -55,19 +56,21 @@ export interface ConsoleOperations {
       /** Only partitions with this problem. `"any"` selects all that have one. */
       readonly problem?: PartitionProblem | "any" | undefined;
     },
-  ): Promise<Sampled<Page<PartitionSummary>>>;
+  ): Promise<Sampled<Page<Rated<PartitionSummary>>>>;
   /** Sorted by group id. With `topic`, only the groups that have committed an offset for it. */
   groups(
     input: PageQuery & Search & { readonly topic?: string | undefined },
-  ): Promise<Sampled<Page<GroupSummary>>>;
-  /** The partitions that a group has committed or is assigned, sorted by topic and index. */
+  ): Promise<Sampled<Page<Rated<GroupSummary>>>>;
+  /** All partitions of the topics that a group has committed or is assigned, sorted by topic and index. */
   groupPartitions(input: Group & PageQuery): Promise<Sampled<Page<PartitionLag>>>;
-  group(input: Group): Promise<Sampled<GroupDetails>>;
+  group(input: Group): Promise<Sampled<Rated<GroupDetails>>>;
   /** Oldest first. */
-  transactions(input: PageQuery): Promise<Sampled<Page<OpenTransaction>>>;
+  transactions(input: PageQuery): Promise<Sampled<Page<Rated<OpenTransaction>>>>;
   timeline(input: Empty): Promise<Sampled<Timeline>>;
   /** Asks each replica for its offsets now. One that does not respond within a second has none. */
-  partition(input: Topic & { readonly partition: number }): Promise<Sampled<PartitionDetails>>;
+  partition(
+    input: Topic & { readonly partition: number },
+  ): Promise<Sampled<Rated<PartitionDetails>>>;
 
   // Requests to the cluster. They reject while it is unreachable.
   topic(input: Topic): Promise<TopicDetails>;

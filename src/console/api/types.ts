@@ -29,6 +29,17 @@ export interface Connection {
 /** Data from the latest sample of the cluster. While the cluster is unreachable, it is the last known. */
 export type Sampled<T> = T & { readonly connection: Connection };
 
+/** A value that may be only the last known, because a node that would confirm it is offline or the cluster has an outage. */
+export type Rated<T> = T & { readonly isCurrent: boolean };
+
+/** Why nothing about the cluster is current: no broker responds, or none has an active controller. */
+export interface Outage {
+  /** Whether too few controllers are up and connected to elect an active one. */
+  readonly isQuorumLost: boolean;
+  /** Sentences that give the cause and the remedy. The first is the headline. */
+  readonly explanation: readonly string[];
+}
+
 /** Selects a part of a list. */
 export interface PageQuery {
   /** The number of items to skip. Default: 0. */
@@ -42,6 +53,8 @@ export interface Page<T> {
   readonly items: readonly T[];
   /** The number of items that match, on all pages. */
   readonly total: number;
+  /** False if the cluster may have other items, so an empty list does not mean that there are none. */
+  readonly isComplete: boolean;
 }
 
 /**
@@ -60,17 +73,15 @@ export interface Overview {
   readonly nodes: readonly NodeSummary[];
   /** Null if there is no active controller, or if the cluster does not describe its quorum. */
   readonly quorum: Quorum | null;
-  /** The number of topics that are not internal. */
-  readonly topicCount: number;
+  readonly outage: Outage | null;
+  /** The number of topics that are not internal. This and the other counts are null unless they are current. */
+  readonly topicCount: number | null;
   /** The number of partitions, including those of internal topics. */
-  readonly partitionCount: number;
-  /**
-   * The number of partitions with each problem. Null while the cluster is unreachable or has no active
-   * controller. The leaders, ISRs and problems in the other views are then only the last known.
-   */
+  readonly partitionCount: number | null;
+  /** The number of partitions with each problem. */
   readonly problemCounts: Readonly<Record<PartitionProblem, number>> | null;
-  readonly groupCount: number;
-  readonly openTransactionCount: number;
+  readonly groupCount: number | null;
+  readonly openTransactionCount: number | null;
   /** Records per second, from the growth of the high watermarks of all topics that are not internal. */
   readonly throughput: Series;
 }
@@ -87,7 +98,8 @@ export interface NodeSummary {
   /** The state of the node's process. Null without the control API. */
   readonly state: NodeState | null;
   readonly leaderCount: number;
-  readonly replicaCount: number;
+  /** Null if no broker has responded yet. */
+  readonly replicaCount: number | null;
 }
 
 /** The controller quorum, as DescribeQuorum reports it. */
@@ -128,9 +140,9 @@ export interface TopicSummary {
   /** The lowest of the topic's partitions. */
   readonly replicationFactor: number;
   readonly problemCounts: Readonly<Record<PartitionProblem, number>>;
-  /** Offsets between log start and high watermark. Markers and compaction make it exceed the records. */
-  readonly offsetCount: number;
-  /** Null until there are two samples. */
+  /** Offsets between log start and high watermark, or null if unknown. Markers and compaction make it exceed the records. */
+  readonly offsetCount: number | null;
+  /** Null until there are two samples, and unless the topic is current. */
   readonly recordsPerSecond: number | null;
 }
 
@@ -180,7 +192,7 @@ export interface PartitionDetails extends PartitionSummary {
 /** One replica of a partition. */
 export interface ReplicaLog {
   readonly nodeId: number;
-  readonly role: "leader" | "in-sync" | "out-of-sync";
+  readonly role: "leader" | "in-sync" | "out-of-sync" | "unknown";
   /** The state of the node's process. Null without the control API. */
   readonly state: NodeState | null;
   /** Null if the node did not respond, or has no usable log. */
@@ -202,6 +214,8 @@ export interface GroupSummary {
   readonly topics: readonly string[];
   /** The sum of the partitions' lags. Null if none is known. */
   readonly lag: number | null;
+  /** False if a partition of the topics is offline, or has records and no committed offset. The lag may then be higher. */
+  readonly isLagComplete: boolean;
 }
 
 /** A group with its members. */

@@ -9,6 +9,7 @@ import type { PartitionSummary } from "../api/types.ts";
 import type { Address } from "../../base/address.ts";
 import { ClusterClient } from "../../client/cluster-client.ts";
 import { CHANGE_TIMEOUT_MS } from "./kafka/topics.ts";
+import { assess, type Assessment, type Witness } from "./monitor/assessment.ts";
 import { Monitor } from "./monitor/monitor.ts";
 import { ClusterReader } from "./monitor/reader.ts";
 import type { Sample, SampledTopic } from "./monitor/sample.ts";
@@ -18,7 +19,7 @@ export interface Target {
   readonly bootstrapServers: readonly Address[];
   readonly security: ConnectionSecurity;
   /** Present for a test cluster. It knows the nodes' processes, their fsynced offsets and the faults. */
-  readonly supervisor?: Pick<Supervisor, "nodes" | "currentInfo" | "activeFaults" | "faultHistory">;
+  readonly supervisor?: Witness & Pick<Supervisor, "currentInfo" | "faultHistory">;
 }
 
 const READ_TIMEOUT_MS = 5000;
@@ -86,20 +87,33 @@ export class Attachment {
     return { nodeId, send: this.#clients[purpose].senderTo(address) };
   }
 
+  /** Returns the latest sample, and which parts of it are current. */
+  async assess(): Promise<Assessment> {
+    const sample = await this.monitor.latest();
+    return assess(sample, this.monitor.connection.problem === null, this.target.supervisor);
+  }
+
   /** Throws CLOSED if the latest attempt reached no broker. */
   checkConnected(): void {
     const { problem } = this.monitor.connection;
     if (problem !== null) throw new ClusterError("CLOSED", problem);
   }
 
-  /** Looks something up in the latest sample, or else in a fresh one. Rejects with NOT_FOUND or CLOSED. */
-  async find<T>(what: string, lookUp: (sample: Sample) => T | undefined): Promise<T> {
+  /** Looks something up in the latest sample, or else in a fresh one. Rejects with NOT_FOUND, or with CLOSED if the sample may lack it. */
+  async find<T>(
+    what: string,
+    lookUp: (sample: Sample) => T | undefined,
+    hasAll: (sample: Sample) => boolean = () => true,
+  ): Promise<T> {
     const known = lookUp(await this.monitor.latest());
     if (known !== undefined) return known;
     this.checkConnected();
     const found = lookUp(await this.monitor.fresh());
     if (found !== undefined) return found;
     this.checkConnected();
+    const { sample, outage } = await this.assess();
+    if (outage !== null || !hasAll(sample))
+      throw new ClusterError("CLOSED", `${what} is unknown to the brokers that respond.`);
     throw new ClusterError("NOT_FOUND", `${what} does not exist.`);
   }
 

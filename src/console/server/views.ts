@@ -2,22 +2,25 @@
 import { within } from "../../client/wait.ts";
 import type { ConsoleInput, ConsoleOperations } from "../api/operations.ts";
 import type {
-  NodeSummary,
+  GroupSummary,
   Overview,
   Page,
   PageQuery,
   PartitionSummary,
-  ReplicaLog,
+  Rated,
+  ReplicaOffsets,
   Sampled,
 } from "../api/types.ts";
+import { roleOf } from "../api/replica-role.ts";
 import type { Attachment } from "./attachment.ts";
 import { addressText } from "../../base/address.ts";
 import { nullIfFailed } from "./kafka/errors.ts";
 import { readReplicaOffsets } from "../../client/replica-offsets.ts";
 import { readOfflineReason } from "./kafka/topics.ts";
 import { MAX_EVENTS } from "./monitor/history.ts";
-import { partitionLagsOf } from "./monitor/lag.ts";
-import { countProblems, isMetadataStale, type Sample } from "./monitor/sample.ts";
+import type { Assessment } from "./monitor/assessment.ts";
+import { partitionLagsOf, type SampledGroup } from "./monitor/lag.ts";
+import { countProblems } from "./monitor/sample.ts";
 import { PATIENCE_MS } from "./monitor/waits.ts";
 
 const DEFAULT_PAGE_LIMIT = 100;
@@ -36,69 +39,97 @@ export function viewsOf(cluster: Attachment) {
       Promise.resolve(
         target.supervisor?.activeFaults ?? { links: [], faults: [], states: [], scenarios: [] },
       ),
-    overview: async () => sampled(cluster, overviewOf(cluster, await monitor.latest())),
-    topics: async ({ search, includesInternal = false, ...query }) => {
-      const all = [...(await monitor.latest()).topics.values()].map(({ summary }) => summary);
-      const listed = all.filter(({ isInternal }) => includesInternal || !isInternal);
-      return sampled(
-        cluster,
-        pageOf(
-          listed.filter(({ name }) => contains(name, search)),
-          query,
-        ),
-      );
+    overview: async () => sampled(cluster, overviewOf(cluster, await cluster.assess())),
+    transactions: async (query) => {
+      const now = await cluster.assess();
+      const all = now.sample.transactions.map((each) => ({
+        isCurrent: now.confirms(each.coordinator),
+        ...each,
+      }));
+      return sampled(cluster, pageOf(all, query, now.hasAllTransactions));
     },
-    partitions: async ({ topic, problem, ...query }) => {
-      const { partitions } = await (topic === undefined
-        ? monitor.latest()
-        : cluster.findTopic(topic));
-      return sampled(
-        cluster,
-        pageOf(
-          partitions.filter((each) => hasProblem(each, problem)),
-          query,
-        ),
-      );
-    },
-    partition: async ({ topic, partition }) => {
-      const summary = await cluster.findPartition(topic, partition);
-      const [offlineReason, ...logs] = await Promise.all([
-        offlineReasonOf(cluster, summary).catch(nullIfFailed),
-        ...summary.replicas.map((nodeId) => replicaLogOf(cluster, summary, nodeId)),
-      ]);
-      return sampled(cluster, { logs, offlineReason, ...summary });
-    },
-    transactions: async (query) =>
-      sampled(cluster, pageOf((await monitor.latest()).transactions, query)),
     timeline: async () => {
       await monitor.latest();
       const faults = target.supervisor?.faultHistory.slice(-MAX_EVENTS) ?? [];
       return sampled(cluster, { nowMs: clock.wallMs(), faults, events: monitor.history.events });
     },
+    ...topicViewsOf(cluster),
     ...groupViewsOf(cluster),
+  } satisfies Partial<ConsoleOperations>;
+}
+
+function topicViewsOf(cluster: Attachment) {
+  return {
+    topics: async ({ search, includesInternal = false, ...query }) => {
+      const now = await cluster.assess();
+      const listed = [...now.sample.topics.values()]
+        .filter(
+          ({ summary }) =>
+            (includesInternal || !summary.isInternal) && contains(summary.name, search),
+        )
+        .map(({ summary, partitions }) => {
+          const isCurrent = partitions.every(now.isCurrent);
+          return {
+            ...summary,
+            isCurrent,
+            recordsPerSecond: isCurrent ? summary.recordsPerSecond : null,
+          };
+        });
+      return sampled(cluster, pageOf(listed, query, now.outage === null));
+    },
+    partitions: async ({ topic, problem, ...query }) => {
+      const found = topic === undefined ? null : await cluster.findTopic(topic);
+      const { sample, outage, isCurrent } = await cluster.assess();
+      const { partitions } = found ?? sample;
+      const isComplete = outage === null && (problem === undefined || partitions.every(isCurrent));
+      const page = pageOf(
+        partitions.filter((each) => hasProblem(each, problem)),
+        query,
+        isComplete,
+      );
+      const items = page.items.map((each) => ({ isCurrent: isCurrent(each), ...each }));
+      return sampled(cluster, { ...page, items });
+    },
+    partition: async ({ topic, partition }) => {
+      const summary = await cluster.findPartition(topic, partition);
+      const [offlineReason, ...offsets] = await Promise.all([
+        offlineReasonOf(cluster, summary).catch(nullIfFailed),
+        ...summary.replicas.map((nodeId) => replicaOffsetsOf(cluster, summary, nodeId)),
+      ]);
+      const { nodes, isCurrent } = await cluster.assess();
+      const rated = { isCurrent: isCurrent(summary), ...summary };
+      const logs = summary.replicas.map((nodeId, index) => ({
+        nodeId,
+        role: roleOf(rated, nodeId),
+        state: nodes.find(({ id }) => id === nodeId)?.state ?? null,
+        offsets: offsets[index] ?? null,
+      }));
+      return sampled(cluster, { logs, offlineReason, ...rated });
+    },
   } satisfies Partial<ConsoleOperations>;
 }
 
 function groupViewsOf(cluster: Attachment) {
   const { monitor } = cluster;
   const findGroup = (id: string) =>
-    cluster.find(`Group ${JSON.stringify(id)}`, ({ groups }) => groups.get(id));
+    cluster.find(
+      `Group ${JSON.stringify(id)}`,
+      ({ groups }) => groups.get(id),
+      ({ hasAllGroups }) => hasAllGroups,
+    );
   return {
     groups: async ({ search, topic, ...query }) => {
-      const listed = [...(await monitor.latest()).groups.values()]
+      const now = await cluster.assess();
+      const listed = [...now.sample.groups.values()]
         .filter(({ group }) => topic === undefined || group.committedOffsets.has(topic))
-        .map(({ summary }) => summary);
-      return sampled(
-        cluster,
-        pageOf(
-          listed.filter(({ groupId }) => contains(groupId, search)),
-          query,
-        ),
-      );
+        .filter(({ group }) => contains(group.groupId, search))
+        .map((group) => groupSummaryOf(group, now));
+      return sampled(cluster, pageOf(listed, query, now.hasAllGroups));
     },
     group: async ({ group: id }) => {
-      const { group, summary } = await findGroup(id);
-      const { assignor, epochs, members } = group;
+      const found = await findGroup(id);
+      const { assignor, epochs, members } = found.group;
+      const summary = groupSummaryOf(found, await cluster.assess());
       return sampled(cluster, {
         assignor,
         epochs,
@@ -108,11 +139,10 @@ function groupViewsOf(cluster: Attachment) {
       });
     },
     groupPartitions: async ({ group: id, ...query }) => {
-      const { group } = await findGroup(id);
-      return sampled(
-        cluster,
-        pageOf(partitionLagsOf(group, (await monitor.latest()).topics), query),
-      );
+      const found = await findGroup(id);
+      const now = await cluster.assess();
+      const lags = partitionLagsOf(found.group, now.sample.topics);
+      return sampled(cluster, pageOf(lags, query, groupSummaryOf(found, now).isCurrent));
     },
   } satisfies Partial<ConsoleOperations>;
 }
@@ -127,50 +157,27 @@ function bootstrapServersOf({ target }: Attachment): readonly string[] {
   return advertised ?? target.bootstrapServers.map(addressText);
 }
 
-function overviewOf(cluster: Attachment, sample: Sample): Overview {
+function overviewOf({ monitor }: Attachment, now: Assessment): Overview {
+  const { sample, nodes, quorum, outage } = now;
   const { clusterId, topics, partitions, groups, transactions } = sample;
-  const isConnected = cluster.monitor.connection.problem === null;
-  const nodes = nodesOf(cluster, sample).map((node) => ({
-    ...node,
-    isOnline: node.isOnline && isConnected,
-  }));
-  const quorum = isConnected ? sample.quorum : null;
+  const topicCount = [...topics.values()].filter(({ summary }) => !summary.isInternal).length;
   return {
     clusterId,
     nodes,
     quorum,
-    topicCount: [...topics.values()].filter(({ summary }) => !summary.isInternal).length,
-    partitionCount: partitions.length,
+    outage,
+    topicCount: outage === null ? topicCount : null,
+    partitionCount: outage === null ? partitions.length : null,
     problemCounts:
-      isConnected && !isMetadataStale(quorum, nodes) ? countProblems(partitions) : null,
-    groupCount: groups.size,
-    openTransactionCount: transactions.length,
-    throughput: cluster.monitor.history.throughput,
+      outage === null && partitions.every(now.isCurrent) ? countProblems(partitions) : null,
+    groupCount: now.hasAllGroups ? groups.size : null,
+    openTransactionCount: now.hasAllTransactions ? transactions.length : null,
+    throughput: monitor.history.throughput,
   };
 }
 
-/** The supervisor of a test cluster knows all nodes, and knows at once when one stops running. */
-function nodesOf({ target }: Attachment, { nodes }: Sample): NodeSummary[] {
-  if (target.supervisor === undefined) return nodes.map((node) => ({ state: null, ...node }));
-  return target.supervisor.nodes
-    .map(({ info: { id, roles, state, advertisedAddress }, config }) => {
-      const {
-        isOnline = false,
-        leaderCount = 0,
-        replicaCount = 0,
-      } = nodes.find((node) => node.id === id) ?? {};
-      return {
-        id,
-        roles,
-        address: advertisedAddress,
-        rack: config["broker.rack"],
-        isOnline: isOnline && state === "running",
-        state,
-        leaderCount,
-        replicaCount,
-      };
-    })
-    .sort((a, b) => a.id - b.id);
+function groupSummaryOf({ summary }: SampledGroup, { confirms }: Assessment): Rated<GroupSummary> {
+  return { ...summary, isCurrent: summary.isCurrent && confirms(summary.coordinator) };
 }
 
 async function offlineReasonOf(
@@ -182,23 +189,17 @@ async function offlineReasonOf(
   return (await within(PATIENCE_MS, readOfflineReason(send, topic, partition))) ?? null;
 }
 
-async function replicaLogOf(
+async function replicaOffsetsOf(
   cluster: Attachment,
-  { topic, partition, leader, isr }: PartitionSummary,
+  { topic, partition }: PartitionSummary,
   nodeId: number,
-): Promise<ReplicaLog> {
-  const followerRole = isr.includes(nodeId) ? "in-sync" : "out-of-sync";
-  const role = nodeId === leader ? "leader" : followerRole;
+): Promise<ReplicaOffsets | null> {
   const ids = [{ topic, partition }];
   const node = cluster.target.supervisor?.nodes.find(({ id }) => id === nodeId);
-  if (node !== undefined) {
-    const offsets = await node.replicas(ids, PATIENCE_MS);
-    return { nodeId, role, state: node.state, offsets: offsets?.[0] ?? null };
-  }
+  if (node !== undefined) return (await node.replicas(ids, PATIENCE_MS))?.[0] ?? null;
   const send = cluster.senderTo(nodeId, "read");
   const reading = send && readReplicaOffsets(send, ids).catch(nullIfFailed);
-  const offsets = reading && (await within(PATIENCE_MS, reading));
-  return { nodeId, role, state: null, offsets: offsets?.[0] ?? null };
+  return (reading && (await within(PATIENCE_MS, reading)))?.[0] ?? null;
 }
 
 function hasProblem(
@@ -216,6 +217,7 @@ function contains(name: string, search = ""): boolean {
 function pageOf<T>(
   all: readonly T[],
   { skip = 0, limit = DEFAULT_PAGE_LIMIT }: PageQuery,
+  isComplete: boolean,
 ): Page<T> {
-  return { items: all.slice(skip, skip + limit), total: all.length };
+  return { items: all.slice(skip, skip + limit), total: all.length, isComplete };
 }

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../client/errors.ts";
 import { useLink } from "./data/address.ts";
-import { ClusterContext } from "./data/cluster.ts";
+import { ClusterContext, clusterOf } from "./data/cluster.ts";
 import { useQuery } from "./data/use-poll.ts";
 import { TokenPage } from "./pages/token.tsx";
 import { Router } from "./router.tsx";
@@ -18,23 +18,16 @@ export function App() {
     return <TokenPage reason={error.message} />;
   }
 
-  const cluster = session.data &&
-    overview && {
-      ...session.data,
-      ...overview,
-      // While the server does not respond, its last overview says nothing about the present.
-      ...(error !== null && { quorum: null, problemCounts: null }),
-      isDisconnected: error !== null || overview.connection.problem !== null,
-    };
+  const cluster = session.data && overview && clusterOf(session.data, overview, error);
   const [section = ""] = segmentsOf(link);
   // The fault controls need only the server, and are the way to bring the brokers back.
-  const isStale = section === "faults" ? error !== null : cluster?.isDisconnected === true;
+  const isStale = section === "faults" ? error !== null : Boolean(cluster?.outage);
   return (
     <>
-      <TopBar section={section} cluster={cluster} serverError={error} />
+      <TopBar section={section} cluster={cluster} />
       <main class={isStale ? "stale" : undefined}>
         {cluster === null ? (
-          <p class="empty">Connecting…</p>
+          <p class="empty">{error?.message ?? "Connecting…"}</p>
         ) : (
           <ClusterContext.Provider value={cluster}>
             <Router link={link} />

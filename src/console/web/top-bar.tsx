@@ -1,4 +1,5 @@
 import { Badge } from "./components/badge.tsx";
+import { RecoveryButtons } from "./components/node-buttons.tsx";
 import { Tabs } from "./components/tabs.tsx";
 import type { Cluster } from "./data/cluster.ts";
 import icon from "./icon.svg";
@@ -9,8 +10,6 @@ interface TopBarProps {
   /** The first segment of the current link. */
   readonly section: string;
   readonly cluster: Cluster | null;
-  /** Why the console's server cannot be reached, or null. */
-  readonly serverError: Error | null;
 }
 
 const TABS = {
@@ -21,9 +20,8 @@ const TABS = {
 };
 
 /** The navigation and the state of the connection. */
-export function TopBar({ section, cluster, serverError }: TopBarProps) {
+export function TopBar({ section, cluster }: TopBarProps) {
   const tabs = cluster?.hasControlApi === true ? { ...TABS, Faults: linkTo("faults") } : TABS;
-  const problem = serverError?.message ?? cluster?.connection.problem ?? null;
   return (
     <header class="top">
       <div class="top-bar">
@@ -34,24 +32,43 @@ export function TopBar({ section, cluster, serverError }: TopBarProps) {
         <Tabs label="Sections" tabs={tabs} current={linkTo(section)} />
         <span class="cluster row">
           <span class="muted small">{cluster?.bootstrapServers[0]}</span>
-          {problem !== null && <Badge tone="error">Disconnected</Badge>}
-          {problem === null && cluster !== null && <Badge tone="good">Live</Badge>}
+          {cluster !== null && <Liveness {...cluster} />}
         </span>
       </div>
-      {problem !== null && <ConnectionLost problem={problem} cluster={cluster} />}
+      {cluster !== null && <OutageBanner {...cluster} />}
     </header>
   );
 }
 
-function ConnectionLost({ problem, cluster }: { problem: string; cluster: Cluster | null }) {
-  const sampledAtMs = cluster?.connection.sampledAtMs ?? null;
+function Liveness({ outage, problemCounts }: Cluster) {
+  if (outage !== null)
+    return <Badge tone="error">{outage.isQuorumLost ? "No quorum" : "Stale"}</Badge>;
+  return problemCounts === null ? (
+    <Badge tone="warning">Partly stale</Badge>
+  ) : (
+    <Badge tone="good">Live</Badge>
+  );
+}
+
+function OutageBanner({ outage, connection, nodes, hasControlApi, isServerLost }: Cluster) {
+  if (outage === null) return null;
+  const { problem, sampledAtMs } = connection;
+  const [headline, ...sentences] = outage.explanation;
+  // The errors of the connections add nothing to what a supervisor knows about a lost quorum.
+  const details = [...sentences, outage.isQuorumLost ? null : problem].join(" ");
+  const age =
+    problem === null && !isServerLost
+      ? "Values are the last known."
+      : sampledAtMs !== null && `The data is from ${formatTime(sampledAtMs)}.`;
   return (
-    <div class="connection-lost" role="alert">
-      <strong>Connection lost. Reconnecting…</strong>
-      {sampledAtMs !== null && ` The data is from ${formatTime(sampledAtMs)}.`}
-      <p class="small" title={problem}>
-        {problem}
-      </p>
+    <div class="outage row" role="alert">
+      <div class="grow">
+        <strong>{headline}</strong> {age}
+        <p class="small" title={details}>
+          {details}
+        </p>
+      </div>
+      {hasControlApi && !isServerLost && <RecoveryButtons nodes={nodes} />}
     </div>
   );
 }

@@ -122,7 +122,7 @@ describe("holdfast console with Apache Kafka", () => {
     },
   );
 
-  test("follows the loss of the active controller", async () => {
+  test("follows the loss of the active controller, and then of the quorum", async () => {
     const id = { topic: "survivor", partition: 0 };
     await createTopic(api, id.topic, 1);
     const { quorum } = await api.until("overview", {}, (overview) => overview.quorum !== null);
@@ -136,5 +136,12 @@ describe("holdfast console with Apache Kafka", () => {
       expect(overview.nodes.filter(({ isOnline }) => !isOnline)).toMatchObject([{ id: nodeId }]);
       expect(overview.quorum?.leaderId ?? nodeId).not.toBe(nodeId);
     });
+
+    const before = await api.until("overview", {}, ({ problemCounts }) => problemCounts !== null);
+    await nodes[before.quorum!.leaderId - 1]!.kill9();
+    const after = await api.until("overview", {}, ({ outage }) => outage?.isQuorumLost === true);
+    expect(after).toMatchObject({ quorum: null, problemCounts: null, groupCount: null });
+    const { logs } = await api.call("partition", { topic: "survivor", partition: 0 });
+    expect(logs.map(({ role }) => role)).toEqual(["unknown", "unknown", "unknown"]);
   });
 });

@@ -202,7 +202,7 @@ describe.skipIf(!hasBrowser)("the console of a three-node cluster", () => {
     await user.visit("Faults");
     await user.press("Power off all nodes");
     const banner = user.page.getByRole("banner");
-    await user.sees(banner.getByRole("alert"), "Connection lost");
+    await user.sees(banner.getByRole("alert"), "The controller quorum is lost");
     await user.sees(
       user.page.locator(".lanes"),
       /Node 1 .*power-off Node 2 .*power-off Node 3 .*power-off/,

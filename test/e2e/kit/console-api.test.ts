@@ -107,7 +107,7 @@ describe("the console of a test cluster", () => {
     await cluster.powerOff();
     await api.until("overview", {}, ({ connection, topicCount }) => {
       expect(connection.problem).toMatch(/^Cannot reach a broker\. .*is powered off/);
-      expect(topicCount).toBeGreaterThan(0);
+      expect(topicCount).toBeNull();
     });
     await expect(api.call("createTopic", { topic: "t" })).rejects.toMatchObject({ status: 503 });
 

@@ -34,11 +34,16 @@ export class History {
       if (timeMs - previous.timeMs > MAX_SAMPLE_GAP_MS) this.addGap(timeMs - 1);
       for (const change of changesBetween(previous, sample)) this.addEvent(change, timeMs);
     }
-    const throughput = previous.timeMs === null ? null : throughputOf(sample);
+    const throughput = previous.timeMs === null || !sample.isCurrent ? null : throughputOf(sample);
     for (const groupId of sample.groups.keys()) {
       if (!this.#lags.has(groupId)) this.#lags.set(groupId, []);
     }
-    this.#addPoint(timeMs, throughput, (id) => sample.groups.get(id)?.summary.lag ?? null);
+    this.#addPoint(timeMs, throughput, (id) => {
+      const summary = sample.groups.get(id)?.summary;
+      return sample.isCurrent && summary?.isCurrent === true && summary.isLagComplete
+        ? summary.lag
+        : null;
+    });
     for (const [groupId, lags] of this.#lags) {
       // A group is missing for a moment while its coordinator moves, so its history ages out.
       const isGone = !sample.groups.has(groupId) && lags.every((lag) => lag === null);

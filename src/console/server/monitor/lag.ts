@@ -1,30 +1,47 @@
-import type { GroupMember, GroupSummary, PartitionLag, PartitionSummary } from "../../api/types.ts";
+import type {
+  GroupMember,
+  GroupSummary,
+  PartitionLag,
+  PartitionSummary,
+  Rated,
+} from "../../api/types.ts";
 import type { Group } from "../../../client/groups.ts";
 
 /** A group with its lag. */
 export interface SampledGroup {
   readonly group: Group;
-  readonly summary: GroupSummary;
+  readonly summary: Rated<GroupSummary>;
 }
 
 type Topics = ReadonlyMap<string, { readonly partitions: readonly PartitionSummary[] }>;
 
-export function sampleGroup(group: Group, topics: Topics): SampledGroup {
+export function sampleGroup(group: Group, topics: Topics, isCurrent: boolean): SampledGroup {
   const { groupId, state, type, coordinator, members, committedOffsets } = group;
+  const names = topicsOf(group);
   let lag: number | null = null;
-  for (const [topic, offsets] of committedOffsets) {
-    const partitions = topics.get(topic)?.partitions ?? [];
-    for (const [partition, committedOffset] of offsets) {
-      const partitionLag = lagOf(partitions[partition]?.highWatermark ?? null, committedOffset);
-      if (partitionLag !== null) lag = (lag ?? 0) + partitionLag;
-    }
+  let isLagComplete = true;
+  for (const each of names.flatMap((topic) => topics.get(topic)?.partitions ?? [])) {
+    const { topic, partition, leader, logStartOffset, highWatermark } = each;
+    const partitionLag = lagOf(highWatermark, committedOffsets.get(topic)?.get(partition) ?? null);
+    if (partitionLag !== null) lag = (lag ?? 0) + partitionLag;
+    const isEmpty = highWatermark !== null && highWatermark === logStartOffset;
+    isLagComplete &&= leader !== null && (partitionLag !== null || isEmpty);
   }
-  const memberCount = members.length;
-  const summary = { groupId, state, type, coordinator, memberCount, topics: topicsOf(group), lag };
+  const summary = {
+    groupId,
+    state,
+    type,
+    coordinator,
+    memberCount: members.length,
+    topics: names,
+    lag,
+    isLagComplete,
+    isCurrent,
+  };
   return { group, summary };
 }
 
-/** Returns the partitions that a group has committed or is assigned, sorted by topic and index. */
+/** Returns all partitions of the topics that a group has committed or is assigned, sorted by topic and index. */
 export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
   const owners = new Map<string, Map<number, GroupMember>>();
   for (const member of group.members) {
@@ -37,11 +54,12 @@ export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
   return topicsOf(group).flatMap((topic) => {
     const offsets = group.committedOffsets.get(topic) ?? new Map<number, number>();
     const members = owners.get(topic) ?? new Map<number, GroupMember>();
-    return [...new Set([...offsets.keys(), ...members.keys()])]
+    const all = topics.get(topic)?.partitions ?? [];
+    return [...new Set([...all.keys(), ...offsets.keys(), ...members.keys()])]
       .sort((a, b) => a - b)
       .map((partition) => {
         const committedOffset = offsets.get(partition) ?? null;
-        const highWatermark = topics.get(topic)?.partitions[partition]?.highWatermark ?? null;
+        const highWatermark = all[partition]?.highWatermark ?? null;
         const { memberId = null, clientId = null } = members.get(partition) ?? {};
         const lag = lagOf(highWatermark, committedOffset);
         return { topic, partition, committedOffset, highWatermark, lag, memberId, clientId };

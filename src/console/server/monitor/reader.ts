@@ -3,17 +3,24 @@ import type { Clock } from "../../../base/clock.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import type { OpenTransaction, Quorum, TopicPartitions } from "../../api/types.ts";
-import type { Broker, ClusterClient } from "../../../client/cluster-client.ts";
+import {
+  type Broker,
+  type ClusterClient,
+  requestMetadata,
+} from "../../../client/cluster-client.ts";
 import { type Group, type OffsetTable, readGroups } from "../../../client/groups.ts";
 import { HIGH_WATERMARK, listOffsets, LOG_START } from "../kafka/offsets.ts";
-import { readQuorum } from "../kafka/quorum.ts";
+import { readMetadataOffset, readQuorum } from "../kafka/quorum.ts";
 import { readMinIsrs } from "../kafka/topics.ts";
 import { readOpenTransactions } from "../kafka/transactions.ts";
 import { Poll } from "./waits.ts";
 
 /** The latest responses of the cluster. */
 export interface Reading {
+  /** The newest that any broker has sent. */
   readonly metadata: MetadataResponse;
+  /** Whether `metadata` has just been sent by a broker that reaches the active controller. */
+  readonly isCurrent: boolean;
   readonly quorum: Quorum | null;
   readonly minIsrs: ReadonlyMap<string, number>;
   /** An entry for each broker in `metadata`. */
@@ -46,8 +53,9 @@ const MIN_ISR_MAX_AGE_MS = 10_000;
 export class ClusterReader {
   readonly #clock: Clock;
   readonly #client: ClusterClient;
-  readonly #quorum: Poll<Quorum>;
+  readonly #quorum: Poll<{ readonly quorum: Quorum | null }>;
   readonly #minIsrs: Poll<ReadonlyMap<string, number>>;
+  #newest: { readonly offset: number; readonly metadata: MetadataResponse } | null = null;
   #minIsrsExpireAtMs = 0;
   #polls = new Map<number, BrokerPolls>();
 
@@ -67,11 +75,11 @@ export class ClusterReader {
   async read(): Promise<Reading> {
     // A broker that is cut off from the controller still responds, but with stale metadata. Reading the
     // quorum first makes the client prefer a broker that reaches the active controller.
-    await this.#quorum.refresh(() => this.#client.withAnyBroker(readQuorum));
-    const metadata = await this.#client.metadata(null);
-    const { brokers } = this.#client;
-    const nodeIds = new Set(brokers.map(({ nodeId }) => nodeId));
-    this.#polls = new Map([...this.#polls].filter(([nodeId]) => nodeIds.has(nodeId)));
+    await this.#quorum.refresh(() => this.#readQuorum());
+    const { metadata, isLatest } = await this.#readMetadata();
+    const listedIds = new Set(metadata.brokers.map(({ nodeId }) => nodeId));
+    const brokers = this.#client.brokers.filter(({ nodeId }) => listedIds.has(nodeId));
+    this.#polls = new Map([...this.#polls].filter(([nodeId]) => listedIds.has(nodeId)));
     const led = partitionsByLeader(metadata);
     const [readings] = await Promise.all([
       Promise.all(brokers.map((broker) => this.#readBroker(broker, led.get(broker.nodeId) ?? []))),
@@ -79,10 +87,33 @@ export class ClusterReader {
     ]);
     return {
       metadata,
-      quorum: currentValueOf(this.#quorum),
+      isCurrent: isLatest && currentValueOf(this.#quorum) !== null,
+      quorum: currentValueOf(this.#quorum)?.quorum ?? null,
       minIsrs: this.#minIsrs.value ?? new Map(),
       brokers: new Map(readings),
     };
+  }
+
+  async #readQuorum(): Promise<{ quorum: Quorum | null }> {
+    const knownOffset = this.#newest?.offset ?? -1;
+    const quorum = await this.#client.withAnyBroker(readQuorum);
+    // A metadata log that lacks what a broker has applied is a new one: the controllers' disks were wiped.
+    if (quorum !== null && quorum.highWatermark < knownOffset) this.#newest = null;
+    return { quorum };
+  }
+
+  /** Keeps the known metadata if the broker has older. Leader epochs cannot tell, because an ISR changes without a new one. */
+  async #readMetadata(): Promise<{ metadata: MetadataResponse; isLatest: boolean }> {
+    const read = await this.#client.withAnyBroker(async (send) => ({
+      offset: await readMetadataOffset(send),
+      metadata: await requestMetadata(send, null),
+    }));
+    this.#client.updateBrokers(read.metadata);
+    const known = this.#newest;
+    if (known?.metadata.clusterId === read.metadata.clusterId && read.offset < known.offset)
+      return { metadata: known.metadata, isLatest: false };
+    this.#newest = read;
+    return { metadata: read.metadata, isLatest: true };
   }
 
   async #readBroker(

@@ -12,7 +12,6 @@ import type {
   TopicSummary,
 } from "../../api/types.ts";
 import { addressText } from "../../../base/address.ts";
-import type { Group } from "../../../client/groups.ts";
 import { type SampledGroup, sampleGroup } from "./lag.ts";
 import type { Reading } from "./reader.ts";
 
@@ -20,6 +19,11 @@ import type { Reading } from "./reader.ts";
 export interface Sample {
   /** Null for the empty sample that precedes the first. */
   readonly timeMs: number | null;
+  /** Whether the metadata is from a broker that reaches the active controller. */
+  readonly isCurrent: boolean;
+  /** Whether every coordinator has listed its groups, or its transactions. */
+  readonly hasAllGroups: boolean;
+  readonly hasAllTransactions: boolean;
   readonly clusterId: string | null;
   readonly nodes: readonly Omit<NodeSummary, "state">[];
   readonly quorum: Quorum | null;
@@ -39,6 +43,9 @@ export interface SampledTopic {
 
 export const EMPTY_SAMPLE: Sample = {
   timeMs: null,
+  isCurrent: false,
+  hasAllGroups: false,
+  hasAllTransactions: false,
   clusterId: null,
   nodes: [],
   quorum: null,
@@ -57,7 +64,7 @@ type TopicMetadata = MetadataResponse["topics"][number];
 
 /** Builds the sample that follows `previous`, which supplies what a broker did not report this time. */
 export function nextSample(previous: Sample, reading: Reading, timeMs: number): Sample {
-  const { metadata, quorum } = reading;
+  const { metadata, isCurrent, quorum, brokers } = reading;
   const elapsedMs = timeMs - (previous.timeMs ?? -Infinity);
   const topics = new Map(
     metadata.topics
@@ -67,18 +74,23 @@ export function nextSample(previous: Sample, reading: Reading, timeMs: number): 
       .sort(([a], [b]) => (a < b ? -1 : 1)),
   );
   const partitions = [...topics.values()].flatMap((topic) => topic.partitions);
-  const groups = groupsOf(reading, previous, partitions)
-    .sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
-    .map((group) => [group.groupId, sampleGroup(group, topics)] as const);
+  const hasAll = (list: "groups" | "transactions", topic: string): boolean =>
+    [...brokers.values()].every((broker) => broker[list] !== null) &&
+    (topics.get(topic)?.summary.problemCounts.offline ?? 0) === 0;
+  const hasAllGroups = hasAll("groups", GROUP_METADATA_TOPIC);
+  const hasAllTransactions = hasAll("transactions", TRANSACTION_STATE_TOPIC);
   return {
     timeMs,
+    isCurrent,
+    hasAllGroups,
+    hasAllTransactions,
     clusterId: metadata.clusterId,
     nodes: nodesOf(reading, previous, partitions),
     quorum,
     topics,
     partitions,
-    groups: new Map(groups),
-    transactions: transactionsOf(reading, previous, partitions).sort(
+    groups: groupsOf(reading, hasAllGroups ? EMPTY_SAMPLE : previous, topics),
+    transactions: transactionsOf(reading, hasAllTransactions ? EMPTY_SAMPLE : previous).sort(
       (a, b) => a.startMs - b.startMs,
     ),
   };
@@ -91,18 +103,6 @@ export function countProblems(
   const counts = { offline: 0, "under-min-isr": 0, "under-replicated": 0 };
   for (const { problems } of partitions) for (const problem of problems) counts[problem] += 1;
   return counts;
-}
-
-/**
- * Whether the leaders and ISRs are only the last known ones, because no active controller updates them. A cluster
- * may also not describe its quorum at all. Its metadata is then trusted unless it names a leader that is offline.
- */
-export function isMetadataStale(quorum: Quorum | null, nodes: Sample["nodes"]): boolean {
-  if (quorum !== null) return false;
-  return nodes.some(
-    ({ roles, isOnline, leaderCount }) =>
-      roles.includes("controller") || (!isOnline && leaderCount > 0),
-  );
 }
 
 function sampleTopic(
@@ -119,13 +119,11 @@ function sampleTopic(
   const partitions = topic.partitions
     .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
     .map((each) => samplePartition(name, each, reading, before[each.partitionIndex]));
-  let offsetCount = 0;
   let growth = 0;
   let replicationFactor = Infinity;
-  for (const { partition, replicas, logStartOffset, highWatermark } of partitions) {
+  for (const { partition, replicas, highWatermark } of partitions) {
     replicationFactor = Math.min(replicationFactor, replicas.length);
     if (highWatermark === null) continue;
-    offsetCount += Math.max(0, highWatermark - (logStartOffset ?? 0));
     growth += Math.max(0, highWatermark - (before[partition]?.highWatermark ?? highWatermark));
   }
   const hasRate = before.length > 0 && elapsedMs > 0 && elapsedMs <= MAX_SAMPLE_GAP_MS;
@@ -135,10 +133,19 @@ function sampleTopic(
     partitionCount: partitions.length,
     replicationFactor,
     problemCounts: countProblems(partitions),
-    offsetCount,
+    offsetCount: offsetCountOf(partitions),
     recordsPerSecond: hasRate ? (growth * 1000) / elapsedMs : null,
   };
   return { topicId, summary, partitions };
+}
+
+function offsetCountOf(partitions: readonly PartitionSummary[]): number | null {
+  let count = 0;
+  for (const { logStartOffset, highWatermark } of partitions) {
+    if (highWatermark === null) return null;
+    count += Math.max(0, highWatermark - (logStartOffset ?? 0));
+  }
+  return count;
 }
 
 function samplePartition(
@@ -176,38 +183,28 @@ function problemsOf(
   return isrNodes.length < replicaNodes.length ? ["under-replicated"] : [];
 }
 
-/** Returns the listed groups. While a coordinator may be missing, the groups known before remain. */
+/** Returns the listed groups, and as last known the others of `retained`. */
 function groupsOf(
   { brokers }: Reading,
-  previous: Sample,
-  partitions: readonly PartitionSummary[],
-): Group[] {
-  const lists = [...brokers.values()].map(({ groups }) => groups);
-  const isIncomplete =
-    lists.includes(null) || hasOfflinePartition(GROUP_METADATA_TOPIC, partitions);
-  const retained = isIncomplete ? [...previous.groups.values()].map(({ group }) => group) : [];
-  const all = [...retained, ...lists.flatMap((groups) => groups ?? [])];
-  return [...new Map(all.map((group) => [group.groupId, group])).values()];
+  retained: Sample,
+  topics: Sample["topics"],
+): Sample["groups"] {
+  const listed = [...brokers.values()].flatMap(({ groups }) => groups ?? []);
+  const all = new Map<string, SampledGroup>();
+  for (const [id, { group }] of retained.groups) all.set(id, sampleGroup(group, topics, false));
+  for (const group of listed) all.set(group.groupId, sampleGroup(group, topics, true));
+  return new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Returns the open transactions. While a coordinator may be missing, those that it last listed remain. */
-function transactionsOf(
-  { brokers }: Reading,
-  previous: Sample,
-  partitions: readonly PartitionSummary[],
-): OpenTransaction[] {
-  const lists = [...brokers.values()].map(({ transactions }) => transactions);
-  const isIncomplete =
-    lists.includes(null) || hasOfflinePartition(TRANSACTION_STATE_TOPIC, partitions);
-  const retained = previous.transactions.filter(
-    ({ coordinator }) => isIncomplete && (brokers.get(coordinator)?.transactions ?? null) === null,
-  );
-  const all = [...retained, ...lists.flatMap((transactions) => transactions ?? [])];
+/** Returns the listed transactions, and those of `retained` whose coordinator does not respond. */
+function transactionsOf({ brokers }: Reading, retained: Sample): OpenTransaction[] {
+  const all = [
+    ...retained.transactions.filter(
+      ({ coordinator }) => (brokers.get(coordinator)?.transactions ?? null) === null,
+    ),
+    ...[...brokers.values()].flatMap(({ transactions }) => transactions ?? []),
+  ];
   return [...new Map(all.map((each) => [each.transactionalId, each])).values()];
-}
-
-function hasOfflinePartition(name: string, partitions: readonly PartitionSummary[]): boolean {
-  return partitions.some(({ topic, leader }) => leader === null && topic === name);
 }
 
 /** Metadata lists only the unfenced brokers, so the others are known from their replicas or from before. */

@@ -12,7 +12,7 @@ export const PATIENCE_MS = 1000;
 export class Poll<T> {
   /** The result of the last successful read. */
   value: T | null = null;
-  /** Whether the last completed read has failed. */
+  /** Whether the last read has failed, or is still in flight when the next one is due. */
   hasFailed = false;
   readonly #clock: Clock;
   #isReading = false;
@@ -23,7 +23,10 @@ export class Poll<T> {
 
   /** Starts a read unless one is in flight. Waits a short time for it, unless the last one has failed. */
   async refresh(read: () => Promise<T>): Promise<void> {
-    if (this.#isReading) return;
+    if (this.#isReading) {
+      this.hasFailed = true;
+      return;
+    }
     const reading = this.#read(read);
     if (!this.hasFailed) await within(PATIENCE_MS, reading, this.#clock);
   }

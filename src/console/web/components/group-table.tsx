@@ -1,19 +1,19 @@
 import { formatList, printable } from "../../../harness/report/text.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
-import type { GroupSummary } from "../../api/types.ts";
+import type { GroupSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";
 import { formatNumber, UNKNOWN } from "../text/format.ts";
 import { linkTo } from "../text/links.ts";
-import { GroupState } from "./status.tsx";
+import { GroupState, Lag } from "./status.tsx";
 import { type Column, ListTable } from "./table.tsx";
 
-const COLUMNS: readonly Column<GroupSummary>[] = [
+const COLUMNS: readonly Column<Rated<GroupSummary>>[] = [
   {
     title: "Group",
     layout: "clipped",
     cell: ({ groupId }) => <a href={linkTo("groups", groupId)}>{printable(groupId) || '""'}</a>,
   },
-  { title: "State", cell: ({ state }) => <GroupState state={state} /> },
+  { title: "State", cell: (group) => <GroupState {...group} /> },
   {
     title: "Topics",
     isSecondary: true,
@@ -28,7 +28,7 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
     cell: ({ coordinator }) => coordinator,
   },
   { title: "Members", layout: "number", cell: ({ memberCount }) => formatNumber(memberCount) },
-  { title: "Lag", layout: "number", cell: ({ lag }) => formatNumber(lag) },
+  { title: "Lag", layout: "number", cell: (group) => <Lag {...group} /> },
 ];
 
 /** The live list of the groups that match `filter`. */

@@ -10,7 +10,7 @@ interface LoadedProps<Data> {
 
 /** Renders the last result of a repeated request, below the reason why a later one has failed. */
 export function Loaded<Data>({ from: { data, error }, children }: LoadedProps<Data>) {
-  const isExplainedByBanner = useCluster().isDisconnected && data !== null;
+  const isExplainedByBanner = useCluster().outage !== null && data !== null;
   return (
     <>
       {error !== null && !isExplainedByBanner && <ErrorNotice message={error.message} />}

@@ -69,9 +69,7 @@ export function NodeButtons({ subject, nodes, only }: NodeButtonsProps) {
   return (
     <>
       {operations.map(([label, { title, states, isFault, run }]) => {
-        const ids = nodes
-          .filter(({ state }) => state !== null && states.includes(state))
-          .map(({ id }) => id);
+        const ids = idsIn(states, nodes);
         return (
           <ActionButton
             key={label}
@@ -86,4 +84,25 @@ export function NodeButtons({ subject, nodes, only }: NodeButtonsProps) {
       })}
     </>
   );
+}
+
+/** The buttons that bring back the nodes that are down or paused, if there are any. */
+export function RecoveryButtons({ nodes }: Pick<NodeButtonsProps, "nodes">) {
+  return (
+    <>
+      {(["Start", "Resume"] as const).map((verb) => {
+        const ids = idsIn(OPERATIONS[verb].states, nodes);
+        const label = `${verb} ${ids.length === 1 ? "node" : "nodes"} ${ids.join(", ")}`;
+        return (
+          ids.length > 0 && (
+            <ActionButton key={verb} label={label} run={() => OPERATIONS[verb].run(ids)} />
+          )
+        );
+      })}
+    </>
+  );
+}
+
+function idsIn(states: readonly NodeState[], nodes: NodeButtonsProps["nodes"]): number[] {
+  return nodes.filter(({ state }) => state !== null && states.includes(state)).map(({ id }) => id);
 }

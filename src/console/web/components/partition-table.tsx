@@ -1,6 +1,6 @@
 import { partitionName } from "../../../harness/report/text.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
-import type { PartitionSummary } from "../../api/types.ts";
+import type { PartitionSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";
 import { formatNumber, UNKNOWN } from "../text/format.ts";
 import { linkToPartition } from "../text/links.ts";
@@ -17,9 +17,9 @@ export const PARTITION_COLUMN: Column<{ topic: string; partition: number }> = {
   ),
 };
 
-const COLUMNS: readonly Column<PartitionSummary>[] = [
+const COLUMNS: readonly Column<Rated<PartitionSummary>>[] = [
   PARTITION_COLUMN,
-  { title: "Status", cell: ({ problems }) => <PartitionStatus problems={problems} /> },
+  { title: "Status", cell: (row) => <PartitionStatus {...row} /> },
   { title: "Replicas", cell: (row) => <Replicas {...row} /> },
   { title: "Leader", isSecondary: true, layout: "number", cell: ({ leader }) => leader ?? UNKNOWN },
   {

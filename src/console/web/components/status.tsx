@@ -1,7 +1,16 @@
 // The small indicators that several pages share.
+import type { ComponentChildren } from "preact";
 import type { NodeState } from "../../../harness/control/api/types.ts";
-import type { NodeSummary, PartitionProblem, PartitionSummary } from "../../api/types.ts";
-import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
+import { roleOf } from "../../api/replica-role.ts";
+import type {
+  GroupSummary,
+  NodeSummary,
+  PartitionProblem,
+  PartitionSummary,
+  Rated,
+} from "../../api/types.ts";
+import { useCluster, useIsCurrent } from "../data/cluster.ts";
+import { formatNumber } from "../text/format.ts";
 import { Badge, type Tone } from "./badge.tsx";
 
 export const PROBLEMS = {
@@ -13,6 +22,13 @@ export const PROBLEMS = {
 /** Most severe first. */
 export const PROBLEM_KINDS = ["offline", "under-min-isr", "under-replicated"] as const;
 
+const HEALTHY = { label: "Healthy", tone: "good" } as const;
+const GROUP_TONES: Readonly<Record<string, Tone>> = {
+  Stable: "good",
+  Empty: "neutral",
+  Dead: "neutral",
+};
+
 const NODE_STATES: Readonly<Record<NodeState, readonly [string, Tone]>> = {
   starting: ["Starting", "warning"],
   running: ["Running", "good"],
@@ -23,43 +39,76 @@ const NODE_STATES: Readonly<Record<NodeState, readonly [string, Tone]>> = {
   crashed: ["Crashed", "error"],
 };
 
+/** A badge that says "Unknown" unless the value that it stands for is current. */
+export function StateBadge({
+  of,
+  tone,
+  children,
+}: {
+  of: Rated<object>;
+  tone: Tone;
+  children: ComponentChildren;
+}) {
+  return useIsCurrent(of) ? <Badge tone={tone}>{children}</Badge> : <Badge>Unknown</Badge>;
+}
+
 /** A partition's most severe problem. */
-export function PartitionStatus({ problems: [problem] }: Pick<PartitionSummary, "problems">) {
-  if (!useIsHealthKnown()) return <Badge>Unknown</Badge>;
-  if (problem === undefined) return <Badge tone="good">Healthy</Badge>;
-  return <Badge tone={PROBLEMS[problem].tone}>{PROBLEMS[problem].label}</Badge>;
+export function PartitionStatus(partition: Rated<Pick<PartitionSummary, "problems">>) {
+  const [problem] = partition.problems;
+  const { label, tone } = problem === undefined ? HEALTHY : PROBLEMS[problem];
+  return (
+    <StateBadge of={partition} tone={tone}>
+      {label}
+    </StateBadge>
+  );
 }
 
 export function NodeStateBadge({ state }: { state: NodeState }) {
+  const { outage, isServerLost } = useCluster();
+  if (isServerLost) return <Badge>Unknown</Badge>;
   const [label, tone] = NODE_STATES[state];
-  return <Badge tone={tone}>{label}</Badge>;
+  const isWaiting = state === "starting" && outage?.isQuorumLost === true;
+  return <Badge tone={tone}>{isWaiting ? "Waiting for the quorum" : label}</Badge>;
 }
 
 /** The state of a node's process if that explains its absence, or else whether it is online. */
 export function NodeStatus({ state, isOnline }: Pick<NodeSummary, "state" | "isOnline">) {
+  const { outage, isServerLost } = useCluster();
   if (state !== null && state !== "running") return <NodeStateBadge state={state} />;
-  return isOnline ? <Badge tone="good">Online</Badge> : <Badge tone="error">Offline</Badge>;
+  if (isServerLost) return <Badge>Unknown</Badge>;
+  if (isOnline) return <Badge tone="good">Online</Badge>;
+  // During an outage, a node may be fenced or silent only because of the others.
+  if (outage !== null && state !== null) return <NodeStateBadge state={state} />;
+  return <Badge tone="error">Offline</Badge>;
 }
 
-export function GroupState({ state }: { state: string }) {
-  if (useCluster().isDisconnected) return <Badge>Unknown</Badge>;
-  if (state === "Stable") return <Badge tone="good">{state}</Badge>;
+export function GroupState(group: Rated<Pick<GroupSummary, "state">>) {
   return (
-    <Badge tone={state === "Empty" || state === "Dead" ? "neutral" : "warning"}>{state}</Badge>
+    <StateBadge of={group} tone={GROUP_TONES[group.state] ?? "warning"}>
+      {group.state}
+    </StateBadge>
   );
 }
 
-/** One chip per replica: filled for the leader, tinted in the ISR, and dashed outside it. */
-export function Replicas({
-  replicas,
-  leader,
-  isr,
-}: Pick<PartitionSummary, "replicas" | "leader" | "isr">) {
+/** A group's lag, with a badge if the true one may differ. */
+export function Lag(group: Rated<GroupSummary>) {
+  const isCurrent = useIsCurrent(group);
+  if (isCurrent && group.isLagComplete) return <>{formatNumber(group.lag)}</>;
+  return (
+    <>
+      {formatNumber(group.lag)}{" "}
+      <Badge tone="warning">{isCurrent ? "Incomplete" : "Last known"}</Badge>
+    </>
+  );
+}
+
+/** One chip per replica: filled for the leader, tinted in the ISR, dashed outside it, and gray if unknown. */
+export function Replicas(partition: Rated<Pick<PartitionSummary, "replicas" | "leader" | "isr">>) {
+  const isCurrent = useIsCurrent(partition);
   return (
     <span class="row">
-      {replicas.map((id) => {
-        const follower = isr.includes(id) ? "in-sync" : "out-of-sync";
-        const role = id === leader ? "leader" : follower;
+      {partition.replicas.map((id) => {
+        const role = roleOf({ ...partition, isCurrent }, id);
         const label = `Node ${id}: ${role}`;
         return (
           <span key={id} class={`replica ${role}`} role="img" aria-label={label} title={label}>

@@ -1,9 +1,13 @@
 import type { ComponentChildren } from "preact";
 import type { Page } from "../../api/types.ts";
+import { useIsCurrent } from "../data/cluster.ts";
 import { PAGE_SIZE, type Paging, usePaging } from "../data/use-list.ts";
 import type { Polled } from "../data/use-poll.ts";
 import { Loaded } from "./loaded.tsx";
 import { Pager } from "./pager.tsx";
+
+const UNKNOWN_LIST = "Unknown until the nodes that are offline return, or are replaced.";
+const PARTIAL_LIST = "This list is the last known, and may be incomplete.";
 
 export interface Column<Row> {
   readonly title: string;
@@ -45,11 +49,13 @@ export function ListTable<Row>({
   list,
   ...options
 }: TableOptions<Row> & { list: Polled<Page<Row>> & Paging }) {
+  const isCurrent = useIsCurrent({ isCurrent: list.data?.isComplete === true });
   return (
     <Loaded from={list}>
       {({ items, total }) => (
         <>
-          <Rows {...options} rows={items} />
+          <Rows {...options} rows={items} empty={isCurrent ? options.empty : UNKNOWN_LIST} />
+          {!isCurrent && total > 0 && <p class="muted small">{PARTIAL_LIST}</p>}
           <Pager skip={list.skip} setSkip={list.setSkip} pageSize={PAGE_SIZE} total={total} />
         </>
       )}

@@ -9,13 +9,15 @@ export function Tiles({ children }: { children: ComponentChildren }) {
 interface TileProps {
   readonly label: string;
   readonly tone?: Tone;
+  /** False for a value that is only the last known. */
+  readonly isCurrent?: boolean;
   readonly children: ComponentChildren;
 }
 
-export function Tile({ label, tone, children }: TileProps) {
+export function Tile({ label, tone, isCurrent = true, children }: TileProps) {
   return (
     <div class={tone}>
-      <dt>{label}</dt>
+      <dt>{isCurrent ? label : `${label} (last known)`}</dt>
       <dd>{children}</dd>
     </div>
   );

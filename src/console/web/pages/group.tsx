@@ -1,13 +1,14 @@
 import { partitionName, printable } from "../../../harness/report/text.ts";
-import type { GroupDetails, GroupMember, PartitionLag } from "../../api/types.ts";
+import type { GroupDetails, GroupMember, PartitionLag, Rated } from "../../api/types.ts";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";
 import { Loaded } from "../components/loaded.tsx";
 import { Page } from "../components/page.tsx";
 import { PARTITION_COLUMN } from "../components/partition-table.tsx";
-import { GroupState } from "../components/status.tsx";
+import { GroupState, Lag } from "../components/status.tsx";
 import { type Column, ListTable, Table } from "../components/table.tsx";
 import { Tile, Tiles } from "../components/tiles.tsx";
+import { useIsCurrent } from "../data/cluster.ts";
 import { useList } from "../data/use-list.ts";
 import { useQuery } from "../data/use-poll.ts";
 import { formatNumber, formatPartitions, UNKNOWN } from "../text/format.ts";
@@ -74,30 +75,29 @@ export function GroupPage({ group }: { group: string }) {
     <Page
       title={printable(group) || '""'}
       parents={[["Groups", linkTo("groups")]]}
-      badges={details.data && <GroupState state={details.data.state} />}
+      badges={details.data && <GroupState {...details.data} />}
     >
       <Loaded from={details}>{(data) => <Group {...data} />}</Loaded>
     </Page>
   );
 }
 
-function Group({
-  groupId,
-  lag,
-  members,
-  coordinator,
-  type,
-  assignor,
-  epochs,
-  lagHistory,
-}: GroupDetails) {
+function Group(group: Rated<GroupDetails>) {
+  const { groupId, members, coordinator, type, assignor, epochs, lagHistory } = group;
+  const isCurrent = useIsCurrent(group);
   const partitions = useList("groupPartitions", { group: groupId });
   return (
     <>
       <Tiles>
-        <Tile label="Lag">{formatNumber(lag)}</Tile>
-        <Tile label="Members">{formatNumber(members.length)}</Tile>
-        <Tile label="Coordinator">Node {coordinator}</Tile>
+        <Tile label="Lag">
+          <Lag {...group} />
+        </Tile>
+        <Tile label="Members" isCurrent={isCurrent}>
+          {formatNumber(members.length)}
+        </Tile>
+        <Tile label="Coordinator" isCurrent={isCurrent}>
+          Node {coordinator}
+        </Tile>
         <Tile label="Protocol">{type}</Tile>
         {epochs !== null && (
           <>
@@ -124,7 +124,9 @@ function Group({
             ...ID_COLUMNS,
           ]}
           keyOf={({ memberId }) => memberId}
-          empty="The group has no members."
+          empty={
+            isCurrent ? "The group has no members." : "Unknown until its coordinator responds."
+          }
         />
       </Card>
       <Card title="Partitions">

@@ -1,5 +1,5 @@
-import type { NodeSummary, PartitionProblem, Quorum, QuorumMember } from "../../api/types.ts";
-import { Badge } from "../components/badge.tsx";
+import type { NodeSummary, Quorum, QuorumMember } from "../../api/types.ts";
+import { Badge, type Tone } from "../components/badge.tsx";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";
 import { Page } from "../components/page.tsx";
@@ -8,7 +8,7 @@ import { NodeStatus, PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
 import { type Column, Table } from "../components/table.tsx";
 import { Tile, Tiles } from "../components/tiles.tsx";
 import { useChoice } from "../data/address.ts";
-import { useCluster, useIsHealthKnown } from "../data/cluster.ts";
+import { useCluster } from "../data/cluster.ts";
 import { capitalize, formatCompact, formatNumber, formatTime, UNKNOWN } from "../text/format.ts";
 
 const NODE_COLUMNS: readonly Column<NodeSummary>[] = [
@@ -44,7 +44,9 @@ const QUORUM_COLUMNS: readonly Column<QuorumMember>[] = [
 
 export function OverviewPage() {
   const { clusterId, nodes, quorum, throughput, problemCounts, ...counts } = useCluster();
-  const isServerLost = counts.isDisconnected && counts.connection.problem === null;
+  // Without a supervisor, nodes that the console cannot reach may still be running.
+  const knowsNodes =
+    !counts.isServerLost && (counts.hasControlApi || counts.connection.problem === null);
   const onlineCount = nodes.filter(({ isOnline }) => isOnline).length;
   const summary = [
     `Topics: ${formatNumber(counts.topicCount)}`,
@@ -56,20 +58,23 @@ export function OverviewPage() {
     <Page title="Overview" actions={<span class="muted small">{summary.join(" · ")}</span>}>
       <Tiles>
         <Tile label="Nodes online" tone={onlineCount < nodes.length ? "warning" : "neutral"}>
-          {isServerLost ? "Unknown" : `${onlineCount} of ${nodes.length}`}
+          {knowsNodes ? `${onlineCount} of ${nodes.length}` : "Unknown"}
         </Tile>
         <Tile label="Active controller" tone={quorum === null ? "warning" : "neutral"}>
           {quorum === null ? "Unknown" : `Node ${quorum.leaderId}`}
         </Tile>
-        <Tile label="Partitions">{formatNumber(counts.partitionCount)}</Tile>
+        <CountTile label="Partitions" tone="neutral" count={counts.partitionCount} />
         {PROBLEM_KINDS.toReversed().map((kind) => (
-          <ProblemTile key={kind} kind={kind} count={problemCounts?.[kind] ?? null} />
+          <CountTile key={kind} {...PROBLEMS[kind]} count={problemCounts?.[kind] ?? null} />
         ))}
       </Tiles>
       <Card
         title="Throughput"
         aside={
-          <span class="muted">{formatCompact(throughput.values.at(-1) ?? null)} records/s</span>
+          <span class="muted">
+            {formatCompact(counts.outage === null ? (throughput.values.at(-1) ?? null) : null)}{" "}
+            records/s
+          </span>
         }
       >
         <Chart label="Records per second" series={throughput} />
@@ -92,11 +97,10 @@ export function OverviewPage() {
 }
 
 function LeaderCount({ leaderCount }: NodeSummary) {
-  return <>{useIsHealthKnown() ? formatNumber(leaderCount) : UNKNOWN}</>;
+  return <>{useCluster().problemCounts === null ? UNKNOWN : formatNumber(leaderCount)}</>;
 }
 
-function ProblemTile({ kind, count }: { kind: PartitionProblem; count: number | null }) {
-  const { label, tone } = PROBLEMS[kind];
+function CountTile({ label, tone, count }: { label: string; tone: Tone; count: number | null }) {
   if (count === null)
     return (
       <Tile label={label} tone="warning">
@@ -127,7 +131,6 @@ function QuorumCard({ quorum }: { quorum: Quorum | null }) {
 }
 
 function ProblemsCard() {
-  const isHealthKnown = useIsHealthKnown();
   const kinds = ["any", ...PROBLEM_KINDS.toReversed()] as const;
   const [problem, setProblem] = useChoice("problem", kinds);
   const buttons = kinds.map((kind) => (
@@ -141,13 +144,7 @@ function ProblemsCard() {
       : "No partition has this problem.";
   return (
     <Card title="Partitions with problems" aside={buttons}>
-      {isHealthKnown ? (
-        <PartitionTable filter={{ problem }} empty={empty} />
-      ) : (
-        <p class="empty">
-          The state of the partitions is unknown until an active controller responds.
-        </p>
-      )}
+      <PartitionTable filter={{ problem }} empty={empty} />
     </Card>
   );
 }

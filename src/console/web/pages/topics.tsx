@@ -1,19 +1,18 @@
-import type { TopicSummary } from "../../api/types.ts";
+import type { Rated, TopicSummary } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Checkbox } from "../components/checkbox.tsx";
 import { Page } from "../components/page.tsx";
 import { Search, useSearch } from "../components/search.tsx";
-import { PROBLEM_KINDS, PROBLEMS } from "../components/status.tsx";
+import { PROBLEM_KINDS, PROBLEMS, StateBadge } from "../components/status.tsx";
 import { type Column, ListTable } from "../components/table.tsx";
 import { useParameter } from "../data/address.ts";
-import { useIsHealthKnown } from "../data/cluster.ts";
 import { useList } from "../data/use-list.ts";
 import { formatCompact, formatNumber } from "../text/format.ts";
 import { linkTo } from "../text/links.ts";
 import { CreateTopicButton } from "./topic/create.tsx";
 import { DeleteTopicButton } from "./topic/delete.tsx";
 
-const COLUMNS: readonly Column<TopicSummary>[] = [
+const COLUMNS: readonly Column<Rated<TopicSummary>>[] = [
   {
     title: "Topic",
     layout: "prose",
@@ -81,10 +80,19 @@ export function TopicsPage() {
 }
 
 /** The number of partitions with the topic's most severe problem. */
-function TopicStatus({ problemCounts }: TopicSummary) {
-  if (!useIsHealthKnown()) return <Badge>Unknown</Badge>;
-  const kind = PROBLEM_KINDS.find((each) => problemCounts[each] > 0);
-  if (kind === undefined) return <Badge tone="good">Healthy</Badge>;
+function TopicStatus(topic: Rated<TopicSummary>) {
+  const kind = PROBLEM_KINDS.find((each) => topic.problemCounts[each] > 0);
+  if (kind === undefined)
+    return (
+      <StateBadge of={topic} tone="good">
+        Healthy
+      </StateBadge>
+    );
   const { label, tone } = PROBLEMS[kind];
-  return <Badge tone={tone}>{`${label}: ${formatNumber(problemCounts[kind])}`}</Badge>;
+  return (
+    <StateBadge
+      of={topic}
+      tone={tone}
+    >{`${label}: ${formatNumber(topic.problemCounts[kind])}`}</StateBadge>
+  );
 }

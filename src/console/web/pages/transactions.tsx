@@ -1,7 +1,8 @@
 import { printable } from "../../../harness/report/text.ts";
-import type { OpenTransaction } from "../../api/types.ts";
+import type { OpenTransaction, Rated } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Page } from "../components/page.tsx";
+import { StateBadge } from "../components/status.tsx";
 import { type Column, ListTable } from "../components/table.tsx";
 import { useList } from "../data/use-list.ts";
 import { formatDuration, formatPartitions } from "../text/format.ts";
@@ -27,7 +28,7 @@ export function TransactionsPage() {
   );
 }
 
-function columnsAt(nowMs: number): Column<OpenTransaction>[] {
+function columnsAt(nowMs: number): Column<Rated<OpenTransaction>>[] {
   return [
     {
       title: "Transactional id",
@@ -36,9 +37,11 @@ function columnsAt(nowMs: number): Column<OpenTransaction>[] {
     },
     {
       title: "State",
-      cell: ({ state, startMs, timeoutMs }) => (
+      cell: ({ state, startMs, timeoutMs, isCurrent }) => (
         <span class="row">
-          <Badge tone="accent">{state}</Badge>
+          <StateBadge of={{ isCurrent }} tone="accent">
+            {state}
+          </StateBadge>
           {nowMs - startMs > timeoutMs && <Badge tone="error">Past its timeout</Badge>}
         </span>
       ),

@@ -11,6 +11,11 @@ const SEPARATE_CONTROLLER =
 
 const NEW_CLUSTER = "To go on with an empty cluster, wipe all nodes, and then start them together.";
 
+const START_TOGETHER = "Start several with one call, or concurrently.";
+
+/** The sentences of `explainNoController` that concern only the code of a test. */
+export const ADVICE_FOR_CODE: readonly string[] = [START_TOGETHER, SEPARATE_CONTROLLER];
+
 /** Returns the voters that can win an election. If there is none, the quorum is lost until the test acts. */
 export function electableAmong(
   voters: readonly Voter[],
@@ -51,7 +56,8 @@ export function explainNoController(
     `The controller quorum is lost, so no leader or ISR can change; ${needs}.`,
     ...faults,
     ...wipes,
-    "Start, resume or reconnect enough of these nodes. Start several with one call, or concurrently.",
+    "Start, resume or reconnect enough of these nodes.",
+    START_TOGETHER,
     ...alternative,
   ];
 }
@@ -63,6 +69,13 @@ export function explainStranded(brokerIds: readonly number[]): readonly string[]
     "The disks of all controllers were wiped, and a broker with the old metadata does not join their new quorum. " +
       `To go on with an empty cluster, also wipe and start node ${brokerIds.join(", ")}.`,
   ];
+}
+
+/** Returns a sentence that lists the blocked links, if there are any. */
+export function describeBlockedLinks(links: readonly LinkFault[]): readonly string[] {
+  const blocked = links.filter(({ isBlocked }) => isBlocked);
+  const directions = blocked.map(({ from, to }) => `${from} to ${to}`).join(", ");
+  return blocked.length === 0 ? [] : [`Traffic between nodes is blocked: ${directions}.`];
 }
 
 export function majorityOf(voters: readonly unknown[]): number {

@@ -13,6 +13,7 @@ import type { CoordinatorKey, LinkFault } from "../../control/api/types.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import { Blocked, Deadline, Pending } from "../../../client/wait.ts";
 import {
+  describeBlockedLinks,
   electableAmong,
   explainNoController,
   explainStranded,
@@ -183,7 +184,7 @@ export class Snapshot {
     const replicas = this.#replicasOf(partition);
     const available = replicas.filter((node) => isLive(node) && reachesLeader(node));
     const availableIds = available.map(({ id }) => id);
-    const faults = [...statesOfDown(replicas), ...this.#blockedLinks()];
+    const faults = [...statesOfDown(replicas), ...describeBlockedLinks(this.#links)];
     if (available.length < Math.min(minInsyncReplicas, replicas.length)) {
       const rule = `${nameOf(partition)} cannot commit, because min.insync.replicas is ${minInsyncReplicas} and the available replicas are [${availableIds.join(", ")}].`;
       return new Blocked([rule, ...faults, RESTORE_REPLICAS].join(" "));
@@ -268,7 +269,7 @@ export class Snapshot {
     if (this.#loss.strandedBrokerIds.includes(node.id)) return new Blocked(notFollowing(node));
     if (node.state !== "running") {
       if (this.controller === undefined) return this.#pendingOnQuorum(NO_CONTROLLER);
-      return new Pending([node.describeState(), ...this.#blockedLinks()].join(" "));
+      return new Pending([node.describeState(), ...describeBlockedLinks(this.#links)].join(" "));
     }
     const [problem] = this.#problemsOf(node);
     if (problem !== undefined) return this.#pendingOnQuorum(problem);
@@ -303,7 +304,7 @@ export class Snapshot {
     return [
       ...this.#nodes.flatMap((node) => this.#problemsOf(node)),
       ...this.#nodes.filter((node) => this.#isJoiningQuorum(node)).map(notVoter),
-      ...this.#blockedLinks(),
+      ...describeBlockedLinks(this.#links),
       ...(this.controller === undefined ? [NO_CONTROLLER] : []),
       ...this.connectedBrokers.filter((node) => !this.#followsController(node)).map(notFollowing),
       ...partitionProblems(this.partitions),
@@ -330,7 +331,7 @@ export class Snapshot {
     if (strandedBrokerIds.length > 0) return explainStranded(strandedBrokerIds);
     if (this.controller !== undefined && this.#electable().length > 0) return [];
     const voters = this.#voters();
-    const faults = [...statesOfDown(voters), ...this.#blockedLinks()];
+    const faults = [...statesOfDown(voters), ...describeBlockedLinks(this.#links)];
     return explainNoController(voters, this.#links, faults, formerVoterIds);
   }
 
@@ -357,7 +358,7 @@ export class Snapshot {
     if (electable.length === 0 || brokers.some(isAvailable))
       return this.pendingOnController(reason);
     const remedy = `Start, resume or reconnect node ${brokers.map(({ id }) => id).join(" or ")}.`;
-    return new Blocked([reason, ...this.#blockedLinks(), remedy].join(" "));
+    return new Blocked([reason, ...describeBlockedLinks(this.#links), remedy].join(" "));
   }
 
   #brokers(): readonly SupervisedNode[] {
@@ -398,12 +399,6 @@ export class Snapshot {
     return [...this.#views].flatMap(([{ id }, { degradedChecks = [] }]) =>
       degradedChecks.map((detail) => `Node ${id} is degraded. ${detail}`),
     );
-  }
-
-  #blockedLinks(): readonly string[] {
-    const blocked = this.#links.filter(({ isBlocked }) => isBlocked);
-    const directions = blocked.map(({ from, to }) => `${from} to ${to}`).join(", ");
-    return blocked.length === 0 ? [] : [`Traffic between nodes is blocked: ${directions}.`];
   }
 
   /** Returns null if `select` gives the same for the newest view and for each broker that can catch up. */

@@ -107,7 +107,7 @@ export class Supervisor implements Operations {
   readonly #gate = new RequestGate(this.#nodes);
   readonly #scenarios = new StartedScenarios();
   readonly #mutations = new KeyedMutex();
-  readonly #wipes: WipedDisks;
+  readonly wipes: WipedDisks;
   /** The mutations that are queued or in progress. */
   #mutationCount = 0;
   /** Whether the internal topics were wiped with all others, and have not been created again. */
@@ -117,7 +117,7 @@ export class Supervisor implements Operations {
     this.#host = host;
     this.#backend = backend;
     this.#capabilities = new Capabilities(backend.info, this.#nodes);
-    this.#wipes = new WipedDisks(this.#nodes, {
+    this.wipes = new WipedDisks(this.#nodes, {
       votesWithEmptyDisk: backend.info.kind === "kafka",
     });
     this.security = backend.security;
@@ -195,7 +195,7 @@ export class Supervisor implements Operations {
         this.#timeline.writer.append({ kind: "node-add", nodeId: node.id });
       },
       onChange: (node) => {
-        this.#wipes.onChange();
+        this.wipes.onChange();
         this.#timeline.onChange(node);
         this.#history.onNodeState(node.id, node.state);
         this.#host.onChange();
@@ -419,7 +419,7 @@ export class Supervisor implements Operations {
       await node.wipe();
       this.#securityOperations.onWipe();
       this.#record("wipe-disk", { nodes: [node.id] }, [node]);
-      const createdBeforeMs = this.#wipes.onWipe(node, this.#timeline.nowMs());
+      const createdBeforeMs = this.wipes.onWipe(node, this.#timeline.nowMs());
       if (createdBeforeMs === null) return;
       this.#timeline.writer.append({ kind: "topics-lost", createdBeforeMs });
       this.#lacksInternalTopics = true;
@@ -789,7 +789,7 @@ export class Supervisor implements Operations {
   }
 
   async #snapshot(): Promise<Snapshot> {
-    const snapshot = await Snapshot.take(this.nodes, this.#links.all, { loss: this.#wipes.loss });
+    const snapshot = await Snapshot.take(this.nodes, this.#links.all, { loss: this.wipes.loss });
     this.#host.signal.throwIfAborted();
     return snapshot;
   }

@@ -2,20 +2,20 @@ import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
 import type { OpenTransaction } from "../../../../src/console/api/types.ts";
 import type { Group } from "../../../../src/client/groups.ts";
+import { assess } from "../../../../src/console/server/monitor/assessment.ts";
+import { partitionLagsOf } from "../../../../src/console/server/monitor/lag.ts";
 import { changesBetween } from "../../../../src/console/server/monitor/events.ts";
 import { MAX_POINTS } from "../../../../src/console/server/monitor/history.ts";
 import { IDLE_MS, Monitor } from "../../../../src/console/server/monitor/monitor.ts";
 import type { BrokerReading, Reading } from "../../../../src/console/server/monitor/reader.ts";
-import {
-  EMPTY_SAMPLE,
-  isMetadataStale,
-  nextSample,
-} from "../../../../src/console/server/monitor/sample.ts";
+import { EMPTY_SAMPLE, nextSample } from "../../../../src/console/server/monitor/sample.ts";
 import { PATIENCE_MS, Poll } from "../../../../src/console/server/monitor/waits.ts";
 import type { MetadataResponse } from "../../../../src/protocol/messages/03-metadata.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
 
 interface State {
+  /** False if no active controller responds. */
+  readonly isCurrent?: boolean;
   readonly topicId?: string;
   readonly partitionCount?: number;
   readonly leaderId?: number;
@@ -56,6 +56,7 @@ function readingOf(state: State = {}): Reading {
   };
   return {
     metadata: metadata as unknown as MetadataResponse,
+    isCurrent: state.isCurrent ?? true,
     quorum: null,
     minIsrs: new Map([["t", 2]]),
     brokers: new Map(isr.map((nodeId) => [nodeId, brokerOf(nodeId)])),
@@ -70,20 +71,42 @@ function sampleOf(...states: State[]) {
   );
 }
 
-describe("without a quorum, the metadata", () => {
-  test("is current if the cluster has no known controller and its leaders respond", () => {
-    expect(isMetadataStale(null, sampleOf({}).nodes)).toBe(false);
-    expect(isMetadataStale(null, sampleOf({ isr: [1, 2] }).nodes)).toBe(false);
+describe("without a supervisor", () => {
+  test.each([
+    ["its ISR responds", { isr: [1, 2] }, true],
+    ["its leader does not respond", { highWatermark: null }, false],
+    ["no active controller responds", { isCurrent: false }, false],
+  ])("whether a partition is current if %s", (_case, state, expected) => {
+    const sample = sampleOf(state);
+    expect(sample.partitions.map(assess(sample, true).isCurrent)).toEqual([expected]);
   });
 
-  test("is stale if it names a leader that does not respond", () => {
-    expect(isMetadataStale(null, sampleOf({ highWatermark: null }).nodes)).toBe(true);
+  test("the quorum is lost if most voters are offline, and unknown if no broker responds", () => {
+    const sample = sampleOf({ isr: [3], isCurrent: false });
+    const nodes = sample.nodes.map((node) => ({
+      ...node,
+      roles: ["broker", "controller"] as const,
+    }));
+    expect(assess({ ...sample, nodes }, true).outage?.explanation.join(" ")).toMatch(
+      /^The controller quorum is lost.* Node 1 is offline. Node 2 is offline. Start, .* these nodes.$/,
+    );
+    expect(assess({ ...sample, nodes }, false).outage).toMatchObject({ isQuorumLost: false });
   });
 
-  test("is stale if the cluster has controllers", () => {
-    const nodes = sampleOf({}).nodes.map((node) => ({ ...node, roles: ["controller"] as const }));
-    expect(isMetadataStale(null, nodes)).toBe(true);
+  test("a group whose coordinator does not respond is only the last known, and the list is incomplete", () => {
+    const sample = sampleOf({ committedOffset: 0 }, { highWatermark: null });
+    expect(sample.groups.get("g")?.summary.isCurrent).toBe(false);
+    expect(assess(sample, true)).toMatchObject({ hasAllGroups: false, hasAllTransactions: false });
   });
+});
+
+test("a group's lag is incomplete while a partition has no committed offset, which is listed too", () => {
+  const state = { highWatermark: 100, committedOffset: 100 };
+  expect(sampleOf(state).groups.get("g")?.summary).toMatchObject({ lag: 0, isLagComplete: true });
+  const { groups, topics } = sampleOf({ ...state, partitionCount: 3 });
+  const { group, summary } = groups.get("g")!;
+  expect(summary).toMatchObject({ lag: 0, isLagComplete: false });
+  expect(partitionLagsOf(group, topics).map(({ lag }) => lag)).toEqual([0, null, null]);
 });
 
 describe("a sample", () => {
@@ -205,6 +228,7 @@ describe("a broker that does not respond", () => {
     await clock.advance(PATIENCE_MS);
     await refreshing;
     await poll.refresh(never);
+    expect(poll.hasFailed).toBe(true);
     respond("late");
     await clock.runUntilIdle();
     expect(poll.value).toBe("late");

@@ -65,3 +65,17 @@ test.each([
 test("says nothing about a power loss if the fsynced offsets are unknown", () => {
   expect(exposureOf(logs(offsets(null, 9), null))).toBeNull();
 });
+
+test.each([
+  ["a member of the ISR does not respond", logs(offsets(0, 0), null)],
+  [
+    "the roles are unknown",
+    logs(offsets(0, 0)).map((log) => ({ ...log, role: "unknown" as const })),
+  ],
+  ["all nodes were killed", logs(null, null).map((log) => ({ ...log, state: "killed" as const }))],
+])("cannot tell what a power loss takes if %s", (_case, replicas) => {
+  expect(exposureOf(replicas)).toMatchObject({
+    tone: "warning",
+    headline: "Cannot tell what a power loss would take",
+  });
+});

@@ -38,15 +38,14 @@ export function NodesCard({ links }: { links: readonly LinkFault[] }) {
 }
 
 function NodeItem({ node, links }: { node: NodeInfo; links: readonly LinkFault[] }) {
-  const { quorum, isDisconnected, nodes } = useCluster();
+  const { quorum, nodes } = useCluster();
   const blocked = links.filter(
     ({ from, to, isBlocked }) => isBlocked && [from, to].includes(node.id),
   );
   const peers = new Set(blocked.map(({ from, to }) => (from === node.id ? to : from)));
   const cutOff =
     peers.size === nodes.length - 1 ? "Isolated" : `Partitioned from ${[...peers].join(", ")}`;
-  const isActiveController =
-    node.id === quorum?.leaderId && node.state === "running" && !isDisconnected;
+  const isActiveController = node.id === quorum?.leaderId && node.state === "running";
   return (
     <li class="node">
       <span class="row">

@@ -58,7 +58,7 @@ export function axisOf(logs: readonly ReplicaOffsets[], showsWholeLog: boolean):
   return { start, end: Math.max(end, start + MIN_SPAN) };
 }
 
-/** Null if no replica reports its fsynced offset. */
+/** Null if no replica can report its fsynced offset. */
 export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
   const known = logs.flatMap(({ offsets }) => {
     const fsynced = offsets?.fsyncedOffset ?? null;
@@ -66,7 +66,8 @@ export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
       ? []
       : [{ fsynced, committed: offsets.highWatermark }];
   });
-  if (known.length === 0) return null;
+  if (known.length === 0 && logs.every(({ state, offsets }) => state === null || offsets !== null))
+    return null;
   const committed = Math.max(...known.map((log) => log.committed));
   const fsynced = Math.max(...known.map((log) => log.fsynced));
   const isComplete = known.length === logs.length;
@@ -79,6 +80,19 @@ export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
       // The operating system may have written some of them back, although no fsync has confirmed it.
       headline: `A power loss of all nodes can take ${records}`,
       details: `No ${isComplete ? "" : "responding "}replica has fsynced ${committed - fsynced === 1 ? "offset" : "offsets"} ${offsets}. Set flush.messages=1 to fsync before each acknowledgement.`,
+    };
+  }
+  // The replicas that respond may never have received the latest committed records.
+  if (
+    logs.some(
+      ({ role, offsets }) => role === "unknown" || (role !== "out-of-sync" && offsets === null),
+    )
+  ) {
+    return {
+      tone: "warning",
+      headline: "Cannot tell what a power loss would take",
+      details:
+        "A replica that is down or silent may hold committed records that are not fsynced. Start, resume or reconnect it.",
     };
   }
   // Each replica is compared with its own high watermark, because they were read at different moments.

@@ -14,6 +14,7 @@ const ROLES = {
   leader: <Badge tone="accent">Leader</Badge>,
   "in-sync": <Badge tone="good">In the ISR</Badge>,
   "out-of-sync": <Badge tone="warning">Not in the ISR</Badge>,
+  unknown: <Badge>Role unknown</Badge>,
 };
 
 const KEY: Readonly<Record<SegmentKind, string>> = {

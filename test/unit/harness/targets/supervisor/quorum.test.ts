@@ -30,6 +30,7 @@ test("does not recommend a separate controller to a cluster that has one", () =>
   expect(explainNoController(votersIn(["killed"], false), [], ["Node 1 was killed."])).toEqual([
     "The controller quorum is lost, so no leader or ISR can change; an election needs 1 of the nodes 1.",
     "Node 1 was killed.",
-    "Start, resume or reconnect enough of these nodes. Start several with one call, or concurrently.",
+    "Start, resume or reconnect enough of these nodes.",
+    "Start several with one call, or concurrently.",
   ]);
 });
