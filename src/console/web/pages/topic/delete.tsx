@@ -2,7 +2,7 @@ import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input } from "../../components/field.tsx";
 import { call } from "../../data/client.ts";
 import { textOf } from "../../text/form.ts";
-import { linkTo } from "../../text/links.ts";
+import { linkTo, segmentsOf } from "../../text/links.ts";
 
 export function DeleteTopicButton({ topic }: { topic: string }) {
   const remove = async (form: FormData): Promise<void> => {
@@ -17,7 +17,9 @@ export function DeleteTopicButton({ topic }: { topic: string }) {
           submitLabel="Delete"
           isDestructive
           onSubmit={remove}
-          nextLink={() => linkTo("topics")}
+          nextLink={() =>
+            segmentsOf(location.hash)[1] === topic ? linkTo("topics") : location.hash
+          }
           onClose={close}
         >
           <p>This deletes the topic and all its records. It cannot be undone.</p>
