@@ -66,6 +66,14 @@ test("says nothing about a power loss if the fsynced offsets are unknown", () =>
   expect(exposureOf(logs(offsets(null, 9), null))).toBeNull();
 });
 
+test("says nothing either if the only replica that does not respond was killed and has left the ISR", () => {
+  const replicas: ReplicaLog[] = [
+    { nodeId: 1, role: "leader", state: "running", offsets: offsets(null, 9) },
+    { nodeId: 2, role: "out-of-sync", state: "killed", offsets: null },
+  ];
+  expect(exposureOf(replicas)).toBeNull();
+});
+
 test.each([
   ["a member of the ISR does not respond", logs(offsets(0, 0), null)],
   [

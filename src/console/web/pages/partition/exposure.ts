@@ -66,7 +66,7 @@ export function exposureOf(logs: readonly ReplicaLog[]): Exposure | null {
       ? []
       : [{ fsynced, committed: offsets.highWatermark }];
   });
-  if (known.length === 0 && logs.every(({ state, offsets }) => state === null || offsets !== null))
+  if (known.length === 0 && logs.some(({ state, offsets }) => state === null || offsets !== null))
     return null;
   const committed = Math.max(...known.map((log) => log.committed));
   const fsynced = Math.max(...known.map((log) => log.fsynced));
