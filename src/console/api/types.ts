@@ -214,7 +214,7 @@ export interface GroupSummary {
   readonly topics: readonly string[];
   /** The sum of the partitions' lags. Null if none is known. */
   readonly lag: number | null;
-  /** False if a partition of the topics is offline, or has records and no committed offset. The lag may then be higher. */
+  /** False if a partition of the topics has no leader that responds, or has records and no committed offset. The lag may then be higher. */
   readonly isLagComplete: boolean;
 }
 

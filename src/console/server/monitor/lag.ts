@@ -6,6 +6,7 @@ import type {
   Rated,
 } from "../../api/types.ts";
 import type { Group } from "../../../client/groups.ts";
+import type { Reading } from "./reader.ts";
 
 /** A group with its lag. */
 export interface SampledGroup {
@@ -15,17 +16,22 @@ export interface SampledGroup {
 
 type Topics = ReadonlyMap<string, { readonly partitions: readonly PartitionSummary[] }>;
 
-export function sampleGroup(group: Group, topics: Topics, isCurrent: boolean): SampledGroup {
+export function sampleGroup(
+  group: Group,
+  topics: Topics,
+  reading: Reading,
+  isCurrent: boolean,
+): SampledGroup {
   const { groupId, state, type, coordinator, members, committedOffsets } = group;
   const names = topicsOf(group);
   let lag: number | null = null;
   let isLagComplete = true;
   for (const each of names.flatMap((topic) => topics.get(topic)?.partitions ?? [])) {
-    const { topic, partition, leader, logStartOffset, highWatermark } = each;
+    const { topic, partition, logStartOffset, highWatermark } = each;
     const partitionLag = lagOf(highWatermark, committedOffsets.get(topic)?.get(partition) ?? null);
     if (partitionLag !== null) lag = (lag ?? 0) + partitionLag;
     const isEmpty = highWatermark !== null && highWatermark === logStartOffset;
-    isLagComplete &&= leader !== null && (partitionLag !== null || isEmpty);
+    isLagComplete &&= isReported(each, reading) && (partitionLag !== null || isEmpty);
   }
   const summary = {
     groupId,
@@ -65,6 +71,16 @@ export function partitionLagsOf(group: Group, topics: Topics): PartitionLag[] {
         return { topic, partition, committedOffset, highWatermark, lag, memberId, clientId };
       });
   });
+}
+
+/** Whether a partition's leader has just reported its high watermark. */
+function isReported({ topic, partition, leader }: PartitionSummary, { brokers }: Reading): boolean {
+  return (
+    brokers
+      .get(leader ?? -1)
+      ?.offsets?.highWatermark.get(topic)
+      ?.get(partition) !== undefined
+  );
 }
 
 function topicsOf({ committedOffsets, members }: Group): string[] {

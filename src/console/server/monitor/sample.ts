@@ -184,15 +184,12 @@ function problemsOf(
 }
 
 /** Returns the listed groups, and as last known the others of `retained`. */
-function groupsOf(
-  { brokers }: Reading,
-  retained: Sample,
-  topics: Sample["topics"],
-): Sample["groups"] {
-  const listed = [...brokers.values()].flatMap(({ groups }) => groups ?? []);
+function groupsOf(reading: Reading, retained: Sample, topics: Sample["topics"]): Sample["groups"] {
+  const listed = [...reading.brokers.values()].flatMap(({ groups }) => groups ?? []);
   const all = new Map<string, SampledGroup>();
-  for (const [id, { group }] of retained.groups) all.set(id, sampleGroup(group, topics, false));
-  for (const group of listed) all.set(group.groupId, sampleGroup(group, topics, true));
+  for (const [id, { group }] of retained.groups)
+    all.set(id, sampleGroup(group, topics, reading, false));
+  for (const group of listed) all.set(group.groupId, sampleGroup(group, topics, reading, true));
   return new Map([...all].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 

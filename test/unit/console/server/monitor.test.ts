@@ -109,6 +109,15 @@ test("a group's lag is incomplete while a partition has no committed offset, whi
   expect(partitionLagsOf(group, topics).map(({ lag }) => lag)).toEqual([0, null, null]);
 });
 
+test("a group's lag is incomplete while a partition's leader does not respond, although the coordinator does", () => {
+  const state = { leaderId: 2, highWatermark: 100, committedOffset: 100 };
+  const reading = readingOf(state);
+  const silent = readingOf({ highWatermark: null }).brokers.get(2)!;
+  const brokers = new Map([...reading.brokers, [2, silent]]);
+  const { groups } = nextSample(sampleOf(state), { ...reading, brokers }, 2000);
+  expect(groups.get("g")?.summary).toMatchObject({ isCurrent: true, lag: 0, isLagComplete: false });
+});
+
 describe("a sample", () => {
   test.each([
     [{}, []],
