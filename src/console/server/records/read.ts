@@ -42,7 +42,7 @@ export async function readRecords(
     readBounds(source, isolation),
   ]);
   const warnings: string[] = [];
-  const lanes = partitions.map(({ topic, partition, highWatermark }, index): Lane => {
+  const lanes = partitions.map(({ topic, partition, highWatermark, leaderEpoch }, index): Lane => {
     const warn = (problem: string) => warnings.push(sentence(`${topic}-${partition}: ${problem}`));
     const bounds = unresolved?.has(partition) === true ? undefined : boundsOf(partition);
     // A partition that the cursor lacks has been added since, so all its records are newer.
@@ -52,6 +52,9 @@ export async function readRecords(
     );
     if (bounds === undefined) {
       warn("no leader responds");
+      // A tail starts at the last known end, which the next leader may have lost.
+      if (offset === null && highWatermark !== null)
+        rest.newest = { offset: highWatermark - 1, leaderEpoch };
       return { partition, startOffset: offset ?? highWatermark, ...rest };
     }
     const startOffset = clamp(offset ?? Infinity, bounds.logStartOffset, bounds.endOffset);

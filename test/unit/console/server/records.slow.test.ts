@@ -31,7 +31,7 @@ function read(leader: FakeLeader, query: Query, conditions: Conditions = {}): Pr
   const { clock = new ManualClock(), offlinePartition } = conditions;
   const partitions = leader.logs.map(
     ({ endOffset }, partition) =>
-      ({ topic: "t", partition, highWatermark: endOffset }) as PartitionSummary,
+      ({ topic: "t", partition, leaderEpoch: 0, highWatermark: endOffset }) as PartitionSummary,
   );
   const leaders = new Map(partitions.map(({ partition }) => [partition, leader.send]));
   leaders.delete(offlinePartition ?? -1);
@@ -184,6 +184,17 @@ describe("browsing", () => {
     expect(back.losses).toEqual([expect.stringContaining("t-0 was truncated to offset 1.")]);
     expect(back.startOffsets).toEqual({ 0: 1, 1: 2 });
     expect(valuesIn(back)).toEqual(["a", "b"]);
+  });
+
+  test("a tail that begins without a leader notices that the log comes back truncated", async () => {
+    const [before, after] = [new FakeLeader(1), new FakeLeader(1)];
+    before.logs[0]!.append(bytes("lost"));
+    after.logs[0]!.epochEndOffset = 0;
+    after.logs[0]!.append(bytes("a", "b"));
+    const { tail } = await read(before, { from: "newest" }, { offlinePartition: 0 });
+    const back = await read(after, { from: { tail } });
+    expect(valuesIn(back)).toEqual(["a", "b"]);
+    expect(back.losses).toEqual([expect.stringContaining("t-0 was truncated to offset 0.")]);
   });
 
   test("needs a few requests for 10,000 partitions", async () => {
