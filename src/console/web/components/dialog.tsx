@@ -46,15 +46,7 @@ interface FormDialogProps extends DialogProps {
 
 /** A dialog with a form whose fields are the children. */
 export function FormDialog(props: FormDialogProps) {
-  const {
-    title,
-    submitLabel,
-    isDestructive = false,
-    onSubmit,
-    nextLink,
-    onClose,
-    children,
-  } = props;
+  const { title, submitLabel, isDestructive = false, onSubmit, onClose, children } = props;
   const action = useAction();
   const submit = async (element: HTMLFormElement): Promise<void> => {
     const form = new FormData(element);
@@ -63,7 +55,7 @@ export function FormDialog(props: FormDialogProps) {
       const text = typeof result === "string" ? result : "Done.";
       if (element.isConnected) {
         onClose();
-        if (nextLink !== undefined) location.hash = nextLink(form);
+        if (props.nextLink !== undefined) location.hash = props.nextLink(form);
       } else showLateResult({ title, text, tone: "good" });
     } catch (error) {
       if (element.isConnected) throw error;

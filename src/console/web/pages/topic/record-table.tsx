@@ -119,13 +119,8 @@ function RecordDialog({
     record;
   const headers = headersOf(record);
   const readWhole = async (): Promise<void> => {
-    const page = await call("records", {
-      topic,
-      partition,
-      from: { offset },
-      limit: 1,
-      isWhole: true,
-    });
+    const query = { topic, partition, from: { offset }, limit: 1, isWhole: true };
+    const page = await call("records", query);
     const whole = page.records.find(
       (each) => each.offset === offset && each.timestampMs === timestampMs,
     );
