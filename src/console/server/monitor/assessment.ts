@@ -4,9 +4,11 @@ import {
   describeBlockedLinks,
   electableAmong,
   explainNoController,
+  explainStranded,
   isBlockedBetween,
 } from "../../../harness/targets/supervisor/quorum.ts";
 import type { Supervisor } from "../../../harness/targets/supervisor/supervisor.ts";
+import { NO_METADATA_LOSS } from "../../../harness/targets/supervisor/wiped-disks.ts";
 import type { NodeSummary, Outage, PartitionSummary, Quorum } from "../../api/types.ts";
 import type { Sample } from "./sample.ts";
 
@@ -83,7 +85,7 @@ interface Evidence extends Pick<Assessment, "sample" | "nodes"> {
 
 function outageOf(evidence: Evidence): Outage | null {
   const { sample, isConnected, links, supervisor } = evidence;
-  const formerVoterIds = supervisor?.wipes.loss.formerVoterIds ?? [];
+  const { formerVoterIds, strandedBrokerIds } = supervisor?.wipes.loss ?? NO_METADATA_LOSS;
   const voters = votersOf(evidence);
   const electable = electableAmong(voters, links, formerVoterIds);
   const isQuorumLost = voters.length > 0 && electable.length === 0;
@@ -95,9 +97,10 @@ function outageOf(evidence: Evidence): Outage | null {
   const leader = electable.find(({ id }) => id === sample.quorum?.leaderId);
   const hasLeader = sample.quorum === null || leader?.state === "running";
   if (isConnected && sample.isCurrent && hasLeader) return null;
+  const [remedy = REMEDY] = explainStranded(strandedBrokerIds);
   return {
     isQuorumLost,
-    explanation: [isConnected ? NO_CONTROLLER : NO_BROKER, ...faults, REMEDY],
+    explanation: [isConnected ? NO_CONTROLLER : NO_BROKER, ...faults, remedy],
   };
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
 import type { OpenTransaction } from "../../../../src/console/api/types.ts";
 import type { Group } from "../../../../src/client/groups.ts";
-import { assess } from "../../../../src/console/server/monitor/assessment.ts";
+import { assess, type Witness } from "../../../../src/console/server/monitor/assessment.ts";
 import { partitionLagsOf } from "../../../../src/console/server/monitor/lag.ts";
 import { changesBetween } from "../../../../src/console/server/monitor/events.ts";
 import { MAX_POINTS } from "../../../../src/console/server/monitor/history.ts";
@@ -116,6 +116,13 @@ test("a group's lag is incomplete while a partition's leader does not respond, a
   const brokers = new Map([...reading.brokers, [2, silent]]);
   const { groups } = nextSample(sampleOf(state), { ...reading, brokers }, 2000);
   expect(groups.get("g")?.summary).toMatchObject({ isCurrent: true, lag: 0, isLagComplete: false });
+});
+
+test("an outage names the brokers to wipe if the controllers have lost their disks", () => {
+  const loss = { formerVoterIds: [], strandedBrokerIds: [1] };
+  const supervisor = { nodes: [], activeFaults: { links: [] }, wipes: { loss } };
+  const { outage } = assess(sampleOf({ isCurrent: false }), true, supervisor as unknown as Witness);
+  expect(outage?.explanation.at(-1)).toMatch(/also wipe and start node 1.$/);
 });
 
 describe("a sample", () => {
