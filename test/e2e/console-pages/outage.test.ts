@@ -141,6 +141,10 @@ describe.skipIf(!hasBrowser)("the console in an outage", () => {
       await user.visit(section);
       await user.sees(mainOf(user).locator(".empty"), /^Unknown/);
     }
+    for (const tab of ["records", "config", "durability"]) {
+      const { page } = await open(cluster.controlUrl, `topics/orders/${tab}`);
+      await user.sees(page.getByRole("main"), "Unknown until a broker responds.");
+    }
   });
 
   test("shows that the first node waits for a second, and starts the others with a button", async () => {

@@ -13,8 +13,14 @@ export function Loaded<Data>({ from: { data, error }, children }: LoadedProps<Da
   const isExplainedByBanner = useCluster().outage !== null && data !== null;
   return (
     <>
-      {error !== null && !isExplainedByBanner && <ErrorNotice message={error.message} />}
+      {error !== null && !isExplainedByBanner && <ReadError message={error.message} />}
       {data === null ? error === null && <p class="empty">Loading…</p> : children(data)}
     </>
   );
+}
+
+/** Why a value could not be read. If no broker responds, the banner has the reason and the remedy. */
+export function ReadError({ message }: { message: string }) {
+  if (useCluster().connection.problem === null) return <ErrorNotice message={message} />;
+  return <p class="empty">Unknown until a broker responds.</p>;
 }

@@ -1,7 +1,8 @@
 import { useMemo } from "preact/hooks";
 import { countOf } from "../../../../harness/report/text.ts";
 import type { RecordPage } from "../../../api/records.ts";
-import { ErrorNotice, Notice } from "../../components/notice.tsx";
+import { ReadError } from "../../components/loaded.tsx";
+import { Notice } from "../../components/notice.tsx";
 import { parametersOf, setParameters, useLink } from "../../data/address.ts";
 import { type Records, useRecords } from "../../data/use-records.ts";
 import { optionalNumberOf } from "../../text/form.ts";
@@ -32,7 +33,7 @@ export function RecordsTab({ topic }: { topic: string }) {
   return (
     <div class="card stack">
       <RecordQueryForm parameters={parameters} />
-      <ErrorNotice message={error} />
+      {error !== null && <ReadError message={error} />}
       {page?.losses.concat(page.warnings).map((warning, index) => (
         <Notice key={index} tone="warning">
           {warning}
