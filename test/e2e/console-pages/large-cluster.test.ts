@@ -46,10 +46,7 @@ test.skipIf(!hasBrowser)("the pages stay small with 10,000 partitions", async ()
   await user.sees(user.rows("Records"), /^4999 0 .* needle$/);
 
   await user.visit("Faults");
-  await user.sees(
-    page.getByRole("region", { name: "Active faults" }),
-    "No network, request or disk fault",
-  );
+  await user.sees(page.getByRole("region", { name: "Active faults" }), "No fault is in force.");
   await expectSmallDocument();
   expect({ problems, largeResponses: [...largeResponses] }).toEqual({
     problems: [],
