@@ -37,16 +37,8 @@ export interface RecordQuery {
 /** The state of a tail, with a position for each selected partition. */
 export interface Tail {
   readonly topicId: string;
-  readonly positions: readonly TailPosition[];
-}
-
-export interface TailPosition {
-  /** The next offset to read. Null stands for the log's end. */
-  readonly offset: number | null;
-  /** The newest record that has been read. */
-  readonly newest: { readonly offset: number; readonly leaderEpoch: number } | null;
-  /** The first record that has been returned as pending. */
-  readonly pendingOffset: number | null;
+  /** Opaque, like a cursor, and a few bytes for each partition. */
+  readonly positions: string;
 }
 
 /** Texts that a record must contain, ignoring case. It matches if it contains all that are not empty. */

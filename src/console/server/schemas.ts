@@ -11,11 +11,9 @@ const count = z.int().min(0);
 const partition = z.int32().min(0);
 const page = { skip: count.optional(), limit: count.max(1000).optional() };
 const search = text.optional();
-const tailPosition = input({
-  offset: count.nullable(),
-  newest: input({ offset: z.int(), leaderEpoch: z.int32() }).nullable(),
-  pendingOffset: count.nullable(),
-});
+const positions = z
+  .string()
+  .regex(/^(?:(?:-1|\d{1,15})?(?:[:,]|$))*$/, "must be those of an earlier response");
 const nothing = input({});
 
 /** The schema of each operation's input. */
@@ -46,7 +44,7 @@ export const INPUTS: { readonly [Name in ConsoleOperationName]: z.ZodType<Consol
       input({ offset: count }),
       input({ timestampMs: count }),
       input({ cursor: z.string() }),
-      input({ tail: input({ topicId: text, positions: z.array(tailPosition) }) }),
+      input({ tail: input({ topicId: text, positions }) }),
     ]),
     isWhole: z.boolean().optional(),
     limit: count.min(1).max(500).optional(),

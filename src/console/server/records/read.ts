@@ -1,5 +1,5 @@
 import type { Clock } from "../../../base/clock.ts";
-import type { RecordPage, RecordQuery, TailPosition } from "../../api/records.ts";
+import type { RecordPage, RecordQuery } from "../../api/records.ts";
 import type { PartitionSummary } from "../../api/types.ts";
 import { HIGH_WATERMARK, LAST_STABLE, LOG_START } from "../kafka/offsets.ts";
 import type { DecodedRecord } from "./batches.ts";
@@ -7,7 +7,14 @@ import { type Cursor, decodeCursor, encodeCursor } from "./cursor.ts";
 import { matcherOf } from "./format.ts";
 import { Merge } from "./merge.ts";
 import { type Bounds, MAX_FETCH_BYTES, PartitionScan } from "./partition-scan.ts";
-import { LOG_BEGINNING, pendingOffsetsOf, rewindPending, validateTail } from "./tail.ts";
+import {
+  encodePositions,
+  LOG_BEGINNING,
+  pendingOffsetsOf,
+  rewindPending,
+  type TailPosition,
+  validateTail,
+} from "./tail.ts";
 import type { TopicSource } from "./topic-source.ts";
 
 const DEFAULT_LIMIT = 50;
@@ -149,7 +156,7 @@ function cursorsOf(
     pendingOffset: pendingOffset ?? pendingOffsets.get(partition) ?? null,
   }));
   return {
-    tail: { topicId, positions },
+    tail: { topicId, positions: encodePositions(positions) },
     startOffsets: Object.fromEntries(lanes.map((lane) => [lane.partition, lane.startOffset])),
     older: hasOlder ? encodeCursor({ direction: "older", offsets: lows }) : null,
     newer: encodeCursor({ direction: "newer", offsets: highs }),

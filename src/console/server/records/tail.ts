@@ -1,9 +1,40 @@
 // Continues a tail in logs that may have changed below its position.
-import type { Tail, TailPosition, TopicRecord } from "../../api/records.ts";
+import type { Tail, TopicRecord } from "../../api/records.ts";
 import type { PartitionSummary } from "../../api/types.ts";
 import type { TopicSource } from "./topic-source.ts";
 
+export interface TailPosition {
+  /** The next offset to read. Null stands for the log's end. */
+  readonly offset: number | null;
+  /** The newest record that has been read. */
+  readonly newest: { readonly offset: number; readonly leaderEpoch: number } | null;
+  /** The first record that has been returned as pending. */
+  readonly pendingOffset: number | null;
+}
+
 export const LOG_BEGINNING: TailPosition = { offset: 0, newest: null, pendingOffset: null };
+
+/** Encodes each position as `OFFSET:NEWEST:EPOCH:PENDING`, without the empty fields at its end. */
+export function encodePositions(positions: readonly TailPosition[]): string {
+  return positions
+    .map(({ offset, newest, pendingOffset }) =>
+      [offset, newest?.offset, newest?.leaderEpoch, pendingOffset].join(":").replace(/:+$/, ""),
+    )
+    .join(",");
+}
+
+function decodePositions(text: string): TailPosition[] {
+  return text.split(",").map((position) => {
+    const [offset = null, newest, leaderEpoch = -1, pendingOffset = null] = position
+      .split(":")
+      .map((field) => (field === "" ? undefined : Number(field)));
+    return {
+      offset,
+      newest: newest === undefined ? null : { offset: newest, leaderEpoch },
+      pendingOffset,
+    };
+  });
+}
 
 /**
  * Moves each position back to where its log was truncated, which the leader epoch of the newest record reveals even if
@@ -22,11 +53,12 @@ export async function validateTail(
     return { positions: partitions.map(() => LOG_BEGINNING), losses, unresolved };
   }
   const losses: string[] = [];
+  const previous = decodePositions(tail.positions);
   const ends = await source.epochEnds(
-    new Map(partitions.map(({ partition }, index) => [partition, tail.positions[index]?.newest])),
+    new Map(partitions.map(({ partition }, index) => [partition, previous[index]?.newest])),
   );
   const positions = partitions.map(({ topic, partition }, index) => {
-    const position = tail.positions[index] ?? LOG_BEGINNING;
+    const position = previous[index] ?? LOG_BEGINNING;
     if (position.newest === null) return position;
     const end = ends.get(partition);
     if (end === undefined) unresolved.add(partition);
