@@ -23,7 +23,7 @@ import {
 const PROGRAMS = {
   broker: "src/server/process/program.ts",
   supervisor: "src/cli/supervisor/main.ts",
-  audit: "src/harness/targets/audit-main.ts",
+  audit: "src/kit/targets/audit-main.ts",
   holdfast: "src/cli/main.ts",
   "lab-worker": "src/cli/lab/worker.ts",
 };
@@ -38,13 +38,13 @@ const BROKER_ENTRIES = new Set(["broker", "embedded-broker", "lab-worker"]);
 const UNUSED_PACKAGES = [
   // grpc-js: channelz and ORCA load reports.
   "@grpc/proto-loader",
-  // fastify: routes with a JSON schema (see src/harness/control/server/http.ts), and `inject()`.
+  // fastify: routes with a JSON schema (see src/kit/control/server/http.ts), and `inject()`.
   "@fastify/ajv-compiler",
   "@fastify/fast-json-stringify-compiler",
   "light-my-request",
 ];
 
-const catalog = await evaluatedModule("src/harness/control/api/catalog.ts");
+const catalog = await evaluatedModule("src/kit/control/api/catalog.ts");
 
 const common = {
   bundle: true,

@@ -2,9 +2,9 @@
 // The Dockerfile bundles this script, because it imports TypeScript.
 import { mkdirSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
-import { DEFAULT_KAFKA_VERSION } from "../src/harness/targets/kafka/distribution.ts";
-import { downloadJars, repositoryUrlOf } from "../src/harness/targets/kafka/download.ts";
-import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../src/harness/targets/kafka/jars.generated.ts";
+import { DEFAULT_KAFKA_VERSION } from "../src/kit/targets/kafka/distribution.ts";
+import { downloadJars, repositoryUrlOf } from "../src/kit/targets/kafka/download.ts";
+import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../src/kit/targets/kafka/jars.generated.ts";
 
 const REMEDY =
   "The image needs the jars of Kafka's tools. Check the network and HTTPS_PROXY, or pass the URL of a Maven " +

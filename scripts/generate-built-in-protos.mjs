@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import protobuf from "protobufjs";
 
-const PATH = "src/harness/codecs/built-in-protos.generated.ts";
+const PATH = "src/audit/codecs/built-in-protos.generated.ts";
 
 const GOOGLE = {
   protobuf: "api descriptor source_context type",

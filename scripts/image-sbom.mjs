@@ -3,8 +3,8 @@
 import { Enums, Models } from "@cyclonedx/cyclonedx-library";
 import { PackageURL } from "packageurl-js";
 import JAR_LICENSES from "../docker/licenses/jars.json" with { type: "json" };
-import { DEFAULT_KAFKA_VERSION } from "../src/harness/targets/kafka/distribution.ts";
-import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../src/harness/targets/kafka/jars.generated.ts";
+import { DEFAULT_KAFKA_VERSION } from "../src/kit/targets/kafka/distribution.ts";
+import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../src/kit/targets/kafka/jars.generated.ts";
 import { identified, licenses, sbomText } from "./artifacts/sbom.mjs";
 
 function jarComponent([path, sha256]) {

@@ -7,7 +7,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const OUTPUT = "src/harness/targets/kafka/jars.generated.ts";
+const OUTPUT = "src/kit/targets/kafka/jars.generated.ts";
 /** The logging backends that Kafka's dependencies would add. SLF4J takes exactly one, which is slf4j-simple. */
 const EXCLUSIONS = ["ch.qos.logback:*", "org.slf4j:slf4j-log4j12", "org.slf4j:slf4j-reload4j"];
 

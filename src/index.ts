@@ -1,6 +1,6 @@
-import { ObservedCluster, type ObserveOptions } from "./harness/control/client/observed-cluster.ts";
-import type { ExplorationDetails } from "./harness/report/exploration/types.ts";
-import type { RunReport } from "./harness/report/reporter.ts";
+import { ObservedCluster, type ObserveOptions } from "./kit/control/client/observed-cluster.ts";
+import type { ExplorationDetails } from "./audit/report/exploration/types.ts";
+import type { RunReport } from "./audit/report/reporter.ts";
 import type { ExploreOptions } from "./run/engine/explore/options.ts";
 import type { RunOptions } from "./run/engine/options.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-types.ts";
@@ -11,8 +11,8 @@ export type { OAuthClient } from "./client/oauth-client.ts";
 export type { SaslLogin } from "./client/sasl.ts";
 export type { ConnectionSecurity } from "./client/socket.ts";
 export type { PartitionMetadata } from "./client/topic-problems.ts";
-export type * from "./harness/control/api/security.ts";
-export type * from "./harness/control/api/types.ts";
+export type * from "./kit/control/api/security.ts";
+export type * from "./kit/control/api/types.ts";
 export type {
   Cluster,
   ExpireSessionsOptions,
@@ -20,46 +20,46 @@ export type {
   NodeReference,
   RotateCertificateOptions,
   ScenarioOptions,
-} from "./harness/control/client/cluster.ts";
-export type { Fault } from "./harness/control/client/fault.ts";
-export type { ClusterNode } from "./harness/control/client/node.ts";
+} from "./kit/control/client/cluster.ts";
+export type { Fault } from "./kit/control/client/fault.ts";
+export type { ClusterNode } from "./kit/control/client/node.ts";
 export {
   type ClusterLogger,
   type ClusterOptions,
   connectCluster,
   type ConnectOptions,
   startCluster,
-} from "./harness/control/client/start-cluster.ts";
-export type { SinkFunction } from "./harness/control/client/sinks.ts";
+} from "./kit/control/client/start-cluster.ts";
+export type { SinkFunction } from "./kit/control/client/sinks.ts";
 export type {
   SendFunction,
   Traffic,
   TrafficOptions,
   TrafficResult,
-} from "./harness/control/client/traffic.ts";
+} from "./kit/control/client/traffic.ts";
 export type {
   AuditOptions,
   FindingKind,
   Guarantee,
   Severity,
   Verdict,
-} from "./harness/checks/types.ts";
-export type { Advice, AuditReport, Doubt, Finding, Warning } from "./harness/report/types.ts";
+} from "./audit/checks/types.ts";
+export type { Advice, AuditReport, Doubt, Finding, Warning } from "./audit/report/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
-export type { DistinctFailure } from "./harness/report/exploration/types.ts";
-export type { RunDetails } from "./harness/report/reporter.ts";
-export type { KnownEntry, FindingSignature } from "./harness/timeline/known-entry.ts";
+export type { DistinctFailure } from "./audit/report/exploration/types.ts";
+export type { RunDetails } from "./audit/report/reporter.ts";
+export type { KnownEntry, FindingSignature } from "./timeline/known-entry.ts";
 export type { DeliveryOptions } from "./run/application/delivery/spec.ts";
 export type { DependencyOptions } from "./run/application/dependency-option.ts";
 export type { RequestStep } from "./run/application/delivery/common/request-step.ts";
 export type { ApplicationOptions, ProcessOptions, SetupStep } from "./run/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
-export type * from "./harness/faults/disk-faults.ts";
+export type * from "./faults/disk-faults.ts";
 export {
   consumerScenarios,
   producerScenarios,
   type ScenarioName,
-} from "./harness/faults/scenarios/table.ts";
+} from "./faults/scenarios/table.ts";
 export type {
   ApplicationFaultKind,
   TargetKind,
@@ -67,7 +67,7 @@ export type {
   DependencyFaultKind,
   FaultKind,
   NodeSelector,
-} from "./harness/faults/faults.ts";
+} from "./faults/faults.ts";
 export type {
   FaultStep,
   Plan,
@@ -84,9 +84,9 @@ export type {
   Trigger,
   Until,
   Write,
-} from "./harness/faults/plan.ts";
-export type { TopicCondition, TriggerApi } from "./harness/faults/target.ts";
-export type { ScenarioAim, ScenarioResult } from "./harness/faults/types.ts";
+} from "./faults/plan.ts";
+export type { TopicCondition, TriggerApi } from "./faults/target.ts";
+export type { ScenarioAim, ScenarioResult } from "./faults/types.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,

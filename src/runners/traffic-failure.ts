@@ -1,11 +1,11 @@
 // The message of `toHaveNoDataLoss` for a traffic: how many ids, where they were last seen, and the audit's cause and fix.
-import type { TrafficEvidence } from "../harness/control/client/traffic.ts";
-import type { FindingKind } from "../harness/checks/types.ts";
-import { distinctOf } from "../harness/control/client/id-tally.ts";
-import { formatLines, type Line, paragraph } from "../harness/report/layout.ts";
-import { agree, formatCount } from "../harness/report/text.ts";
-import type { Finding } from "../harness/report/types.ts";
-import { groupFindings } from "../harness/report/verdict.ts";
+import type { TrafficEvidence } from "../kit/control/client/traffic.ts";
+import type { FindingKind } from "../audit/checks/types.ts";
+import { distinctOf } from "../kit/control/client/id-tally.ts";
+import { formatLines, type Line, paragraph } from "../audit/report/layout.ts";
+import { agree, formatCount } from "../audit/report/text.ts";
+import type { Finding } from "../audit/report/types.ts";
+import { groupFindings } from "../audit/report/verdict.ts";
 
 /** Some ids that have had the same fate. */
 interface Case {

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { Command } from "commander";
-import { openDistribution } from "../../src/harness/targets/kafka/distribution.ts";
+import { openDistribution } from "../../src/kit/targets/kafka/distribution.ts";
 import { setup as buildBroker } from "../support/build.ts";
 import { outputOf } from "../support/programs.ts";
 import { setup as installKafkaTools } from "../support/stock-clients.ts";

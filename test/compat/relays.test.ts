@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
-import { Relays } from "../../src/harness/targets/kafka/relays.ts";
+import { Relays } from "../../src/kit/targets/kafka/relays.ts";
 import { readQuorum } from "../../src/console/server/kafka/quorum.ts";
 import { withTemporaryFolder } from "../support/broker-process.ts";
 import { KafkaProcess } from "../support/kafka-process.ts";

@@ -1,10 +1,10 @@
 import { resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
-import type { Scenario } from "../../src/harness/faults/types.ts";
+import type { Scenario } from "../../src/faults/types.ts";
 import { run, type RunOptions } from "../../src/index.ts";
 import { APIS } from "../../src/protocol/apis.ts";
-import { SCENARIOS } from "../../src/harness/faults/scenarios/table.ts";
+import { SCENARIOS } from "../../src/faults/scenarios/table.ts";
 import { kindsOf } from "../e2e/run/support.ts";
 
 const TIMEOUT = { timeout: 300_000 };

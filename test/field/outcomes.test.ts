@@ -2,12 +2,12 @@
 import { resolve } from "node:path";
 import { expect, test } from "vitest";
 import { run, type RunOptions } from "../../src/index.ts";
-import { outcomesOf } from "../../src/harness/faults/outcomes/catalogue.ts";
-import type { RequestTraits } from "../../src/harness/faults/outcomes/types.ts";
-import type { FaultStep, PlanStep } from "../../src/harness/faults/plan.ts";
-import type { TriggerApi } from "../../src/harness/faults/target.ts";
+import { outcomesOf } from "../../src/run/outcomes/catalogue.ts";
+import type { RequestTraits } from "../../src/run/outcomes/types.ts";
+import type { FaultStep, PlanStep } from "../../src/faults/plan.ts";
+import type { TriggerApi } from "../../src/faults/target.ts";
 import { PYTHON } from "../support/python.ts";
-import { COMMAND } from "../unit/harness/faults/situation.ts";
+import { COMMAND } from "../unit/faults/situation.ts";
 
 const SERVICE = { ...COMMAND, isService: true, survivesKill: true };
 /** The versions that librdkafka sends. */

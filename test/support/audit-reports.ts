@@ -1,7 +1,7 @@
 // Hand-written audit reports, for the tests of the code that presents them.
-import type { FaultEvent } from "../../src/harness/checks/types.ts";
-import type { AuditReport, Finding } from "../../src/harness/report/types.ts";
-import type { RunDetails, RunReport } from "../../src/harness/report/reporter.ts";
+import type { FaultEvent } from "../../src/audit/checks/types.ts";
+import type { AuditReport, Finding } from "../../src/audit/report/types.ts";
+import type { RunDetails, RunReport } from "../../src/audit/report/reporter.ts";
 
 const START_MS = Date.UTC(2026, 0, 1);
 

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { must } from "../../src/base/assert.ts";
-import { NodeProcess } from "../../src/harness/targets/holdfast/process.ts";
+import { NodeProcess } from "../../src/kit/targets/holdfast/process.ts";
 import type { Config } from "../../src/index.ts";
 import { killProcessesIn, registerProcess } from "./child-processes.ts";
 

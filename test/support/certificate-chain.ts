@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import type { Identity } from "../../src/harness/targets/security/certificates.ts";
+import type { Identity } from "../../src/kit/targets/security/certificates.ts";
 
 /** The certificate of a CA that is not a root. */
 export const INTERMEDIATE_CA = read("intermediate-authority");

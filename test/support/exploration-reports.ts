@@ -4,9 +4,9 @@ import type {
   ExplorationDetails,
   FaultPoint,
   PointState,
-} from "../../src/harness/report/exploration/types.ts";
+} from "../../src/audit/report/exploration/types.ts";
 import { auditReport, LOST, RUN } from "./audit-reports.ts";
-import type { RunReport } from "../../src/harness/report/reporter.ts";
+import type { RunReport } from "../../src/audit/report/reporter.ts";
 
 export function faultPoint(subject: string, outcome: string, state: PointState): FaultPoint {
   return {

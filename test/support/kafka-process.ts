@@ -4,20 +4,20 @@ import type { Address } from "../../src/base/address.ts";
 import { must } from "../../src/base/assert.ts";
 import { randomUuid, SystemRandom } from "../../src/base/random.ts";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
-import type { Config } from "../../src/harness/control/api/types.ts";
+import type { Config } from "../../src/kit/control/api/types.ts";
 import {
   type KafkaDistribution,
   openDistribution,
-} from "../../src/harness/targets/kafka/distribution.ts";
-import { formatStorage } from "../../src/harness/targets/kafka/format.ts";
-import { KafkaJvm } from "../../src/harness/targets/kafka/jvm.ts";
-import type { Relays } from "../../src/harness/targets/kafka/relays.ts";
+} from "../../src/kit/targets/kafka/distribution.ts";
+import { formatStorage } from "../../src/kit/targets/kafka/format.ts";
+import { KafkaJvm } from "../../src/kit/targets/kafka/jvm.ts";
+import type { Relays } from "../../src/kit/targets/kafka/relays.ts";
 import {
   type KafkaListener,
   type KafkaNodeLayout,
   serverConfigOf,
   SHARED_MACHINE_CONFIG,
-} from "../../src/harness/targets/kafka/server-config.ts";
+} from "../../src/kit/targets/kafka/server-config.ts";
 import { killProcessesIn, registerProcess } from "./child-processes.ts";
 import { freePorts } from "./ports.ts";
 import { until } from "./until.ts";

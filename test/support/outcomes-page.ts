@@ -1,9 +1,9 @@
-import { byLikelihood, CATALOGUE } from "../../src/harness/faults/outcomes/catalogue.ts";
-import type { Row } from "../../src/harness/faults/outcomes/rows.ts";
+import { byLikelihood, CATALOGUE } from "../../src/run/outcomes/catalogue.ts";
+import type { Row } from "../../src/run/outcomes/rows.ts";
 
 const INTRODUCTION = `# Outcomes of a request
 
-<!-- Generated from src/harness/faults/outcomes. Run its tests with UPDATE=1 after a change. -->
+<!-- Generated from src/run/outcomes. Run its tests with UPDATE=1 after a change. -->
 
 What Apache Kafka 4, and the network before it, can do to a valid request. [\`holdfast explore\`](../testing/explore.md) tries
 each outcome on each kind of request that an application sends.

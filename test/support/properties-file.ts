@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
-import { propertiesText } from "../../src/harness/control/api/client-config.ts";
+import { propertiesText } from "../../src/kit/control/api/client-config.ts";
 
 /** Writes a Java properties file that is removed when the test ends, and returns its path. */
 export function propertiesFile(

@@ -1,13 +1,13 @@
 // A saved run as a small file, so that the checks can be tested on what real applications did. See README.md.
 import { statSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type { AuditOptions, Verdict } from "../../src/harness/checks/types.ts";
-import type { AuditReport } from "../../src/harness/report/types.ts";
-import type { LedgerEvent } from "../../src/harness/timeline/events.ts";
-import { TIMELINE_VERSION } from "../../src/harness/timeline/files.ts";
-import type { RunEvent } from "../../src/harness/timeline/run-events.ts";
-import type { SavedTimeline } from "../../src/harness/timeline/saved.ts";
-import type { AuditSource, FinalBatch, FinalLog } from "../../src/harness/timeline/source.ts";
+import type { AuditOptions, Verdict } from "../../src/audit/checks/types.ts";
+import type { AuditReport } from "../../src/audit/report/types.ts";
+import type { LedgerEvent } from "../../src/timeline/events.ts";
+import { TIMELINE_VERSION } from "../../src/timeline/files.ts";
+import type { RunEvent } from "../../src/timeline/run-events.ts";
+import type { SavedTimeline } from "../../src/timeline/saved.ts";
+import type { AuditSource, FinalBatch, FinalLog } from "../../src/timeline/source.ts";
 import { IS_FULL } from "../support/volume.ts";
 
 export const FIXTURE_DIRECTORY = "test/timelines/fixtures";

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { homedir, hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { format } from "oxfmt";
-import { auditCluster } from "../../src/harness/report/audit.ts";
+import { auditCluster } from "../../src/audit/report/audit.ts";
 import { openSavedEvidence } from "../../src/run/engine/saved-run.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "./fixture.ts";
 

@@ -11,7 +11,7 @@ import { describe, expect, test } from "vitest";
  */
 const LAYERS: Readonly<Record<string, string>> = {
   "": "src < test",
-  src: "base < protocol < rpc, storage, client, intercept < raft, replica < server < harness < run, lab < sim, console < cli < . < runners",
+  src: "base < protocol < rpc, storage, client, intercept < raft, replica < server < timeline < faults < audit < kit < run, lab < sim, console < cli < . < runners",
   "src/protocol": "errors < codec < messages < records < . < requests",
   "src/protocol/messages": ". < internal, metadata",
   "src/storage": "format < disk, segment < journal < log < cleaner < manager",
@@ -31,18 +31,19 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/web": "styles, text < data < components < pages < .",
   "src/console/web/pages": "topic < faults, partition, .",
   "src/console/server": "kafka < monitor < records < .",
-  "src/harness": "timeline < codecs, faults < wire < checks < report < control < targets",
-  "src/harness/faults":
-    "application.ts, dependency.ts, faults.ts, held-output.ts, plan.ts, steps.ts, target.ts, types.ts < combinations < . < scenarios < outcomes",
-  "src/harness/wire": ". < dependency, kafka",
-  "src/harness/wire/dependency": "protocol.ts < http, postgresql < .",
-  "src/harness/checks":
+  "src/audit": "codecs < checks < report",
+  "src/kit": "control, wire < targets",
+  "src/faults":
+    "application.ts, dependency.ts, faults.ts, held-output.ts, plan.ts, steps.ts, target.ts, types.ts < combinations < . < scenarios",
+  "src/kit/wire": ". < kafka",
+  "src/run/relays": "protocol.ts < http, postgresql < .",
+  "src/audit/checks":
     "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < non-delivery.ts, repetition.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
-  "src/harness/report":
+  "src/audit/report":
     "types.ts, text.ts, causes.ts, errors.ts, non-delivery.ts, markup.ts < trace, exploration < .",
-  "src/harness/control": "api < client, server",
-  "src/harness/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
-  "src/run": "application < engine",
+  "src/kit/control": "api < client, server",
+  "src/kit/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
+  "src/run": "outcomes, relays < application < engine",
   "src/run/application":
     "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts, shell-placeholders.ts < delivery < . < processes < dependencies < compose",
   "src/run/application/delivery": "common < feeds, sinks < .",
@@ -118,28 +119,28 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|harness\/(timeline|control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|harness\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|timeline\/|kit\/(control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|audit\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,
     files:
-      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|harness\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
+      /^src\/(rpc\/grpc-|server\/(network|security\/tls)\/|storage\/disk\/(node-disk|directory-lock)\.ts|client\/|kit\/(wire|control|targets)\/|run\/|cli\/doctor\/)/,
   },
   { module: /^(node:)?(timers|timers\/promises)$/, files: /^src\/base\/clock\.ts$/ },
   {
     module: /^(node:)?zlib$/,
     files:
-      /^src\/(protocol\/records\/compression|server\/process\/offload|harness\/wire\/|run\/application\/|client\/record-ids)/,
+      /^src\/(protocol\/records\/compression|server\/process\/offload|run\/(application|relays)\/|client\/record-ids)/,
   },
   {
     module: /^(node:)?child_process$/,
     files:
-      /^src\/(harness\/(control|targets)\/|run\/application\/|cli\/|server\/process\/limits\.ts|storage\/disk\/sync-files\.ts)/,
+      /^src\/(kit\/(control|targets)\/|run\/application\/|cli\/|server\/process\/limits\.ts|storage\/disk\/sync-files\.ts)/,
   },
   {
     module: /^(node:)?http$/,
     files:
-      /^src\/(server\/(http\/(limited-server|admin-http)|security\/sasl\/jwks)\.ts|harness\/(control|targets)\/|run\/application\/)/,
+      /^src\/(server\/(http\/(limited-server|admin-http)|security\/sasl\/jwks)\.ts|kit\/(control|targets)\/|run\/application\/)/,
   },
   {
     module: /^(node:)?https$/,
@@ -147,7 +148,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   },
   { module: /^(node:)?(worker_threads|cluster|dgram|http2)$/, files: /^$/ },
   { module: /^@grpc\//, files: /^src\/rpc\/grpc-/ },
-  { module: /^protobufjs/, files: /^src\/(rpc|harness\/.*)\/protobuf\.ts$/ },
+  { module: /^protobufjs/, files: /^src\/(rpc|(audit|kit)\/.*)\/protobuf\.ts$/ },
 ];
 
 describe("architecture", () => {
@@ -176,9 +177,7 @@ describe("architecture", () => {
     const wrong = files
       .filter(
         (file) =>
-          !/^src\/(storage\/disk|server\/process|harness\/targets|sim)\/|^test\/sim\//.test(
-            file.path,
-          ),
+          !/^src\/(storage\/disk|server\/process|kit\/targets|sim)\/|^test\/sim\//.test(file.path),
       )
       .filter((file) => dependenciesOf(file).some((path) => path.startsWith("src/storage/disk/")));
     expect(wrong.map((file) => file.path)).toEqual([]);
@@ -196,7 +195,7 @@ describe("architecture", () => {
   });
 
   describe("the checks, and all code that they load,", () => {
-    const loaded = loadedBy(files.filter(({ path }) => path.startsWith("src/harness/checks/")));
+    const loaded = loadedBy(files.filter(({ path }) => path.startsWith("src/audit/checks/")));
 
     test("import no module that does I/O", () => {
       // An allowlist, so that a new module is noticed. These only compute, and

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_KAFKA_VERSION } from "../../src/harness/targets/kafka/distribution.ts";
-import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../../src/harness/targets/kafka/jars.generated.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../src/kit/targets/kafka/distribution.ts";
+import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../../src/kit/targets/kafka/jars.generated.ts";
 
 const artifactIds = Object.keys({ ...KAFKA_JARS[DEFAULT_KAFKA_VERSION], ...KAFKA_TOOL_JARS }).map(
   (path) => path.split("/").at(-3),

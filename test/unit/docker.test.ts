@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { overridesOf, resolveOverrides } from "../../src/harness/targets/nodes/node-config.ts";
+import { overridesOf, resolveOverrides } from "../../src/kit/targets/nodes/node-config.ts";
 import { resolveConfig } from "../../src/server/config/config.ts";
 import {
   configFromEnvironment,

@@ -1,10 +1,10 @@
 import { Command, Option } from "commander";
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import type { AuditOptions, FindingKind, Guarantee } from "../../harness/checks/types.ts";
-import type { AuditReport } from "../../harness/report/types.ts";
-import { breakdownsIn } from "../../harness/report/verdict.ts";
-import { formatScreen } from "../../harness/report/layout.ts";
-import { summaryOf } from "../../harness/report/summary.ts";
+import type { AuditOptions, FindingKind, Guarantee } from "../../audit/checks/types.ts";
+import type { AuditReport } from "../../audit/report/types.ts";
+import { breakdownsIn } from "../../audit/report/verdict.ts";
+import { formatScreen } from "../../audit/report/layout.ts";
+import { summaryOf } from "../../audit/report/summary.ts";
 import { RUN_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { integer, names } from "../../run/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
@@ -99,7 +99,7 @@ async function auditSaved(directory: string, given: AuditOptions): Promise<Audit
 
 /** Resolves with the path of the HTML report. */
 async function save(report: AuditReport, directory: string): Promise<string> {
-  const { writeReports } = await import("../../harness/report/files.ts");
+  const { writeReports } = await import("../../audit/report/files.ts");
   const { withReportDirectory } = await import("../../run/engine/report-directory.ts");
   const { html } = await withReportDirectory(directory, () =>
     writeReports(directory, report).catch((cause: unknown) => {

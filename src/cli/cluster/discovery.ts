@@ -3,11 +3,11 @@ import { readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
 import { ClusterError } from "../../client/errors.ts";
-import type { ClusterInfo } from "../../harness/control/api/types.ts";
-import type { Connection } from "../../harness/control/client/connection.ts";
-import { controlToken } from "../../harness/control/client/control-token.ts";
-import { holdfastCommand } from "../../harness/report/command.ts";
-import { HttpConnection } from "../../harness/control/client/http-connection.ts";
+import type { ClusterInfo } from "../../kit/control/api/types.ts";
+import type { Connection } from "../../kit/control/client/connection.ts";
+import { controlToken } from "../../kit/control/client/control-token.ts";
+import { holdfastCommand } from "../../audit/report/command.ts";
+import { HttpConnection } from "../../kit/control/client/http-connection.ts";
 
 export const DEFAULT_DATA_DIR = "data";
 const URL_FILE = "control-url";

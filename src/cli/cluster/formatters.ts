@@ -4,9 +4,9 @@ import type {
   InputOf,
   OperationName,
   OutputOf,
-} from "../../harness/control/api/operations.ts";
-import type { FaultInfo, PartitionStatus } from "../../harness/control/api/types.ts";
-import { printable } from "../../harness/report/text.ts";
+} from "../../kit/control/api/operations.ts";
+import type { FaultInfo, PartitionStatus } from "../../kit/control/api/types.ts";
+import { printable } from "../../audit/report/text.ts";
 import { sections, table } from "../common/output.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 

@@ -1,8 +1,8 @@
 // Turns the fields of an operation's input into arguments and options, and their values back into the input.
 import { Argument, type Command, InvalidArgumentError, Option } from "commander";
-import type { CommandSpec } from "../../harness/control/api/catalog.ts";
-import type { Field, ValueType } from "../../harness/control/api/fields.ts";
-import { kebabCase } from "../../harness/control/api/names.ts";
+import type { CommandSpec } from "../../kit/control/api/catalog.ts";
+import type { Field, ValueType } from "../../kit/control/api/fields.ts";
+import { kebabCase } from "../../kit/control/api/names.ts";
 import { collectPair, parseInteger, parseNumber } from "../common/arguments.ts";
 import { selectorOf } from "./selectors.ts";
 

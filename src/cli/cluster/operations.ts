@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import { COMMANDS, type CommandSpec } from "../../harness/control/api/catalog.ts";
-import { kebabCase } from "../../harness/control/api/names.ts";
-import type { InputOf, OperationName } from "../../harness/control/api/operations.ts";
-import type { Connection } from "../../harness/control/client/connection.ts";
+import { COMMANDS, type CommandSpec } from "../../kit/control/api/catalog.ts";
+import { kebabCase } from "../../kit/control/api/names.ts";
+import type { InputOf, OperationName } from "../../kit/control/api/operations.ts";
+import type { Connection } from "../../kit/control/client/connection.ts";
 import { printResult, type Result, withProgress } from "../common/output.ts";
 import { declareClientConfig } from "./client-config.ts";
 import { removeUrlFile } from "./discovery.ts";

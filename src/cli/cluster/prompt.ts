@@ -1,6 +1,6 @@
 import { createInterface, type Interface } from "node:readline";
 import { Command } from "commander";
-import type { Connection } from "../../harness/control/client/connection.ts";
+import type { Connection } from "../../kit/control/client/connection.ts";
 import { printDiagnostic } from "../common/output.ts";
 import { runCommandLine } from "../common/run.ts";
 import { addOperationCommands } from "./operations.ts";

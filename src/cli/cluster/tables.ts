@@ -1,13 +1,13 @@
 // The tables that the cluster commands print.
 import { firstFew } from "../../base/first-few.ts";
-import { kebabCase } from "../../harness/control/api/names.ts";
+import { kebabCase } from "../../kit/control/api/names.ts";
 import type {
   ClusterStatus,
   FaultInfo,
   LinkFault,
   LoggedRequest,
   PartitionStatus,
-} from "../../harness/control/api/types.ts";
+} from "../../kit/control/api/types.ts";
 import { ACTIONS } from "../../intercept/faults/actions.ts";
 import { sections, table } from "../common/output.ts";
 

@@ -6,9 +6,9 @@ import type {
   ClusterSpec,
   Config,
   TopicOptions,
-} from "../../harness/control/api/types.ts";
-import { holdfastCommand } from "../../harness/report/command.ts";
-import { holdsCluster } from "../../harness/targets/nodes/data-files.ts";
+} from "../../kit/control/api/types.ts";
+import { holdfastCommand } from "../../audit/report/command.ts";
+import { holdsCluster } from "../../kit/targets/nodes/data-files.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { overridesFromEnvironment } from "../../server/config/environment.ts";
 import { ConfigError } from "../../server/config/error.ts";

@@ -1,10 +1,10 @@
 // The options that secure a new cluster.
-import { SASL_MECHANISMS } from "../../harness/control/api/security-names.ts";
+import { SASL_MECHANISMS } from "../../kit/control/api/security-names.ts";
 import type {
   SaslMechanism,
   SecurityInfo,
   SecurityOptions,
-} from "../../harness/control/api/security.ts";
+} from "../../kit/control/api/security.ts";
 import { boolean, choiceOf } from "../../run/engine/option-table/values.ts";
 
 /** The values of `SECURITY_FLAGS`, and of the option `security`. */

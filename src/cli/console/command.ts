@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { tokenToRequire } from "../../harness/control/client/control-token.ts";
+import { tokenToRequire } from "../../kit/control/client/control-token.ts";
 import { parseInteger } from "../common/arguments.ts";
 import { printResult } from "../common/output.ts";
 import { parseAddress } from "../doctor/command.ts";

@@ -20,6 +20,6 @@ export async function connectionSecurityOf({
   commandConfig,
 }: ConnectionFlags): Promise<ConnectionSecurity> {
   if (commandConfig === undefined) return tls === true ? { tls: {} } : {};
-  const { readCommandConfig } = await import("../../harness/targets/security/command-config.ts");
+  const { readCommandConfig } = await import("../../kit/targets/security/command-config.ts");
   return readCommandConfig(commandConfig);
 }

@@ -2,7 +2,7 @@
 import { addressText, parseAddress } from "../../base/address.ts";
 import type { Observation, Store } from "../../run/engine/observation.ts";
 import { FAILURE } from "../../run/engine/output-search.ts";
-import { formatList } from "../../harness/report/text.ts";
+import { formatList } from "../../audit/report/text.ts";
 import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
 import { nameOf } from "./server-guesses.ts";
 

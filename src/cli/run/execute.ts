@@ -2,12 +2,12 @@
 import { realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { isatty } from "node:tty";
-import type { Reporter, RunReport } from "../../harness/report/reporter.ts";
+import type { Reporter, RunReport } from "../../audit/report/reporter.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { reportPathsOf } from "../../harness/report/files.ts";
-import { type Terminal, terminalReporter } from "../../harness/report/terminal.ts";
-import { breakdownsIn } from "../../harness/report/verdict.ts";
-import { printable, shellQuoted } from "../../harness/report/text.ts";
+import { reportPathsOf } from "../../audit/report/files.ts";
+import { type Terminal, terminalReporter } from "../../audit/report/terminal.ts";
+import { breakdownsIn } from "../../audit/report/verdict.ts";
+import { printable, shellQuoted } from "../../audit/report/text.ts";
 import { exitCodeOfSignal } from "../../run/application/execution/exit.ts";
 import type { RequestStep } from "../../run/application/delivery/common/request-step.ts";
 import { longFormOf } from "../../run/application/dependency-option.ts";

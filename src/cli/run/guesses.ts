@@ -1,6 +1,6 @@
 // How `holdfast init` completes a description: it guesses from one trial, and keeps the guesses that the next one confirms.
 import { NEW_TOPIC_PARTITIONS } from "../../run/application/delivery/feeds/topic.ts";
-import { SCHEMA_REGISTRY } from "../../harness/faults/dependency.ts";
+import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
 import type { Observation } from "../../run/engine/observation.ts";
 import type { RunOptions } from "../../run/engine/options.ts";
 import { FAILURE } from "../../run/engine/output-search.ts";

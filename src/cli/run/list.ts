@@ -6,12 +6,12 @@ import { withLastFailed } from "../../run/engine/last-failed.ts";
 import type { RunOptions } from "../../run/engine/options.ts";
 import { split } from "../../run/engine/parts.ts";
 import { scenariosOf } from "../../run/engine/strategies/rounds.ts";
-import { partsOf } from "../../harness/faults/combinations/table.ts";
-import type { PlanStep } from "../../harness/faults/plan.ts";
-import { DEFAULT_OUTAGE_MS } from "../../harness/faults/play.ts";
-import { type AnyScenario, STAGES, unknownScenario } from "../../harness/faults/selection.ts";
-import { limitOf } from "../../harness/faults/target-limits.ts";
-import { describeLimit } from "../../harness/report/target.ts";
+import { partsOf } from "../../faults/combinations/table.ts";
+import type { PlanStep } from "../../faults/plan.ts";
+import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
+import { type AnyScenario, STAGES, unknownScenario } from "../../faults/selection.ts";
+import { limitOf } from "../../faults/target-limits.ts";
+import { describeLimit } from "../../audit/report/target.ts";
 import { type Result, sections, table } from "../common/output.ts";
 
 type Stage = (typeof STAGES)[number];

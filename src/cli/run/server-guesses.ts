@@ -6,7 +6,7 @@ import { longFormOf } from "../../run/application/dependency-option.ts";
 import { type Environment, processesOf } from "../../run/application/processes/spec.ts";
 import type { Observation } from "../../run/engine/observation.ts";
 import type { RunOptions } from "../../run/engine/options.ts";
-import { LOOPBACK } from "../../harness/targets/nodes/ports.ts";
+import { LOOPBACK } from "../../kit/targets/nodes/ports.ts";
 
 /** The variables that lead to tools, and not to a server of the application. */
 const TOOL_VARIABLE = /proxy|registry|mirror|^(pip|uv|npm|docker)_/i;

@@ -1,7 +1,7 @@
 // The entry point of the supervisor process (dist/bin/supervisor.js). It runs one cluster for the
 // process that forked it, its owner, and exits when the cluster has closed.
 import { createBirpc } from "birpc";
-import type { BrokerAddress } from "../../harness/timeline/job.ts";
+import type { BrokerAddress } from "../../timeline/job.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, errorBodyOf } from "../../client/errors.ts";
 import type {
@@ -9,12 +9,12 @@ import type {
   RemoteObject,
   SupervisorCalls,
   SupervisorEvents,
-} from "../../harness/control/api/ipc.ts";
-import { invoke, parseInput } from "../../harness/control/api/operations.ts";
-import { loadFastify } from "../../harness/control/server/http.ts";
-import { parseSpec } from "../../harness/targets/supervisor/target-options.ts";
-import { ClusterLifecycle } from "../../harness/targets/supervisor/lifecycle.ts";
-import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
+} from "../../kit/control/api/ipc.ts";
+import { invoke, parseInput } from "../../kit/control/api/operations.ts";
+import { loadFastify } from "../../kit/control/server/http.ts";
+import { parseSpec } from "../../kit/targets/supervisor/target-options.ts";
+import { ClusterLifecycle } from "../../kit/targets/supervisor/lifecycle.ts";
+import type { Supervisor } from "../../kit/targets/supervisor/supervisor.ts";
 
 let lifecycle: ClusterLifecycle | null = null;
 let supervisor: Supervisor | null = null;

@@ -6,7 +6,7 @@
 // - A call needs the path prefix `/TOKEN` or `Authorization: Bearer TOKEN`, or else gets `FORBIDDEN` (403).
 //   The pages themselves, `GET /` and `GET /assets/*`, need no token.
 // - If `Session.hasControlApi` is true, the same origin also serves the control API: faults, `status`,
-//   `logs` and `audit` (src/harness/control/api/operations.ts).
+//   `logs` and `audit` (src/kit/control/api/operations.ts).
 // - The pages poll. The server samples the cluster once for all of them, so a call every second is cheap.
 import type { TopicExplanation } from "../../lab/matrix/topic-explanation.ts";
 import type { NewRecord, ProducedRecord, RecordPage, RecordQuery } from "./records.ts";

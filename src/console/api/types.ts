@@ -1,11 +1,11 @@
 // The console's views of a cluster. All are plain JSON. Times are milliseconds since the Unix epoch.
-import type { SecurityInfo } from "../../harness/control/api/security.ts";
+import type { SecurityInfo } from "../../kit/control/api/security.ts";
 import type { GroupMember, Membership, TopicPartitions } from "../../client/groups.ts";
 import type { ReplicaOffsets } from "../../client/replica-offsets.ts";
-import type { NodeRole, NodeState } from "../../harness/control/api/types.ts";
-import type { RecordedFault } from "../../harness/timeline/source.ts";
+import type { NodeRole, NodeState } from "../../kit/control/api/types.ts";
+import type { RecordedFault } from "../../timeline/source.ts";
 
-export type { ActiveFaults } from "../../harness/control/api/active-faults.ts";
+export type { ActiveFaults } from "../../kit/control/api/active-faults.ts";
 export type { GroupMember, TopicPartitions };
 
 /** The cluster to which the server is attached. It does not change while the server runs. */

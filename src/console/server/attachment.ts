@@ -2,7 +2,7 @@ import { must } from "../../base/assert.ts";
 import { type Clock, delay } from "../../base/clock.ts";
 import { ClusterError } from "../../client/errors.ts";
 import type { SendRequest } from "../../client/send-request.ts";
-import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
+import type { Supervisor } from "../../kit/targets/supervisor/supervisor.ts";
 import type { ConnectionSecurity } from "../../client/socket.ts";
 import { CONSOLE_CLIENT_ID, SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { PartitionSummary } from "../api/types.ts";

@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, extname, join } from "node:path";
 import { ClusterError } from "../../client/errors.ts";
-import { PUBLIC_ROUTE } from "../../harness/control/server/http.ts";
+import { PUBLIC_ROUTE } from "../../kit/control/server/http.ts";
 
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
   ".html": "text/html; charset=utf-8",

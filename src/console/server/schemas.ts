@@ -1,7 +1,7 @@
 // The runtime form of the inputs in ../api.
 import * as z from "zod";
 import { input } from "../../base/schema-builders.ts";
-import { newPartitionCount } from "../../harness/control/api/schemas.ts";
+import { newPartitionCount } from "../../kit/control/api/schemas.ts";
 import type { ConsoleInput, ConsoleOperationName } from "../api/operations.ts";
 
 /** Kafka's strings have an int16 length in bytes, and a character takes up to three. */

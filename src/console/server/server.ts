@@ -7,10 +7,10 @@ import {
   inputOf,
   type ProtectedOptions,
   startProtectedServer,
-} from "../../harness/control/server/http.ts";
-import { startControlServer } from "../../harness/control/server/server.ts";
-import { addTokenEndpoint } from "../../harness/control/server/token-endpoint.ts";
-import type { Supervisor } from "../../harness/targets/supervisor/supervisor.ts";
+} from "../../kit/control/server/http.ts";
+import { startControlServer } from "../../kit/control/server/server.ts";
+import { addTokenEndpoint } from "../../kit/control/server/token-endpoint.ts";
+import type { Supervisor } from "../../kit/targets/supervisor/supervisor.ts";
 import {
   type ConsoleInput,
   type ConsoleOperationName,

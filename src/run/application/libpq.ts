@@ -1,7 +1,7 @@
 // Which server a PostgreSQL URL means, by the rules of libpq ("Connection URIs" and "Environment Variables" in its manual).
 import { parse, unescape } from "node:querystring";
 import { addressText } from "../../base/address.ts";
-import { LOOPBACK } from "../../harness/targets/nodes/ports.ts";
+import { LOOPBACK } from "../../kit/targets/nodes/ports.ts";
 
 export type Variables = Readonly<Record<string, string | null | undefined>>;
 

@@ -1,7 +1,7 @@
 // Finds the address of a server in a connection string, and replaces it without touching the rest.
 import { unescape } from "node:querystring";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
-import type { DependencyProtocol } from "../../harness/faults/dependency.ts";
+import type { DependencyProtocol } from "../../faults/dependency.ts";
 import { libpqServerOf, type Variables, withoutServerParameters } from "./libpq.ts";
 
 /**

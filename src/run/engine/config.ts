@@ -5,20 +5,20 @@ import { input } from "../../base/schema-builders.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
 import { sinkNamesOf } from "../application/delivery/sinks/names.ts";
-import { targetOf } from "../../harness/targets/supervisor/target-options.ts";
-import { reportedNameOf } from "../../harness/faults/combinations/table.ts";
-import { BUILT_IN_SCENARIOS } from "../../harness/faults/scenarios/built-in.ts";
-import { parsePlan } from "../../harness/faults/plan-schema.ts";
-import type { Plan, PlanStep } from "../../harness/faults/plan.ts";
+import { targetOf } from "../../kit/targets/supervisor/target-options.ts";
+import { reportedNameOf } from "../../faults/combinations/table.ts";
+import { BUILT_IN_SCENARIOS } from "../../faults/scenarios/built-in.ts";
+import { parsePlan } from "../../faults/plan-schema.ts";
+import type { Plan, PlanStep } from "../../faults/plan.ts";
 import {
   checkAims,
   type Scenarios,
   selectScenarios,
   unknownScenario,
-} from "../../harness/faults/selection.ts";
-import { stepNameOf, unsupportedScenariosOf } from "../../harness/faults/target-limits.ts";
-import type { TargetInfo } from "../../harness/faults/target.ts";
-import type { Situation } from "../../harness/faults/types.ts";
+} from "../../faults/selection.ts";
+import { stepNameOf, unsupportedScenariosOf } from "../../faults/target-limits.ts";
+import type { TargetInfo } from "../../faults/target.ts";
+import type { Situation } from "../../faults/types.ts";
 import { schemasOf } from "./option-table/schema-kit.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
@@ -26,9 +26,9 @@ import { withRepetitions } from "./phases/failed-steps.ts";
 import { checkPortPlaceholder, jobCountOf, newJob, sampleJob } from "./placeholders.ts";
 import { isService, mainCommandOf, processesOf, targetsOf } from "../application/processes/spec.ts";
 import { type Description, descriptionOf, situationOf } from "./description.ts";
-import type { AuditOptions } from "../../harness/checks/types.ts";
-import type { Reporter, Shard } from "../../harness/report/reporter.ts";
-import type { KnownEntry } from "../../harness/timeline/known-entry.ts";
+import type { AuditOptions } from "../../audit/checks/types.ts";
+import type { Reporter, Shard } from "../../audit/report/reporter.ts";
+import type { KnownEntry } from "../../timeline/known-entry.ts";
 
 /** The faults of a run: a plan that is played once, or rounds of scenarios, whose names may be those of sets. */
 export type Schedule =

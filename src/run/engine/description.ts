@@ -20,12 +20,12 @@ import {
   brokersNamedBy,
   targetsOf,
 } from "../application/processes/spec.ts";
-import type { AuditOptions } from "../../harness/checks/types.ts";
-import { clusterSpec } from "../../harness/control/api/schemas.ts";
-import type { ClusterProfile, ClusterSpec } from "../../harness/control/api/types.ts";
-import { tokenToRequire } from "../../harness/control/client/control-token.ts";
-import type { Situation } from "../../harness/faults/types.ts";
-import { brokerCountOf } from "../../harness/targets/nodes/default-config.ts";
+import type { AuditOptions } from "../../audit/checks/types.ts";
+import { clusterSpec } from "../../kit/control/api/schemas.ts";
+import type { ClusterProfile, ClusterSpec } from "../../kit/control/api/types.ts";
+import { tokenToRequire } from "../../kit/control/client/control-token.ts";
+import type { Situation } from "../../faults/types.ts";
+import { brokerCountOf } from "../../kit/targets/nodes/default-config.ts";
 import type { RunOptions } from "./options.ts";
 import { filled, type Job } from "./placeholders.ts";
 import { Redactor } from "./secrets.ts";

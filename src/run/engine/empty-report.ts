@@ -1,6 +1,6 @@
 import { SystemClock } from "../../base/clock.ts";
-import { stepNameOf } from "../../harness/faults/target-limits.ts";
-import type { RunReport } from "../../harness/report/reporter.ts";
+import { stepNameOf } from "../../faults/target-limits.ts";
+import type { RunReport } from "../../audit/report/reporter.ts";
 import { requestedStepsOf, type RunConfig } from "./config.ts";
 
 /** Returns the report of a call that has played no trial yet. */

@@ -1,8 +1,8 @@
-import type { LikelyFindings } from "../../harness/checks/likely-findings.ts";
-import type { Liveness } from "../../harness/checks/liveness/liveness.ts";
-import type { Steps } from "../../harness/checks/steps.ts";
-import { estimatedMsOf } from "../../harness/faults/selection.ts";
-import type { RunProgress } from "../../harness/report/reporter.ts";
+import type { LikelyFindings } from "../../audit/checks/likely-findings.ts";
+import type { Liveness } from "../../audit/checks/liveness/liveness.ts";
+import type { Steps } from "../../audit/checks/steps.ts";
+import { estimatedMsOf } from "../../faults/selection.ts";
+import type { RunProgress } from "../../audit/report/reporter.ts";
 import type { RunConfig } from "./config.ts";
 import type { FaultPhase } from "./phases/faults.ts";
 

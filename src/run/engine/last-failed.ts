@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { ClusterError } from "../../client/errors.ts";
-import type { Verdict } from "../../harness/checks/types.ts";
-import { reportPathsOf } from "../../harness/report/files.ts";
+import type { Verdict } from "../../audit/checks/types.ts";
+import { reportPathsOf } from "../../audit/report/files.ts";
 import { checkOptions } from "./config.ts";
 import type { RunOptions } from "./options.ts";
 import { readReport } from "./saved-run.ts";

@@ -3,7 +3,7 @@ import type { CommittedOffset } from "../../client/group-lag.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../intercept/call.ts";
 import type { Application } from "../application/processes/application.ts";
 import type { DeliveryTracker } from "../application/delivery/tracker.ts";
-import type { ObservedTraffic } from "../../harness/checks/traffic.ts";
+import type { ObservedTraffic } from "../../audit/checks/traffic.ts";
 import { clientOf, type TrialCluster } from "./trial-cluster.ts";
 import type { LiveState } from "./phases/monitor.ts";
 import type { Operator } from "./phases/recovery.ts";

@@ -1,11 +1,11 @@
 import type { DeliveryOptions } from "../application/delivery/spec.ts";
 import type { ApplicationOptions } from "../application/options.ts";
-import type { FindingKind } from "../../harness/checks/types.ts";
-import type { ClusterSpec } from "../../harness/control/api/types.ts";
-import type { Reporter, Shard } from "../../harness/report/reporter.ts";
-import type { Plan } from "../../harness/faults/plan.ts";
-import type { Scenario } from "../../harness/faults/types.ts";
-import type { KnownEntry } from "../../harness/timeline/known-entry.ts";
+import type { FindingKind } from "../../audit/checks/types.ts";
+import type { ClusterSpec } from "../../kit/control/api/types.ts";
+import type { Reporter, Shard } from "../../audit/report/reporter.ts";
+import type { Plan } from "../../faults/plan.ts";
+import type { Scenario } from "../../faults/types.ts";
+import type { KnownEntry } from "../../timeline/known-entry.ts";
 
 /** The options of {@link run}, which include those of its cluster. Relative paths start at the working directory. */
 export interface RunOptions extends ApplicationOptions, DeliveryOptions, ClusterSpec {

@@ -1,8 +1,8 @@
 import { closeSync, openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../base/disk.ts";
-import { formatStepTime } from "../../harness/report/text.ts";
-import { isTimeOrigin, type OutputLine, type RunEvent } from "../../harness/timeline/run-events.ts";
-import type { EventReader } from "../../harness/timeline/writer.ts";
+import { formatStepTime } from "../../audit/report/text.ts";
+import { isTimeOrigin, type OutputLine, type RunEvent } from "../../timeline/run-events.ts";
+import type { EventReader } from "../../timeline/writer.ts";
 import type { Redact } from "./secrets.ts";
 
 /** An application that logs each retry can print hundreds of MiB. The file keeps the start of that, and the last lines. */

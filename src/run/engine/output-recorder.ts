@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util";
-import { getOrCreate } from "../../harness/checks/evidence/collections.ts";
-import { withPlainJson } from "../../harness/checks/output/summary.ts";
-import { isContinuation, kindOf, type MessageKind } from "../../harness/checks/output/messages.ts";
-import type { OutputLine } from "../../harness/timeline/run-events.ts";
-import type { EventSink } from "../../harness/timeline/writer.ts";
+import { getOrCreate } from "../../audit/checks/evidence/collections.ts";
+import { withPlainJson } from "../../audit/checks/output/summary.ts";
+import { isContinuation, kindOf, type MessageKind } from "../../audit/checks/output/messages.ts";
+import type { OutputLine } from "../../timeline/run-events.ts";
+import type { EventSink } from "../../timeline/writer.ts";
 import type { Redact } from "./secrets.ts";
 
 /** The bytes that may be recorded at once, and the rate at which that allowance refills. It bounds the timeline in a flood. */

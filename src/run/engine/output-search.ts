@@ -1,8 +1,8 @@
 // Finds the places that the input of `holdfast init` has reached. Each result is a value of the option `expect`.
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
-import { fedIdsIn } from "../../harness/checks/evidence/fed-ids.ts";
-import { shellQuoted } from "../../harness/report/text.ts";
+import { fedIdsIn } from "../../audit/checks/evidence/fed-ids.ts";
+import { shellQuoted } from "../../audit/report/text.ts";
 
 /** The usual words for a record that could not be processed, in the name of a topic or file, or in an output. */
 export const FAILURE =

@@ -1,16 +1,16 @@
 // A run that the option `jobs` or `shard` splits. Each part is an ordinary run of some of its scenarios.
 import { join } from "node:path";
 import { messageOf } from "../../client/errors.ts";
-import { RunViews } from "../../harness/checks/views.ts";
-import { doubtDependencies } from "../../harness/checks/dependency-use.ts";
-import { isAboutWholeRun } from "../../harness/checks/doubt.ts";
-import { combine, JOBS_WARNING, withVerdict } from "../../harness/report/combine.ts";
-import { describeDoubt } from "../../harness/report/doubts.ts";
-import type { Part, RunDetails, RunReport, Shard } from "../../harness/report/reporter.ts";
-import { formatList } from "../../harness/report/text.ts";
-import type { AuditReport, Doubt } from "../../harness/report/types.ts";
-import { errorsIn } from "../../harness/report/verdict.ts";
-import { withRunWarnings } from "../../harness/report/warnings.ts";
+import { RunViews } from "../../audit/checks/views.ts";
+import { doubtDependencies } from "../../audit/checks/dependency-use.ts";
+import { isAboutWholeRun } from "../../audit/checks/doubt.ts";
+import { combine, JOBS_WARNING, withVerdict } from "../../audit/report/combine.ts";
+import { describeDoubt } from "../../audit/report/doubts.ts";
+import type { Part, RunDetails, RunReport, Shard } from "../../audit/report/reporter.ts";
+import { formatList } from "../../audit/report/text.ts";
+import type { AuditReport, Doubt } from "../../audit/report/types.ts";
+import { errorsIn } from "../../audit/report/verdict.ts";
+import { withRunWarnings } from "../../audit/report/warnings.ts";
 import type { RunConfig, Schedule } from "./config.ts";
 import { emptyReportOf } from "./empty-report.ts";
 import { partPathOf } from "./saved-run.ts";

@@ -4,7 +4,7 @@ import { ClusterError } from "../../client/errors.ts";
 import { FILE } from "../application/delivery/common/endpoint.ts";
 import { longFormOf, withPlaceholder } from "../application/dependency-option.ts";
 import { processesOf } from "../application/processes/spec.ts";
-import { isInUse, LOOPBACK } from "../../harness/targets/nodes/ports.ts";
+import { isInUse, LOOPBACK } from "../../kit/targets/nodes/ports.ts";
 import type { RunOptions } from "./options.ts";
 
 /** The range of `{port}`: above the ports of the clusters, and below the ephemeral ones. */

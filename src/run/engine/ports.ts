@@ -1,7 +1,7 @@
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { brokersNamedBy } from "../application/processes/spec.ts";
-import type { ClusterSpec, NodeInfo } from "../../harness/control/api/types.ts";
-import { checkPortIsFree, LOOPBACK, PortReservations } from "../../harness/targets/nodes/ports.ts";
+import type { ClusterSpec, NodeInfo } from "../../kit/control/api/types.ts";
+import { checkPortIsFree, LOOPBACK, PortReservations } from "../../kit/targets/nodes/ports.ts";
 import type { Description } from "./description.ts";
 
 const DEFAULT_NODE_COUNT = 3;

@@ -1,8 +1,8 @@
 // Applies a redactor to the fields of events and reports that may quote a secret.
-import { getOrCreate } from "../../harness/checks/evidence/collections.ts";
-import type { AuditReport, Doubt } from "../../harness/report/types.ts";
-import type { RunBeginEvent, RunFact } from "../../harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../harness/timeline/writer.ts";
+import { getOrCreate } from "../../audit/checks/evidence/collections.ts";
+import type { AuditReport, Doubt } from "../../audit/report/types.ts";
+import type { RunBeginEvent, RunFact } from "../../timeline/run-events.ts";
+import type { TimelineWriter } from "../../timeline/writer.ts";
 import type { Redact, Redactor } from "./secrets.ts";
 
 /** Hides secrets in the sentences of a report, which may quote the key of a record or the name of a topic. */

@@ -1,21 +1,21 @@
 // Adapts a saved run to another target or machine, and compares the result with the saved one.
-import { FINDING_KINDS } from "../../harness/checks/types.ts";
-import type { Obstacle } from "../../harness/timeline/run-events.ts";
-import type { AuditReport } from "../../harness/report/types.ts";
-import type { ClusterSpec, Config } from "../../harness/control/api/types.ts";
-import type { Reproduction } from "../../harness/report/reporter.ts";
-import { describeDroppedOptions, describeLimit } from "../../harness/report/target.ts";
-import { errorsIn } from "../../harness/report/verdict.ts";
-import type { PlanStep } from "../../harness/faults/plan.ts";
-import type { Scenarios } from "../../harness/faults/selection.ts";
-import { limitOf, splitBySupport, stepNameOf } from "../../harness/faults/target-limits.ts";
-import { brokerCountOf, defaultConfigOf } from "../../harness/targets/nodes/default-config.ts";
-import { targetOf } from "../../harness/targets/supervisor/target-options.ts";
+import { FINDING_KINDS } from "../../audit/checks/types.ts";
+import type { Obstacle } from "../../timeline/run-events.ts";
+import type { AuditReport } from "../../audit/report/types.ts";
+import type { ClusterSpec, Config } from "../../kit/control/api/types.ts";
+import type { Reproduction } from "../../audit/report/reporter.ts";
+import { describeDroppedOptions, describeLimit } from "../../audit/report/target.ts";
+import { errorsIn } from "../../audit/report/verdict.ts";
+import type { PlanStep } from "../../faults/plan.ts";
+import type { Scenarios } from "../../faults/selection.ts";
+import { limitOf, splitBySupport, stepNameOf } from "../../faults/target-limits.ts";
+import { brokerCountOf, defaultConfigOf } from "../../kit/targets/nodes/default-config.ts";
+import { targetOf } from "../../kit/targets/supervisor/target-options.ts";
 import type { RunConfig } from "./config.ts";
 import { profileOf } from "./description.ts";
 import type { RunOptions } from "./options.ts";
 import type { SavedRun } from "./saved-run.ts";
-import { type TargetTraits, traitsOf } from "../../harness/timeline/target-traits.ts";
+import { type TargetTraits, traitsOf } from "../../timeline/target-traits.ts";
 import { TIME_LIMIT_OPTIONS } from "./option-table/run.ts";
 import { withStartTimeout } from "./strategies/fixed-plan.ts";
 

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import * as z from "zod";
 import { DiskError } from "../../base/disk.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import { lockDirectory } from "../../harness/targets/directory-lock.ts";
+import { lockDirectory } from "../../kit/targets/directory-lock.ts";
 
 const fullDiskError = z.object({ code: z.enum(["ENOSPC", "EDQUOT"]) });
 

@@ -1,4 +1,4 @@
-import type { Reporter, RunReport } from "../../harness/report/reporter.ts";
+import type { Reporter, RunReport } from "../../audit/report/reporter.ts";
 
 /** How often the reporters get the progress of a run or an exploration. */
 export const PROGRESS_INTERVAL_MS = 500;

@@ -1,6 +1,6 @@
-import type { AuditOptions } from "../../harness/checks/types.ts";
-import { auditCluster } from "../../harness/report/audit.ts";
-import type { AuditReport } from "../../harness/report/types.ts";
+import type { AuditOptions } from "../../audit/checks/types.ts";
+import { auditCluster } from "../../audit/report/audit.ts";
+import type { AuditReport } from "../../audit/report/types.ts";
 import { openSavedEvidence } from "./saved-run.ts";
 
 /**

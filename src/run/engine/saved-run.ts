@@ -15,32 +15,32 @@ import {
 import { join, resolve } from "node:path";
 import * as z from "zod";
 import type { Environment } from "../application/processes/spec.ts";
-import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../../harness/checks/types.ts";
-import type { EvidenceDestination } from "../../harness/timeline/files.ts";
-import type { Obstacle } from "../../harness/timeline/run-events.ts";
-import { openTimeline, type SavedTimeline } from "../../harness/timeline/saved.ts";
+import { type AuditOptions, FINDING_KINDS, type FindingKind } from "../../audit/checks/types.ts";
+import type { EvidenceDestination } from "../../timeline/files.ts";
+import type { Obstacle } from "../../timeline/run-events.ts";
+import { openTimeline, type SavedTimeline } from "../../timeline/saved.ts";
 import { PRIVATE_DIRECTORY_MODE } from "../../base/disk.ts";
 import { ignore } from "../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../client/errors.ts";
 import { parse } from "../../client/validate.ts";
-import { holdfastCommand } from "../../harness/report/command.ts";
+import { holdfastCommand } from "../../audit/report/command.ts";
 import {
   checkReportsAreOwn,
   createDirectories,
   reportPathsOf,
   writeReports,
-} from "../../harness/report/files.ts";
-import type { RunReport } from "../../harness/report/reporter.ts";
-import { printable, shellQuoted } from "../../harness/report/text.ts";
-import { parsePlan } from "../../harness/faults/plan-schema.ts";
-import type { Plan } from "../../harness/faults/plan.ts";
-import { stepNameOf } from "../../harness/faults/target-limits.ts";
+} from "../../audit/report/files.ts";
+import type { RunReport } from "../../audit/report/reporter.ts";
+import { printable, shellQuoted } from "../../audit/report/text.ts";
+import { parsePlan } from "../../faults/plan-schema.ts";
+import type { Plan } from "../../faults/plan.ts";
+import { stepNameOf } from "../../faults/target-limits.ts";
 import { checkOptions, readJsonFile, type RunConfig } from "./config.ts";
 import { hiderOf } from "./hidden-options.ts";
 import type { RunOptionDefinition } from "./option-table/definition.ts";
 import { RUN_OPTIONS } from "./option-table/run.ts";
 import type { RunOptions } from "./options.ts";
-import { trialsOf } from "../../harness/report/verdict.ts";
+import { trialsOf } from "../../audit/report/verdict.ts";
 
 const FORMAT = "holdfast-run";
 /** The version of a saved run. Raise it when one build would misread the runs of another. */

@@ -1,4 +1,4 @@
-import type { Reporter } from "../../harness/report/reporter.ts";
+import type { Reporter } from "../../audit/report/reporter.ts";
 import { configOfJob, type RunConfig } from "./config.ts";
 import type { Reporters } from "./reporters.ts";
 import type { TrialContext, TrialResult } from "./trial.ts";

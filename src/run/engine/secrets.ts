@@ -3,7 +3,7 @@ import { escapedInUrl } from "../application/delivery/common/request-step.ts";
 import { longFormOf } from "../application/dependency-option.ts";
 import { pathsInUrl, secretsInUrl } from "../application/location.ts";
 import { type Environment, processesOf } from "../application/processes/spec.ts";
-import { propertiesText } from "../../harness/control/api/client-config.ts";
+import { propertiesText } from "../../kit/control/api/client-config.ts";
 import type { RunOptions } from "./options.ts";
 
 export const HIDDEN = "[hidden]";

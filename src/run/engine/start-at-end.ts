@@ -1,9 +1,9 @@
 // The early warning about a consumer with auto.offset.reset=latest, which the step that adds a partition will fail.
-import { findStartAtEnd } from "../../harness/checks/starts-at-end.ts";
-import { describeFix } from "../../harness/report/advice.ts";
-import { quote } from "../../harness/report/text.ts";
-import { timelineDirectoryOf } from "../../harness/timeline/files.ts";
-import { TimelineReader } from "../../harness/timeline/reader.ts";
+import { findStartAtEnd } from "../../audit/checks/starts-at-end.ts";
+import { describeFix } from "../../audit/report/advice.ts";
+import { quote } from "../../audit/report/text.ts";
+import { timelineDirectoryOf } from "../../timeline/files.ts";
+import { TimelineReader } from "../../timeline/reader.ts";
 import type { TrialCluster } from "./trial-cluster.ts";
 
 /** The scenario that makes such a consumer skip records. */

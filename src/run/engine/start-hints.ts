@@ -1,10 +1,10 @@
 // Says early what is wrong while the first inputs do not come through. The run waits on, because the application may
 // only be slow to start, and no hint has an effect on the verdict. A doubt that the baseline has raised is shown early too.
-import type { RunViews } from "../../harness/checks/views.ts";
-import { describeDoubt } from "../../harness/report/doubts.ts";
-import { formatList } from "../../harness/report/text.ts";
-import type { RequestEvent, RunEvent } from "../../harness/timeline/run-events.ts";
-import type { EventReader } from "../../harness/timeline/writer.ts";
+import type { RunViews } from "../../audit/checks/views.ts";
+import { describeDoubt } from "../../audit/report/doubts.ts";
+import { formatList } from "../../audit/report/text.ts";
+import type { RequestEvent, RunEvent } from "../../timeline/run-events.ts";
+import type { EventReader } from "../../timeline/writer.ts";
 
 /** How long a problem must last to be shown. Most are normal for a moment while an application starts. */
 const GRACE_MS = 3_000;

@@ -2,22 +2,17 @@ import { constants } from "node:os";
 import { SystemClock } from "../../base/clock.ts";
 import type { ApplicationExit } from "../application/processes/application.ts";
 import { Saved } from "../application/delivery/common/saved.ts";
-import type { RunViews } from "../../harness/checks/views.ts";
-import type { Capability } from "../../harness/faults/faults.ts";
-import { PLAN_VERSION, type PlanStep } from "../../harness/faults/plan.ts";
-import { writeReports } from "../../harness/report/files.ts";
-import type {
-  Reporter,
-  RunDetails,
-  RunProgress,
-  RunReport,
-} from "../../harness/report/reporter.ts";
-import type { AuditReport } from "../../harness/report/types.ts";
-import { errorsIn } from "../../harness/report/verdict.ts";
-import { withRunWarnings } from "../../harness/report/warnings.ts";
-import { timelineDirectoryOf } from "../../harness/timeline/files.ts";
-import type { Obstacle } from "../../harness/timeline/run-events.ts";
-import { type EventReader, TimelineWriter } from "../../harness/timeline/writer.ts";
+import type { RunViews } from "../../audit/checks/views.ts";
+import type { Capability } from "../../faults/faults.ts";
+import { PLAN_VERSION, type PlanStep } from "../../faults/plan.ts";
+import { writeReports } from "../../audit/report/files.ts";
+import type { Reporter, RunDetails, RunProgress, RunReport } from "../../audit/report/reporter.ts";
+import type { AuditReport } from "../../audit/report/types.ts";
+import { errorsIn } from "../../audit/report/verdict.ts";
+import { withRunWarnings } from "../../audit/report/warnings.ts";
+import { timelineDirectoryOf } from "../../timeline/files.ts";
+import type { Obstacle } from "../../timeline/run-events.ts";
+import { type EventReader, TimelineWriter } from "../../timeline/writer.ts";
 import type { RunConfig } from "./config.ts";
 import { OutputLog } from "./output-log.ts";
 import { confirmationFlagsOf, type Replay, reproductionOf } from "./replay.ts";

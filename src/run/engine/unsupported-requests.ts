@@ -1,6 +1,6 @@
 import { apiByKey } from "../../protocol/apis.ts";
-import { parseLogLine } from "../../harness/targets/nodes/node-log.ts";
-import type { UnsupportedRequestEvent } from "../../harness/timeline/run-events.ts";
+import { parseLogLine } from "../../kit/targets/nodes/node-log.ts";
+import type { UnsupportedRequestEvent } from "../../timeline/run-events.ts";
 
 /**
  * Returns each API version that the brokers' logs show to be rejected. A broker cannot decode such a request, so it is

@@ -5,7 +5,7 @@ import type { Connection } from "../../../src/client/connection.ts";
 import { connectTo } from "../../support/connect.ts";
 import { createBroker } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
-import { ANY_ACL } from "../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../src/kit/targets/security/acls.ts";
 import {
   aclConfig,
   allow,

@@ -2,13 +2,13 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { clientConfigOf } from "../../../src/harness/control/api/client-config.ts";
+import { clientConfigOf } from "../../../src/kit/control/api/client-config.ts";
 import { fetchToken } from "../../../src/client/oauth-client.ts";
 import {
   createAuthority,
   issueCertificate,
-} from "../../../src/harness/targets/security/certificates.ts";
-import { createSigningKey, signToken } from "../../../src/harness/targets/security/tokens.ts";
+} from "../../../src/kit/targets/security/certificates.ts";
+import { createSigningKey, signToken } from "../../../src/kit/targets/security/tokens.ts";
 import {
   type Cluster,
   type SecurityOptions,

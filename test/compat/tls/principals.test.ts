@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import forge from "node-forge";
 import { expect, test } from "vitest";
-import { createAuthority } from "../../../src/harness/targets/security/certificates.ts";
+import { createAuthority } from "../../../src/kit/targets/security/certificates.ts";
 import { parseMappingRules } from "../../../src/server/security/tls/principal-mapper.ts";
 import { subjectOf } from "../../../src/server/security/tls/subject.ts";
 import { fc } from "../../support/fast-check.ts";

@@ -5,7 +5,7 @@ import { expect, inject, onTestFinished, test } from "vitest";
 import {
   createAuthority,
   issueCertificate,
-} from "../../../src/harness/targets/security/certificates.ts";
+} from "../../../src/kit/targets/security/certificates.ts";
 import { kafkaClientWith, readTopic } from "../../support/kafkajs-log.ts";
 import { freePorts } from "../../support/ports.ts";
 import { outputOf } from "../../support/programs.ts";

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { startSchemaRegistry } from "../../../src/harness/targets/schema-registry/server.ts";
+import { startSchemaRegistry } from "../../../src/kit/targets/schema-registry/server.ts";
 import { jsonOutputOf, outputOf } from "../../support/programs.ts";
 import { PEERS_FOLDER } from "../../support/python.ts";
 

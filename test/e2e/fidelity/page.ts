@@ -1,5 +1,5 @@
 // Generates docs/studies/fidelity.md.
-import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../../src/kit/targets/kafka/distribution.ts";
 import {
   type CaseResult,
   CLUSTERS,

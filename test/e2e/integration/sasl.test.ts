@@ -2,7 +2,7 @@ import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
-import { ledgerFileName, timelineDirectoryOf } from "../../../src/harness/timeline/files.ts";
+import { ledgerFileName, timelineDirectoryOf } from "../../../src/timeline/files.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { BrokerProcess, withTemporaryFolder } from "../../support/broker-process.ts";
 import { portOf, startBroker } from "../../support/clusters.ts";

@@ -9,7 +9,7 @@ import {
   type CertificateOptions,
   createAuthority,
   issueCertificate,
-} from "../../../src/harness/targets/security/certificates.ts";
+} from "../../../src/kit/targets/security/certificates.ts";
 import { connectTo } from "../../support/connect.ts";
 import type { Config } from "../../../src/index.ts";
 import { APIS } from "../../../src/protocol/apis.ts";

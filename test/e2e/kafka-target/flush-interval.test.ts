@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { startTarget } from "../../../src/harness/control/client/start-cluster.ts";
+import { startTarget } from "../../../src/kit/control/client/start-cluster.ts";
 import { send } from "../kit/kafkajs.ts";
 import { FAST_START } from "./support.ts";
 

@@ -2,10 +2,7 @@ import { connect } from "node:net";
 import { once } from "node:events";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster-client.ts";
-import {
-  type OwnedCluster,
-  startTarget,
-} from "../../../src/harness/control/client/start-cluster.ts";
+import { type OwnedCluster, startTarget } from "../../../src/kit/control/client/start-cluster.ts";
 import { consolePathOf } from "../../../src/console/api/operations.ts";
 import type { Cluster, ClusterNode } from "../../../src/index.ts";
 import { portOf } from "../../support/clusters.ts";

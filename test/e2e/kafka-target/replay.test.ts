@@ -1,8 +1,8 @@
 import { expect } from "vitest";
 import { messageOf } from "../../../src/client/errors.ts";
-import { breakdownsIn } from "../../../src/harness/report/verdict.ts";
-import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
-import { findJava } from "../../../src/harness/targets/kafka/java.ts";
+import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../../src/kit/targets/kafka/distribution.ts";
+import { findJava } from "../../../src/kit/targets/kafka/java.ts";
 import { run } from "../../../src/index.ts";
 import { kindsOf, PRODUCER_WORDS, test } from "../run/support.ts";
 import { FAST_START } from "./support.ts";

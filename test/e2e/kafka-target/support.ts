@@ -1,4 +1,4 @@
-import { DEFAULT_KAFKA_VERSION } from "../../../src/harness/targets/kafka/distribution.ts";
+import { DEFAULT_KAFKA_VERSION } from "../../../src/kit/targets/kafka/distribution.ts";
 import type { Config } from "../../../src/index.ts";
 
 /** The versions of Apache Kafka that the weekly tests cover. Set KV for one of them. */

@@ -4,7 +4,7 @@ import { mkdir, readdir, readFile, rm, symlink, writeFile } from "node:fs/promis
 import { type AddressInfo, createServer } from "node:net";
 import { basename, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { ClusterInfo } from "../../../src/harness/control/api/types.ts";
+import type { ClusterInfo } from "../../../src/kit/control/api/types.ts";
 import { withTemporaryFolder } from "../../support/broker-process.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { CliProcess, holdfast, textWith } from "../../support/cli.ts";

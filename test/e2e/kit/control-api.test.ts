@@ -1,12 +1,12 @@
 import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { pathOf } from "../../../src/harness/control/api/names.ts";
-import { type OperationName, OPERATIONS } from "../../../src/harness/control/api/operations.ts";
+import { pathOf } from "../../../src/kit/control/api/names.ts";
+import { type OperationName, OPERATIONS } from "../../../src/kit/control/api/operations.ts";
 import { type Cluster, connectCluster, startCluster } from "../../../src/index.ts";
 import { closeSharedCluster, startSharedCluster } from "../../../src/runners/shared-cluster.ts";
 
-// The control API of a real cluster. test/unit/harness/control/server has the details of each check.
+// The control API of a real cluster. test/unit/kit/control/server has the details of each check.
 
 let cluster: Cluster;
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../../src/index.ts";
-import type { LedgerEvent } from "../../../src/harness/timeline/events.ts";
-import { TimelineReader } from "../../../src/harness/timeline/reader.ts";
+import type { LedgerEvent } from "../../../src/timeline/events.ts";
+import { TimelineReader } from "../../../src/timeline/reader.ts";
 import { send, sendOnce } from "./kafkajs.ts";
 
 // The ledger files of a supervised node. test/unit/intercept/contract.slow.test.ts covers the events.

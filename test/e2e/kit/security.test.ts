@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import kafkajs, { type KafkaConfig } from "kafkajs";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import type { Check } from "../../../src/cli/doctor/diagnosis.ts";
-import { propertiesText } from "../../../src/harness/control/api/client-config.ts";
+import { propertiesText } from "../../../src/kit/control/api/client-config.ts";
 import { Connection } from "../../../src/client/connection.ts";
 import {
   type Acl,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { RecordedFault, PartitionState } from "../../../src/harness/timeline/source.ts";
+import type { RecordedFault, PartitionState } from "../../../src/timeline/source.ts";
 import type { Replica } from "../../../src/lab/matrix/cells.ts";
 import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
 import { observe } from "./observe.ts";

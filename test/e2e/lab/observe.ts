@@ -1,5 +1,5 @@
 // Compares what the writer saw in a run on real processes with the run's evidence and with the matrix.
-import type { AuditSource, FinalLog } from "../../../src/harness/timeline/source.ts";
+import type { AuditSource, FinalLog } from "../../../src/timeline/source.ts";
 import { batchBody, iterateBatchRecords } from "../../../src/protocol/records/record.ts";
 import { FIRST_TO_RETURN, REPLICAS, type StartIsr } from "../../../src/lab/matrix/cells.ts";
 import { type AckedRecord, successorOf } from "../../../src/lab/matrix/check-run.ts";

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { VARIANTS } from "../../../src/lab/matrix/cells.ts";
 import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
 import { experimentOf, planOf, REAL_CELLS } from "./plan.ts";
-import type { FaultStep } from "../../../src/harness/faults/plan.ts";
-import { parsePlan } from "../../../src/harness/faults/plan-schema.ts";
+import type { FaultStep } from "../../../src/faults/plan.ts";
+import { parsePlan } from "../../../src/faults/plan-schema.ts";
 import { type Profile, PROFILES } from "../../../src/server/config/profiles.ts";
 
 function stepsOf(name: string, profile: Profile = "durable", seed = 1): readonly FaultStep[] {

@@ -13,7 +13,7 @@ import { IS_FULL } from "../../support/volume.ts";
 
 /**
  * The pitfalls that run, with their twins. Each run takes minutes, so the nightly tier gets one command and one service.
- * test/unit/harness/checks/timelines.slow.test.ts checks the errors and the advice of all, on saved timelines.
+ * test/unit/audit/checks/timelines.slow.test.ts checks the errors and the advice of all, on saved timelines.
  */
 const PLAYED = IS_FULL ? PITFALLS : ["commit-before-processing", "acks-1"];
 /** The sample leaves out the longest default steps. test/e2e/run/states.test.ts plays them. */

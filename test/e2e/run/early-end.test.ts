@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { describe, expect } from "vitest";
-import type { Reporter } from "../../../src/harness/report/reporter.ts";
-import { expectFormatsToAgree, screenOf } from "../../unit/harness/checks/support/formats.ts";
+import type { Reporter } from "../../../src/audit/report/reporter.ts";
+import { expectFormatsToAgree, screenOf } from "../../unit/audit/checks/support/formats.ts";
 import { reportIn, run, test } from "./support.ts";
 
 /** The README's run, with a shorter wait for the missing records. */

@@ -1,13 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../src/client/cluster-client.ts";
-import {
-  type OwnedCluster,
-  startTarget,
-} from "../../../src/harness/control/client/start-cluster.ts";
+import { type OwnedCluster, startTarget } from "../../../src/kit/control/client/start-cluster.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
-import type { TriggerApi } from "../../../src/harness/faults/target.ts";
+import type { TriggerApi } from "../../../src/faults/target.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { until } from "../../support/until.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ZERO_UUID } from "../../../src/base/ids.ts";
-import { ANY_ACL } from "../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../src/kit/targets/security/acls.ts";
 import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import type { Struct } from "../../../src/protocol/requests/layout.ts";

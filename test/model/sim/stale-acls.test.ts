@@ -7,7 +7,7 @@ import { PERMISSION_TYPES } from "../../../src/server/security/acl/binding.ts";
 import { SimClient } from "../../../src/sim/clients/client.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
-import { ANY_ACL } from "../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../src/kit/targets/security/acls.ts";
 import { allow, type Client, errorsIn, grant } from "../../support/acls/clients.ts";
 import { Requests } from "../../support/acls/requests.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";

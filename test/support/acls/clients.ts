@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { ANY_ACL } from "../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../src/kit/targets/security/acls.ts";
 import type { Connection } from "../../../src/client/connection.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";

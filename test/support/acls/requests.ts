@@ -3,7 +3,7 @@ import { type Api, APIS } from "../../../src/protocol/apis.ts";
 import { type Field, type Fields, includesVersion } from "../../../src/protocol/codec/schema.ts";
 import { buildBatch } from "../../../src/protocol/records/batch-builder.ts";
 import type { Struct } from "../../../src/protocol/requests/layout.ts";
-import { ANY_ACL } from "../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../src/kit/targets/security/acls.ts";
 import { allow, type Client, errorsIn, type Right } from "./clients.ts";
 
 /** One way to use an API, and the rights that it needs. */

@@ -3,7 +3,7 @@ import type { AddressInfo } from "node:net";
 import { createServer } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type ConnectionSecurity, openSocket } from "../../../src/client/socket.ts";
-import { readCommandConfig } from "../../../src/harness/targets/security/command-config.ts";
+import { readCommandConfig } from "../../../src/kit/targets/security/command-config.ts";
 import { GrpcRpc } from "../../../src/rpc/grpc-rpc.ts";
 import { TlsManager } from "../../../src/server/security/tls/manager.ts";
 import { INTERMEDIATE_CA, NODES } from "../../support/certificate-chain.ts";

@@ -14,7 +14,7 @@ import type { Observation } from "../../../src/run/engine/observation.ts";
 import type { RunOptions } from "../../../src/run/engine/options.ts";
 import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/run/engine/output-search.ts";
 import { psqlOf } from "../../../src/run/engine/table-search.ts";
-import { describeDoubt } from "../../../src/harness/report/doubts.ts";
+import { describeDoubt } from "../../../src/audit/report/doubts.ts";
 
 const NOTHING: Observation = {
   read: [],

@@ -1,6 +1,6 @@
 import kafkajs, { type Admin, type Producer } from "kafkajs";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { mergeMetadata } from "../../../src/harness/timeline/metadata-history.ts";
+import { mergeMetadata } from "../../../src/timeline/metadata-history.ts";
 import { addressText } from "../../../src/base/address.ts";
 import { uuidFromBytes, ZERO_UUID } from "../../../src/base/ids.ts";
 import { Connection } from "../../../src/client/connection.ts";

@@ -11,8 +11,8 @@ import type {
 } from "../../../src/intercept/faults/rules.ts";
 import type { LedgerHost, StoredEvent } from "../../../src/intercept/ledger/host.ts";
 import type { MetadataChange } from "../../../src/intercept/ledger/metadata-changes.ts";
-import { KafkaProxy } from "../../../src/harness/wire/kafka/proxy.ts";
-import type { InterceptorHost, ProxyOptions } from "../../../src/harness/wire/kafka/types.ts";
+import { KafkaProxy } from "../../../src/kit/wire/kafka/proxy.ts";
+import type { InterceptorHost, ProxyOptions } from "../../../src/kit/wire/kafka/types.ts";
 import { createBroker } from "../../../src/server/broker.ts";
 import { resolveConfigWithoutFile } from "../../../src/server/config/config.ts";
 import { nodePorts } from "../../../src/server/process/node-ports.ts";

@@ -6,9 +6,9 @@ import {
   explainNoController,
   explainStranded,
   isBlockedBetween,
-} from "../../../harness/targets/supervisor/quorum.ts";
-import type { Supervisor } from "../../../harness/targets/supervisor/supervisor.ts";
-import { NO_METADATA_LOSS } from "../../../harness/targets/supervisor/wiped-disks.ts";
+} from "../../../kit/targets/supervisor/quorum.ts";
+import type { Supervisor } from "../../../kit/targets/supervisor/supervisor.ts";
+import { NO_METADATA_LOSS } from "../../../kit/targets/supervisor/wiped-disks.ts";
 import type { NodeSummary, Outage, PartitionSummary, Quorum } from "../../api/types.ts";
 import type { Sample } from "./sample.ts";
 

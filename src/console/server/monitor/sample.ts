@@ -1,6 +1,6 @@
 // Turns the cluster's responses into the views that the pages show. There is no I/O here.
 import type { Uuid } from "../../../base/ids.ts";
-import type { NodeRole } from "../../../harness/control/api/types.ts";
+import type { NodeRole } from "../../../kit/control/api/types.ts";
 import type { MetadataResponse } from "../../../protocol/messages/03-metadata.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import type {

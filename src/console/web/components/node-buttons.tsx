@@ -1,4 +1,4 @@
-import type { NodeState } from "../../../harness/control/api/types.ts";
+import type { NodeState } from "../../../kit/control/api/types.ts";
 import { control } from "../data/client.ts";
 import { ActionButton } from "./action-button.tsx";
 

@@ -1,6 +1,6 @@
 // The small indicators that several pages share.
 import type { ComponentChildren } from "preact";
-import type { NodeState } from "../../../harness/control/api/types.ts";
+import type { NodeState } from "../../../kit/control/api/types.ts";
 import { roleOf } from "../../api/replica-role.ts";
 import type {
   GroupSummary,

@@ -1,7 +1,7 @@
 // Calls to the server: the console's operations, and those of the control API.
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
-import { pathOf } from "../../../harness/control/api/names.ts";
-import type { InputOf, OperationName, OutputOf } from "../../../harness/control/api/operations.ts";
+import { pathOf } from "../../../kit/control/api/names.ts";
+import type { InputOf, OperationName, OutputOf } from "../../../kit/control/api/operations.ts";
 import {
   type ConsoleInput,
   type ConsoleOperationName,

@@ -1,5 +1,5 @@
 import { type Address, addressText } from "../../../base/address.ts";
-import type { Entrance } from "../../../harness/wire/dependency/relays.ts";
+import type { Entrance } from "../../relays/relays.ts";
 import { parseLocation } from "../location.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";

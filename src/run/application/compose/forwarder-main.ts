@@ -4,7 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Duplex } from "node:stream";
 import type { Address } from "../../../base/address.ts";
-import { splice, SPLICED_SOCKET, Tunnel } from "../../../harness/wire/tunnel.ts";
+import { splice, SPLICED_SOCKET, Tunnel } from "../../../kit/wire/tunnel.ts";
 
 /** The run's request with which a channel opens. If the request fails, the channel is reset. */
 export type ForwarderRequest =

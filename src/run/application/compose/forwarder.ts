@@ -9,8 +9,8 @@ import { text } from "node:stream/consumers";
 import type { Address } from "../../../base/address.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
-import { splice, SPLICED_SOCKET, Tunnel } from "../../../harness/wire/tunnel.ts";
+import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
+import { splice, SPLICED_SOCKET, Tunnel } from "../../../kit/wire/tunnel.ts";
 import { docker, lastLinesOf } from "./docker.ts";
 import type { Accepted, ForwarderRequest } from "./forwarder-main.ts";
 

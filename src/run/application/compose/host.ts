@@ -1,4 +1,4 @@
-import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
+import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
 import type { Execution } from "../execution/execution.ts";
 import type { InstanceSpec } from "../processes/spec.ts";
 import type { ServerRoute } from "./detours.ts";

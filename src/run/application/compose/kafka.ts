@@ -1,7 +1,7 @@
 // Finds the Kafka brokers of a Compose project, and what a stand-in must take over from them.
 import { isIP } from "node:net";
 import { ClusterError } from "../../../client/errors.ts";
-import type { TopicOptions } from "../../../harness/control/api/types.ts";
+import type { TopicOptions } from "../../../kit/control/api/types.ts";
 import { parseVariable } from "../../../server/config/environment.ts";
 import {
   commandLineOf,

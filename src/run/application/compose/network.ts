@@ -1,7 +1,7 @@
 import * as z from "zod";
 import { must } from "../../../base/assert.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { checkPortIsFree } from "../../../harness/targets/nodes/ports.ts";
+import { checkPortIsFree } from "../../../kit/targets/nodes/ports.ts";
 import { docker } from "./docker.ts";
 
 const description = z.tuple([

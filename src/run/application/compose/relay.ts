@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { Address } from "../../../base/address.ts";
-import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
-import { type RelayedConnection, type Route, TcpRelay } from "../../../harness/wire/tcp-relay.ts";
+import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
+import { type RelayedConnection, type Route, TcpRelay } from "../../../kit/wire/tcp-relay.ts";
 import type { OnConnection } from "./forwarder.ts";
 
 /** Returns the servers on this machine for a client's connection, which goes to the first that accepts it. */

@@ -1,6 +1,6 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
-import type { NoRelayReason } from "../../../harness/timeline/run-events.ts";
+import type { NoRelayReason } from "../../../timeline/run-events.ts";
 import { hasUrlWithTls, type Location, parseLocation, requiresTls } from "../location.ts";
 import {
   checkFeedIsReadable,

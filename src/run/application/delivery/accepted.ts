@@ -1,5 +1,5 @@
-import { parsePattern } from "../../../harness/checks/evidence/id-location.ts";
-import type { OutputLine, RunEvent } from "../../../harness/timeline/run-events.ts";
+import { parsePattern } from "../../../audit/checks/evidence/id-location.ts";
+import type { OutputLine, RunEvent } from "../../../timeline/run-events.ts";
 import { type Endpoint, type EndpointKind, FILE, parseFile, STDOUT } from "./common/endpoint.ts";
 import { LineFile } from "./common/line-file.ts";
 import { OutputMatcher } from "./common/output-matcher.ts";

@@ -1,7 +1,7 @@
-import type { Deliveries } from "../../../harness/checks/deliveries.ts";
-import { statusOf } from "../../../harness/checks/status.ts";
-import type { InputVariant } from "../../../harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../../harness/timeline/writer.ts";
+import type { Deliveries } from "../../../audit/checks/deliveries.ts";
+import { statusOf } from "../../../audit/checks/status.ts";
+import type { InputVariant } from "../../../timeline/run-events.ts";
+import type { TimelineWriter } from "../../../timeline/writer.ts";
 import { runShell } from "../execution/shell.ts";
 import type { EndpointContext } from "./common/endpoint.ts";
 import { commandWithSaved, type SavedValues } from "./common/request-step.ts";

@@ -1,8 +1,8 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { locationsOf, parseIdLocation } from "../../../harness/checks/evidence/id-location.ts";
-import { isSerial } from "../../../harness/checks/evidence/id-matcher.ts";
-import type { Guarantee } from "../../../harness/checks/types.ts";
-import type { IdAt } from "../../../harness/timeline/run-events.ts";
+import { locationsOf, parseIdLocation } from "../../../audit/checks/evidence/id-location.ts";
+import { isSerial } from "../../../audit/checks/evidence/id-matcher.ts";
+import type { Guarantee } from "../../../audit/checks/types.ts";
+import type { IdAt } from "../../../timeline/run-events.ts";
 import { withAddresses } from "../address-placeholders.ts";
 import { filledScript } from "../shell-placeholders.ts";
 import type { DependencyOptions } from "../dependency-option.ts";

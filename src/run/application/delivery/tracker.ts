@@ -2,17 +2,17 @@ import { randomInt } from "node:crypto";
 import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
-import type { Deliveries } from "../../../harness/checks/deliveries.ts";
+import type { Deliveries } from "../../../audit/checks/deliveries.ts";
 import {
   type Content,
   type IdFinder,
   IdMatcher,
   isSerial,
-} from "../../../harness/checks/evidence/id-matcher.ts";
-import { Decoder } from "../../../harness/codecs/decoder.ts";
-import type { FeedControl } from "../../../harness/faults/application.ts";
-import type { InputFailure, OutputLine, RunEvent } from "../../../harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../../harness/timeline/writer.ts";
+} from "../../../audit/checks/evidence/id-matcher.ts";
+import { Decoder } from "../../../audit/codecs/decoder.ts";
+import type { FeedControl } from "../../../faults/application.ts";
+import type { InputFailure, OutputLine, RunEvent } from "../../../timeline/run-events.ts";
+import type { TimelineWriter } from "../../../timeline/writer.ts";
 import { withBrokers } from "../broker-placeholders.ts";
 import { withPlaceholder } from "../dependency-option.ts";
 import { filledScript } from "../shell-placeholders.ts";

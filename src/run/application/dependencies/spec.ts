@@ -1,8 +1,8 @@
 // Turns the options of a run into the list of its dependencies.
 import { ClusterError, messageOf } from "../../../client/errors.ts";
-import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
-import type { DependencyDescription } from "../../../harness/timeline/run-events.ts";
-import type { Dependency } from "../../../harness/wire/dependency/relays.ts";
+import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
+import type { DependencyDescription } from "../../../timeline/run-events.ts";
+import type { Dependency } from "../../relays/relays.ts";
 import { withAddresses } from "../address-placeholders.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import { type DependencyOptions, longFormOf } from "../dependency-option.ts";

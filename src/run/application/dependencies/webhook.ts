@@ -6,8 +6,8 @@ import { buffer } from "node:stream/consumers";
 import { brotliDecompressSync, unzipSync } from "node:zlib";
 import type { Address } from "../../../base/address.ts";
 import { decompressSync, loadCodec } from "../../../protocol/records/compression.ts";
-import type { Content } from "../../../harness/checks/evidence/id-matcher.ts";
-import { LOOPBACK } from "../../../harness/targets/nodes/ports.ts";
+import type { Content } from "../../../audit/checks/evidence/id-matcher.ts";
+import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
 
 const MAX_DECOMPRESSED_BYTES = 256 * 1024 ** 2;
 

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { SystemClock } from "../../../base/clock.ts";
-import { Watchdog } from "../../../harness/targets/watchdog.ts";
+import { Watchdog } from "../../../kit/targets/watchdog.ts";
 import { listProcesses, type ProcessEntry } from "./process-table.ts";
 
 /** The shell that runs a command which was given as a string. */

@@ -1,11 +1,11 @@
-import { type OutputLine, programOf } from "../../../harness/timeline/run-events.ts";
-import type { EventSink } from "../../../harness/timeline/writer.ts";
+import { type OutputLine, programOf } from "../../../timeline/run-events.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 import type { Address } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { ApplicationControl, InstanceControl } from "../../../harness/faults/application.ts";
-import type { Target } from "../../../harness/faults/target.ts";
+import type { ApplicationControl, InstanceControl } from "../../../faults/application.ts";
+import type { Target } from "../../../faults/target.ts";
 import { withBrokers } from "../broker-placeholders.ts";
 import { filledScript } from "../shell-placeholders.ts";
 import { SHELL } from "../execution/process-tree.ts";

@@ -1,7 +1,7 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { sleep } from "../../../client/wait.ts";
-import type { EventSink } from "../../../harness/timeline/writer.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { type ApplicationExit, exitOf } from "../execution/exit.ts";
 import type { TcpSocket } from "../execution/process-table.ts";

@@ -1,8 +1,8 @@
 // The option `setup`: the steps between the start of the application and its first input.
 import { SystemClock } from "../../../base/clock.ts";
 import { sleep } from "../../../client/wait.ts";
-import type { SetupFailedEvent } from "../../../harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../../harness/timeline/writer.ts";
+import type { SetupFailedEvent } from "../../../timeline/run-events.ts";
+import type { TimelineWriter } from "../../../timeline/writer.ts";
 import { HttpError } from "../delivery/common/http-request.ts";
 import {
   commandWithSaved,

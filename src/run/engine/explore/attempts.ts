@@ -1,6 +1,6 @@
-import type { Liveness } from "../../../harness/checks/liveness/liveness.ts";
-import type { PlanStep } from "../../../harness/faults/plan.ts";
-import type { RunEvent, StepOutcome } from "../../../harness/timeline/run-events.ts";
+import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
+import type { PlanStep } from "../../../faults/plan.ts";
+import type { RunEvent, StepOutcome } from "../../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
 import { RequestSample } from "./survey.ts";

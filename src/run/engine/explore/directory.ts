@@ -10,7 +10,7 @@ import {
   createDirectories,
   replaceFile,
   writeReports,
-} from "../../../harness/report/files.ts";
+} from "../../../audit/report/files.ts";
 import { readJsonFile } from "../config.ts";
 import { copyRun, PARTS, STATE_FILE } from "../saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";

@@ -2,11 +2,11 @@
 // give it. The list is a function of the state, and grows as results reveal the requests of recoveries.
 // Enumeration with reduction follows Filibuster (Meiklejohn et al., SoCC 2021).
 import { groupBy } from "../../../base/group-by.ts";
-import { TIMES } from "../../../harness/checks/times.ts";
-import { capabilitiesFor, isApplicationFault } from "../../../harness/faults/table.ts";
-import { outcomesOf } from "../../../harness/faults/outcomes/catalogue.ts";
-import type { RequestTraits } from "../../../harness/faults/outcomes/types.ts";
-import type { TriggerApi } from "../../../harness/faults/target.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import { capabilitiesFor, isApplicationFault } from "../../../faults/table.ts";
+import { outcomesOf } from "../../outcomes/catalogue.ts";
+import type { RequestTraits } from "../../outcomes/types.ts";
+import type { TriggerApi } from "../../../faults/target.ts";
 import {
   type Aim,
   type SearchPoint,

@@ -1,15 +1,15 @@
 import type { Clock } from "../../../base/clock.ts";
-import { TIMES } from "../../../harness/checks/times.ts";
-import { RunViews } from "../../../harness/checks/views.ts";
-import type { ExplorationProgress, PointState } from "../../../harness/report/exploration/types.ts";
-import { describeDoubt } from "../../../harness/report/doubts.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import { RunViews } from "../../../audit/checks/views.ts";
+import type { ExplorationProgress, PointState } from "../../../audit/report/exploration/types.ts";
+import { describeDoubt } from "../../../audit/report/doubts.ts";
 import {
   doubtLaterStarts,
   describeRemark,
   type Remark,
-} from "../../../harness/report/exploration/doubts.ts";
-import type { RunReport } from "../../../harness/report/reporter.ts";
-import { breakdownsIn, errorsIn } from "../../../harness/report/verdict.ts";
+} from "../../../audit/report/exploration/doubts.ts";
+import type { RunReport } from "../../../audit/report/reporter.ts";
+import { breakdownsIn, errorsIn } from "../../../audit/report/verdict.ts";
 import type { TrialContext, TrialResult } from "../trial.ts";
 import { FixedPlan } from "../strategies/fixed-plan.ts";
 import { type Attempt, Attempts } from "./attempts.ts";
@@ -22,9 +22,9 @@ import { faultPointOf, totalAfter } from "./report.ts";
 import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
-import { JOBS_WARNING } from "../../../harness/report/combine.ts";
+import { JOBS_WARNING } from "../../../audit/report/combine.ts";
 import { Scheduler, type SchedulerDependencies } from "../scheduler.ts";
-import type { PlanStep } from "../../../harness/faults/plan.ts";
+import type { PlanStep } from "../../../faults/plan.ts";
 
 /** The time that a run needs besides its points, as a factor. */
 const OVERHEAD = 1.25;

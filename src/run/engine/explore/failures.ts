@@ -1,11 +1,11 @@
-import type { Finding } from "../../../harness/report/types.ts";
+import type { Finding } from "../../../audit/report/types.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
-import { FINDING_KINDS } from "../../../harness/checks/types.ts";
-import type { RunReport } from "../../../harness/report/reporter.ts";
-import { describeRemark } from "../../../harness/report/exploration/doubts.ts";
-import { errorsIn } from "../../../harness/report/verdict.ts";
-import type { Plan } from "../../../harness/faults/plan.ts";
-import type { Scenarios } from "../../../harness/faults/selection.ts";
+import { FINDING_KINDS } from "../../../audit/checks/types.ts";
+import type { RunReport } from "../../../audit/report/reporter.ts";
+import { describeRemark } from "../../../audit/report/exploration/doubts.ts";
+import { errorsIn } from "../../../audit/report/verdict.ts";
+import type { Plan } from "../../../faults/plan.ts";
+import type { Scenarios } from "../../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { confirmationFlagsOf } from "../replay.ts";
 import type { Reporters } from "../reporters.ts";

@@ -1,12 +1,12 @@
 // The points of an exploration, with the properties by which it orders and shards them.
 import { createHash } from "node:crypto";
-import { TIMES } from "../../../harness/checks/times.ts";
-import type { FaultPoint, PointState } from "../../../harness/report/exploration/types.ts";
-import { isApplicationFault } from "../../../harness/faults/table.ts";
-import type { Outcome, RequestTraits } from "../../../harness/faults/outcomes/types.ts";
-import type { PlanStep, Trigger } from "../../../harness/faults/plan.ts";
-import { IRREGULAR_INPUT_SCENARIOS } from "../../../harness/faults/scenarios/irregular-input.ts";
-import { priorityOf } from "../../../harness/faults/selection.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import type { FaultPoint, PointState } from "../../../audit/report/exploration/types.ts";
+import { isApplicationFault } from "../../../faults/table.ts";
+import type { Outcome, RequestTraits } from "../../outcomes/types.ts";
+import type { PlanStep, Trigger } from "../../../faults/plan.ts";
+import { IRREGULAR_INPUT_SCENARIOS } from "../../../faults/scenarios/irregular-input.ts";
+import { priorityOf } from "../../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { Settings, State } from "./state.ts";
 import type { SurveyedScenario } from "./survey.ts";

@@ -6,20 +6,20 @@ import type {
   DistinctFailure,
   ExplorationDetails,
   FaultPoint,
-} from "../../../harness/report/exploration/types.ts";
-import { atPoints, doubtUntried } from "../../../harness/report/exploration/doubts.ts";
-import { describeDoubt } from "../../../harness/report/doubts.ts";
-import type { Doubt } from "../../../harness/report/types.ts";
-import { knownIn, titlesOf } from "../../../harness/report/verdict.ts";
-import { type Plan, PLAN_VERSION } from "../../../harness/faults/plan.ts";
+} from "../../../audit/report/exploration/types.ts";
+import { atPoints, doubtUntried } from "../../../audit/report/exploration/doubts.ts";
+import { describeDoubt } from "../../../audit/report/doubts.ts";
+import type { Doubt } from "../../../audit/report/types.ts";
+import { knownIn, titlesOf } from "../../../audit/report/verdict.ts";
+import { type Plan, PLAN_VERSION } from "../../../faults/plan.ts";
 import { replayCommandOf } from "../saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { Failure, State } from "./state.ts";
-import { combine, withVerdict } from "../../../harness/report/combine.ts";
-import type { RunReport } from "../../../harness/report/reporter.ts";
-import { withRunWarnings } from "../../../harness/report/warnings.ts";
+import { combine, withVerdict } from "../../../audit/report/combine.ts";
+import type { RunReport } from "../../../audit/report/reporter.ts";
+import { withRunWarnings } from "../../../audit/report/warnings.ts";
 
 /** `directory` is that of the exploration. */
 export function reportOf(

@@ -1,14 +1,14 @@
 // The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
 import { groupBy } from "../../../base/group-by.ts";
-import { getOrCreate } from "../../../harness/checks/evidence/collections.ts";
-import { Occurrences } from "../../../harness/checks/occurrences.ts";
-import { TIMES } from "../../../harness/checks/times.ts";
-import type { ObservedTraffic } from "../../../harness/checks/traffic.ts";
-import type { RunEvent } from "../../../harness/timeline/run-events.ts";
-import type { EventReader } from "../../../harness/timeline/writer.ts";
-import type { Capability } from "../../../harness/faults/faults.ts";
-import type { RequestTraits } from "../../../harness/faults/outcomes/types.ts";
-import { DEFAULT_OUTAGE_MS } from "../../../harness/faults/play.ts";
+import { getOrCreate } from "../../../audit/checks/evidence/collections.ts";
+import { Occurrences } from "../../../audit/checks/occurrences.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
+import type { RunEvent } from "../../../timeline/run-events.ts";
+import type { EventReader } from "../../../timeline/writer.ts";
+import type { Capability } from "../../../faults/faults.ts";
+import type { RequestTraits } from "../../outcomes/types.ts";
+import { DEFAULT_OUTAGE_MS } from "../../../faults/play.ts";
 import {
   type AnyScenario,
   aimsOf,
@@ -19,9 +19,9 @@ import {
   requestTimeoutOf,
   timeoutOf,
   type TrafficView,
-} from "../../../harness/faults/selection.ts";
-import { TRIGGER_APIS, type TriggerApi } from "../../../harness/faults/target.ts";
-import type { Situation } from "../../../harness/faults/types.ts";
+} from "../../../faults/selection.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../../faults/target.ts";
+import type { Situation } from "../../../faults/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { RunConfig } from "../config.ts";
 

@@ -1,16 +1,16 @@
 // The table of a run's options, in the sections of `holdfast run --help`. docs/internals/extending.md says how to add one.
 import { PROFILES } from "../../../server/config/profiles.ts";
-import { FINDING_KINDS, GUARANTEES } from "../../../harness/checks/types.ts";
-import type { Plan } from "../../../harness/faults/plan.ts";
-import { SCENARIO_SETS } from "../../../harness/faults/selection.ts";
-import type { Scenario } from "../../../harness/faults/types.ts";
-import type { Reporter, Shard } from "../../../harness/report/reporter.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../../audit/checks/types.ts";
+import type { Plan } from "../../../faults/plan.ts";
+import { SCENARIO_SETS } from "../../../faults/selection.ts";
+import type { Scenario } from "../../../faults/types.ts";
+import type { Reporter, Shard } from "../../../audit/report/reporter.ts";
 import type { RunOptionDefinition } from "./definition.ts";
 import * as save from "./saving.ts";
 import type { RunOptions } from "../options.ts";
 import type { SchemaKit } from "./schema-kit.ts";
 import * as values from "./values.ts";
-import { TARGET_KINDS } from "../../../harness/timeline/target-traits.ts";
+import { TARGET_KINDS } from "../../../timeline/target-traits.ts";
 
 const MAX_JOBS = 64;
 

@@ -3,7 +3,7 @@ import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import { hasId } from "../../application/delivery/common/templates.ts";
 import { originOf } from "../../application/location.ts";
 import { longFormOf } from "../../application/dependency-option.ts";
-import type { Config } from "../../../harness/control/api/types.ts";
+import type { Config } from "../../../kit/control/api/types.ts";
 import type { RunOptions } from "../options.ts";
 
 type Withhold = (part: string) => void;

@@ -8,10 +8,10 @@ import { SHELL } from "../../application/execution/process-tree.ts";
 import type { RequestStep } from "../../application/delivery/common/request-step.ts";
 import type { DependencyOptions } from "../../application/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
-import type { TopicOptions } from "../../../harness/control/api/types.ts";
+import type { TopicOptions } from "../../../kit/control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
-import { KNOWN_PRINCIPLES } from "../../../harness/checks/principle.ts";
-import { FAULT_CLASSES, type KnownEntry } from "../../../harness/timeline/known-entry.ts";
+import { KNOWN_PRINCIPLES } from "../../../audit/checks/principle.ts";
+import { FAULT_CLASSES, type KnownEntry } from "../../../timeline/known-entry.ts";
 
 export interface ValueType<T> {
   /** Validates the value that the library takes. */

@@ -1,10 +1,10 @@
 // Chooses the steps that `--last-failed` plays again. One too many costs seconds, but one too few lets the bug pass.
-import type { Plan, PlanStep } from "../../../harness/faults/plan.ts";
-import { splitAtPauses } from "../../../harness/faults/player.ts";
-import { BUILT_IN_SCENARIOS } from "../../../harness/faults/scenarios/built-in.ts";
-import { stageOfStep, STAGES } from "../../../harness/faults/selection.ts";
-import type { RunReport } from "../../../harness/report/reporter.ts";
-import type { Finding } from "../../../harness/report/types.ts";
+import type { Plan, PlanStep } from "../../../faults/plan.ts";
+import { splitAtPauses } from "../../../faults/player.ts";
+import { BUILT_IN_SCENARIOS } from "../../../faults/scenarios/built-in.ts";
+import { stageOfStep, STAGES } from "../../../faults/selection.ts";
+import type { RunReport } from "../../../audit/report/reporter.ts";
+import type { Finding } from "../../../audit/report/types.ts";
 
 /** How often `--last-failed` plays a step. A race that has failed once may well pass the next time. */
 const PLAY_COUNT = 3;

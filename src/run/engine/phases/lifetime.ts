@@ -1,9 +1,9 @@
 // The start and the end of a trial. Between them, the phases treat a service and a command alike.
 import { SystemClock, type Timer } from "../../../base/clock.ts";
-import { TIMES } from "../../../harness/checks/times.ts";
-import { isFaultStep } from "../../../harness/faults/plan.ts";
-import type { TargetSession } from "../../../harness/faults/target.ts";
-import { countOf, formatSeconds } from "../../../harness/report/text.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import { isFaultStep } from "../../../faults/plan.ts";
+import type { TargetSession } from "../../../faults/target.ts";
+import { countOf, formatSeconds } from "../../../audit/report/text.ts";
 import type { RunConfig } from "../config.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { type BaselineDependencies, waitForBaseline } from "./baseline.ts";

@@ -1,4 +1,4 @@
-import { FEED_CLIENT_ID, type RunFact } from "../../../harness/timeline/run-events.ts";
+import { FEED_CLIENT_ID, type RunFact } from "../../../timeline/run-events.ts";
 import { addressText } from "../../../base/address.ts";
 import { SystemClock } from "../../../base/clock.ts";
 import type { ClusterClient } from "../../../client/cluster-client.ts";
@@ -9,8 +9,8 @@ import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervi
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { Setup } from "../../application/processes/setup.ts";
-import { type ObservedTraffic, UNKNOWN_PROCESS } from "../../../harness/checks/traffic.ts";
-import type { EventSink, TimelineWriter } from "../../../harness/timeline/writer.ts";
+import { type ObservedTraffic, UNKNOWN_PROCESS } from "../../../audit/checks/traffic.ts";
+import type { EventSink, TimelineWriter } from "../../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;
 const DELIVERY_POLL_MS = 100;

@@ -1,8 +1,8 @@
 import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
-import type { RunPhase } from "../../../harness/report/reporter.ts";
-import { formatSeconds } from "../../../harness/report/text.ts";
+import type { RunPhase } from "../../../audit/report/reporter.ts";
+import { formatSeconds } from "../../../audit/report/text.ts";
 import type { RunConfig } from "../config.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";

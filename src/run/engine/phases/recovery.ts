@@ -1,8 +1,8 @@
 import { ignore } from "../../../base/ignore.ts";
-import type { Liveness } from "../../../harness/checks/liveness/liveness.ts";
-import type { Block, WaitStatus } from "../../../harness/checks/liveness/types.ts";
-import { type HeldRequest, TRIGGER_APIS } from "../../../harness/faults/target.ts";
-import type { WaitGoal } from "../../../harness/timeline/run-events.ts";
+import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
+import type { Block, WaitStatus } from "../../../audit/checks/liveness/types.ts";
+import { type HeldRequest, TRIGGER_APIS } from "../../../faults/target.ts";
+import type { WaitGoal } from "../../../timeline/run-events.ts";
 import type { LiveState } from "./monitor.ts";
 
 /** The things that an operator does about an application that makes no progress. */

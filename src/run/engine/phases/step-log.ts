@@ -1,7 +1,7 @@
-import { isFaultStep, type PlanStep } from "../../../harness/faults/plan.ts";
-import type { ScenarioResult } from "../../../harness/faults/types.ts";
-import type { StepOutcome } from "../../../harness/timeline/run-events.ts";
-import type { EventSink } from "../../../harness/timeline/writer.ts";
+import { isFaultStep, type PlanStep } from "../../../faults/plan.ts";
+import type { ScenarioResult } from "../../../faults/types.ts";
+import type { StepOutcome } from "../../../timeline/run-events.ts";
+import type { EventSink } from "../../../timeline/writer.ts";
 import { identifiedStepsOf, type Point } from "../strategies/strategy.ts";
 
 /** Records on the timeline which steps are planned, and how each has ended (rule `stated-scope`). */

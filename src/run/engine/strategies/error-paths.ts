@@ -1,9 +1,9 @@
 // Follow the error path: if a failing output provokes a new kind of write, such as one to a retry topic, a dead letter or
 // a compensating call, the step is repeated, and that write fails too.
-import type { Write } from "../../../harness/faults/plan.ts";
-import { type AnyScenario, isWrite } from "../../../harness/faults/selection.ts";
-import type { RunEvent } from "../../../harness/timeline/run-events.ts";
-import type { EventReader } from "../../../harness/timeline/writer.ts";
+import type { Write } from "../../../faults/plan.ts";
+import { type AnyScenario, isWrite } from "../../../faults/selection.ts";
+import type { RunEvent } from "../../../timeline/run-events.ts";
+import type { EventReader } from "../../../timeline/writer.ts";
 import type { ScenarioPoint } from "./strategy.ts";
 
 /** An application that names a topic after each failed input would otherwise never run out of error paths. */

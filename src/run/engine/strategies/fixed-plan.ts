@@ -1,6 +1,6 @@
-import type { PlanStep } from "../../../harness/faults/plan.ts";
-import { splitAtPauses } from "../../../harness/faults/player.ts";
-import { stepNameOf } from "../../../harness/faults/target-limits.ts";
+import type { PlanStep } from "../../../faults/plan.ts";
+import { splitAtPauses } from "../../../faults/player.ts";
+import { stepNameOf } from "../../../faults/target-limits.ts";
 import type { Point, Strategy } from "./strategy.ts";
 
 /** The max time limit that a plan can state. */

@@ -1,8 +1,8 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
-import { TIMES } from "../../../harness/checks/times.ts";
-import type { ObservedTraffic } from "../../../harness/checks/traffic.ts";
-import { type PlanStep, type ScenarioStep, withoutSteps } from "../../../harness/faults/plan.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
+import { type PlanStep, type ScenarioStep, withoutSteps } from "../../../faults/plan.ts";
 import {
   aimsOf,
   type AnyScenario,
@@ -14,10 +14,10 @@ import {
   selectScenarios,
   STAGES,
   timeoutOf,
-} from "../../../harness/faults/selection.ts";
-import { WRITES } from "../../../harness/faults/steps.ts";
-import type { Interval } from "../../../harness/faults/traffic-summary.ts";
-import type { RunEvent } from "../../../harness/timeline/run-events.ts";
+} from "../../../faults/selection.ts";
+import { WRITES } from "../../../faults/steps.ts";
+import type { Interval } from "../../../faults/traffic-summary.ts";
+import type { RunEvent } from "../../../timeline/run-events.ts";
 import type { RunConfig } from "../config.ts";
 import { ErrorPaths } from "./error-paths.ts";
 import { withStartTimeout } from "./fixed-plan.ts";

@@ -1,9 +1,9 @@
-import { TIMES } from "../../../harness/checks/times.ts";
-import type { ObservedTraffic } from "../../../harness/checks/traffic.ts";
-import type { PlanStep, ScenarioStep } from "../../../harness/faults/plan.ts";
-import { stepNameOf } from "../../../harness/faults/target-limits.ts";
-import type { StepIdentity } from "../../../harness/timeline/run-events.ts";
-import type { EventReader } from "../../../harness/timeline/writer.ts";
+import { TIMES } from "../../../audit/checks/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
+import type { PlanStep, ScenarioStep } from "../../../faults/plan.ts";
+import { stepNameOf } from "../../../faults/target-limits.ts";
+import type { StepIdentity } from "../../../timeline/run-events.ts";
+import type { EventReader } from "../../../timeline/writer.ts";
 
 /** Waits until a condition holds or the trial ends. */
 export type Until = (condition: (nowMs: number) => boolean) => Promise<unknown>;

@@ -1,5 +1,5 @@
-import type { AuditReport } from "../../../../src/harness/report/types.ts";
-import { auditCluster } from "../../../../src/harness/report/audit.ts";
+import type { AuditReport } from "../../../../src/audit/report/types.ts";
+import { auditCluster } from "../../../../src/audit/report/audit.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../../src/base/random.ts";
 import { partitionsOf } from "../../../../src/sim/clients/cluster-client.ts";
 import { TransactionHistory } from "../../../../src/sim/clients/transaction-history.ts";

@@ -1,16 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ClusterWriter } from "../../../../src/harness/timeline/cluster-writer.ts";
-import { TimelineFiles } from "../../../../src/harness/timeline/files.ts";
-import { LogCopy } from "../../../../src/harness/timeline/log-copy.ts";
-import { sourceOf } from "../../../../src/harness/timeline/open.ts";
-import { TimelineReader } from "../../../../src/harness/timeline/reader.ts";
-import type {
-  AuditSource,
-  FinalLog,
-  RecordedFault,
-} from "../../../../src/harness/timeline/source.ts";
+import { ClusterWriter } from "../../../../src/timeline/cluster-writer.ts";
+import { TimelineFiles } from "../../../../src/timeline/files.ts";
+import { LogCopy } from "../../../../src/timeline/log-copy.ts";
+import { sourceOf } from "../../../../src/timeline/open.ts";
+import { TimelineReader } from "../../../../src/timeline/reader.ts";
+import type { AuditSource, FinalLog, RecordedFault } from "../../../../src/timeline/source.ts";
 import { ignore } from "../../../../src/base/ignore.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../../src/intercept/call.ts";
@@ -18,7 +14,7 @@ import type { RequestFaultHost, RequestRule } from "../../../../src/intercept/fa
 import { LedgerWriter } from "../../../../src/intercept/ledger/files.ts";
 import type { RequestLogEntry } from "../../../../src/intercept/supervised/request-log.ts";
 import type { LedgerHost } from "../../../../src/intercept/ledger/host.ts";
-import type { FaultKind } from "../../../../src/harness/faults/faults.ts";
+import type { FaultKind } from "../../../../src/faults/faults.ts";
 import type { Profile } from "../../../../src/server/config/profiles.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../../src/sim/cluster/world.ts";

@@ -1,7 +1,7 @@
 import type { Random } from "../../../../src/base/random.ts";
-import { RunViews } from "../../../../src/harness/checks/views.ts";
-import { FEED_CLIENT_ID, type WaitGoal } from "../../../../src/harness/timeline/run-events.ts";
-import { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
+import { RunViews } from "../../../../src/audit/checks/views.ts";
+import { FEED_CLIENT_ID, type WaitGoal } from "../../../../src/timeline/run-events.ts";
+import { TimelineWriter } from "../../../../src/timeline/writer.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { partitionsOf, type TopicPartition } from "../../../../src/sim/clients/cluster-client.ts";

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { auditCommand } from "../../../../src/cli/cluster/audit.ts";
-import { Script } from "../../harness/checks/support/script.ts";
+import { Script } from "../../audit/checks/support/script.ts";
 
 vi.mock("../../../../src/run/engine/saved-audit.ts", () => ({
   auditSavedRun() {

@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import * as z from "zod";
 import { clusterCommand } from "../../../../src/cli/cluster/command.ts";
 import { declareInput } from "../../../../src/cli/cluster/input.ts";
-import { COMMANDS } from "../../../../src/harness/control/api/catalog.ts";
-import { fieldsOf } from "../../../../src/harness/control/api/fields.ts";
-import { kebabCase } from "../../../../src/harness/control/api/names.ts";
-import { OPERATION_NAMES, parseInput } from "../../../../src/harness/control/api/operations.ts";
+import { COMMANDS } from "../../../../src/kit/control/api/catalog.ts";
+import { fieldsOf } from "../../../../src/kit/control/api/fields.ts";
+import { kebabCase } from "../../../../src/kit/control/api/names.ts";
+import { OPERATION_NAMES, parseInput } from "../../../../src/kit/control/api/operations.ts";
 
 function inputOf(spec: Parameters<typeof declareInput>[1], words: readonly string[]): object {
   const command = new Command().exitOverride().configureOutput({ outputError: () => undefined });

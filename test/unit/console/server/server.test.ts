@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ignore } from "../../../../src/base/ignore.ts";
-import type { HttpServer } from "../../../../src/harness/control/server/http.ts";
+import type { HttpServer } from "../../../../src/kit/control/server/http.ts";
 import {
   type ConsoleOperationName,
   consolePathOf,

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { OPERATION_NAMES } from "../../../../src/harness/control/api/operations.ts";
+import { OPERATION_NAMES } from "../../../../src/kit/control/api/operations.ts";
 
 const FOLDER = "src/console/web";
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { identifyRecords } from "../../../../src/harness/checks/evidence/identity.ts";
+import { identifyRecords } from "../../../../src/audit/checks/evidence/identity.ts";
 import { withBody } from "../../../../src/protocol/records/batch.ts";
 import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { compressSync, decompressSync } from "../../../../src/protocol/records/compression.ts";

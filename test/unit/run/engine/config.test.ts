@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { configOf } from "../../../../src/run/engine/config.ts";
 import type { RunOptions } from "../../../../src/run/engine/options.ts";
-import type { Scenario } from "../../../../src/harness/faults/types.ts";
-import { emptyDirectory } from "../../harness/timeline/support.ts";
+import type { Scenario } from "../../../../src/faults/types.ts";
+import { emptyDirectory } from "../../timeline/support.ts";
 
 const command = ["true"];
 const plan = { version: 1, steps: [] } as const;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Forecast, type ForecastDependencies } from "../../../../src/run/engine/forecast.ts";
-import type { Scenario } from "../../../../src/harness/faults/types.ts";
+import type { Scenario } from "../../../../src/faults/types.ts";
 
 const scenarioOf = (estimatedMs: Scenario["estimatedMs"]): Scenario => ({
   apis: [],

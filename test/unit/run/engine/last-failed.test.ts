@@ -9,8 +9,8 @@ import {
   failedStepsOf,
 } from "../../../../src/run/engine/phases/failed-steps.ts";
 import { withLastFailed } from "../../../../src/run/engine/last-failed.ts";
-import { writeReports } from "../../../../src/harness/report/files.ts";
-import { formatSummary } from "../../../../src/harness/report/summary.ts";
+import { writeReports } from "../../../../src/audit/report/files.ts";
+import { formatSummary } from "../../../../src/audit/report/summary.ts";
 import type { Finding, Plan, RunOptions, RunReport, Verdict } from "../../../../src/index.ts";
 
 const OPTIONS = { command: ["app"], service: true, faults: ["all"], seed: 1, durationMs: 60_000 };

@@ -16,12 +16,12 @@ import {
 } from "../../../../src/run/engine/saved-run.ts";
 import type { SchedulerDependencies } from "../../../../src/run/engine/scheduler.ts";
 import { reportersOf } from "../../../../src/run/engine/trial.ts";
-import { stepNameOf } from "../../../../src/harness/faults/target-limits.ts";
-import { doubtDependencies, withMissed } from "../../../../src/harness/checks/dependency-use.ts";
-import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
-import { writeReports } from "../../../../src/harness/report/files.ts";
-import { renderHtml } from "../../../../src/harness/report/html.ts";
-import type { AuditReport } from "../../../../src/harness/report/types.ts";
+import { stepNameOf } from "../../../../src/faults/target-limits.ts";
+import { doubtDependencies, withMissed } from "../../../../src/audit/checks/dependency-use.ts";
+import { describeDoubt } from "../../../../src/audit/report/doubts.ts";
+import { writeReports } from "../../../../src/audit/report/files.ts";
+import { renderHtml } from "../../../../src/audit/report/html.ts";
+import type { AuditReport } from "../../../../src/audit/report/types.ts";
 import { temporaryFolder } from "../../../e2e/run/support.ts";
 import { auditReport, LOST, poison, RUN } from "../../../support/audit-reports.ts";
 import { exploreModel } from "./explore/support.ts";

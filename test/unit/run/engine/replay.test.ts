@@ -10,7 +10,7 @@ import {
   withoutUnsupportedSteps,
   withTimeLimits,
 } from "../../../../src/run/engine/replay.ts";
-import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
+import { describeDoubt } from "../../../../src/audit/report/doubts.ts";
 import { replayRun, run } from "../../../../src/run/engine/run.ts";
 import { auditReport, DUPLICATED, KILL, LOST } from "../../../support/audit-reports.ts";
 

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { withMissed } from "../../../../src/harness/checks/dependency-use.ts";
+import { withMissed } from "../../../../src/audit/checks/dependency-use.ts";
 import { configOf } from "../../../../src/run/engine/config.ts";
 import { ExplorationDirectory } from "../../../../src/run/engine/explore/directory.ts";
 import { explore } from "../../../../src/run/engine/explore/explore.ts";
@@ -10,13 +10,13 @@ import { withReportDirectory } from "../../../../src/run/engine/report-directory
 import { run } from "../../../../src/run/engine/run.ts";
 import { auditSavedRun } from "../../../../src/run/engine/saved-audit.ts";
 import { readSavedRun, RunDirectory } from "../../../../src/run/engine/saved-run.ts";
-import { describeDoubt } from "../../../../src/harness/report/doubts.ts";
-import { writeReports } from "../../../../src/harness/report/files.ts";
-import type { AuditReport } from "../../../../src/harness/report/types.ts";
+import { describeDoubt } from "../../../../src/audit/report/doubts.ts";
+import { writeReports } from "../../../../src/audit/report/files.ts";
+import type { AuditReport } from "../../../../src/audit/report/types.ts";
 import { contentsOf, temporaryFolder } from "../../../e2e/run/support.ts";
 import { auditReport, LOST, RUN } from "../../../support/audit-reports.ts";
-import { Script } from "../../harness/checks/support/script.ts";
-import { record } from "../../harness/timeline/support.ts";
+import { Script } from "../../audit/checks/support/script.ts";
+import { record } from "../../timeline/support.ts";
 import { exploreModel } from "./explore/support.ts";
 
 const UNSTARTABLE = { command: ["app"], dependencies: ["UNSET_VARIABLE"] };

@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { writeReports } from "../../../../src/harness/report/files.ts";
+import { writeReports } from "../../../../src/audit/report/files.ts";
 import { configOf } from "../../../../src/run/engine/config.ts";
 import { withSecrets } from "../../../../src/run/engine/hidden-options.ts";
 import type { RunOptions } from "../../../../src/run/engine/options.ts";
@@ -11,8 +11,8 @@ import {
   RunDirectory,
 } from "../../../../src/run/engine/saved-run.ts";
 import { auditReport, DUPLICATED, LOST } from "../../../support/audit-reports.ts";
-import { Script } from "../../harness/checks/support/script.ts";
-import { emptyDirectory, record } from "../../harness/timeline/support.ts";
+import { Script } from "../../audit/checks/support/script.ts";
+import { emptyDirectory, record } from "../../timeline/support.ts";
 
 const command = ["node", "app.js"];
 const plan = { version: 1, steps: [{ scenario: "lost-ack", seed: 4 }] } as const;

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { propertiesText } from "../../../../src/harness/control/api/client-config.ts";
+import { propertiesText } from "../../../../src/kit/control/api/client-config.ts";
 import { outputRecorderOf } from "../../../../src/run/engine/output-recorder.ts";
 import { redactFact, redacting } from "../../../../src/run/engine/redacted.ts";
 import { Redactor } from "../../../../src/run/engine/secrets.ts";
-import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
-import type { TimelineWriter } from "../../../../src/harness/timeline/writer.ts";
+import type { RunFact } from "../../../../src/timeline/run-events.ts";
+import type { TimelineWriter } from "../../../../src/timeline/writer.ts";
 
 const { redact } = new Redactor(
   [

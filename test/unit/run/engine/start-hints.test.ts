@@ -4,8 +4,8 @@ import {
   requestFacts,
   type RequestOptions,
   ScriptedRun,
-} from "../../harness/checks/support/scripted-run.ts";
-import type { RunFact } from "../../../../src/harness/timeline/run-events.ts";
+} from "../../audit/checks/support/scripted-run.ts";
+import type { RunFact } from "../../../../src/timeline/run-events.ts";
 
 const SINK = { name: "topic:invoices", topic: "invoices", isAlternative: false };
 

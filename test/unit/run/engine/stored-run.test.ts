@@ -6,7 +6,7 @@ import { configOf } from "../../../../src/run/engine/config.ts";
 import { auditSavedRun } from "../../../../src/run/engine/saved-audit.ts";
 import { readReport, readSavedRun } from "../../../../src/run/engine/saved-run.ts";
 import { unpack } from "../../../stored/archive.ts";
-import { emptyDirectory } from "../../harness/timeline/support.ts";
+import { emptyDirectory } from "../../timeline/support.ts";
 
 describe.for(["run-3"])("the saved run %s", (name) => {
   function open() {

@@ -8,7 +8,7 @@ import type { Connection } from "../../../../src/base/net.ts";
 import {
   createAuthority,
   issueCertificate,
-} from "../../../../src/harness/targets/security/certificates.ts";
+} from "../../../../src/kit/targets/security/certificates.ts";
 import { listenersOptionsOf } from "../../../../src/server/broker-options.ts";
 import { Listeners } from "../../../../src/server/network/listeners.ts";
 import { NodeNet } from "../../../../src/server/network/node-net.ts";

@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks";
-import type { AuditReport, Finding } from "../../../../harness/report/types.ts";
-import { formatList, formatOffsets, printable } from "../../../../harness/report/text.ts";
+import type { AuditReport, Finding } from "../../../../audit/report/types.ts";
+import { formatList, formatOffsets, printable } from "../../../../audit/report/text.ts";
 import {
   type FindingGroup,
   conclusionOf,
   groupFindings,
   recordCountsOf,
-} from "../../../../harness/report/verdict.ts";
+} from "../../../../audit/report/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input } from "../../components/field.tsx";

@@ -1,4 +1,4 @@
-import type { LinkFault, NodeInfo } from "../../../../harness/control/api/types.ts";
+import type { LinkFault, NodeInfo } from "../../../../kit/control/api/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";

@@ -1,5 +1,5 @@
-import { isCrashScenario, SCENARIO_NAMES } from "../../../../harness/faults/scenarios/table.ts";
-import type { StartedScenario } from "../../../../harness/control/api/active-faults.ts";
+import { isCrashScenario, SCENARIO_NAMES } from "../../../../faults/scenarios/table.ts";
+import type { StartedScenario } from "../../../../kit/control/api/active-faults.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input, Select } from "../../components/field.tsx";

@@ -1,8 +1,5 @@
-import {
-  ACL_OPERATIONS,
-  CERTIFICATE_KINDS,
-} from "../../../../harness/control/api/security-names.ts";
-import type { Acl, SecurityInfo } from "../../../../harness/control/api/security.ts";
+import { ACL_OPERATIONS, CERTIFICATE_KINDS } from "../../../../kit/control/api/security-names.ts";
+import type { Acl, SecurityInfo } from "../../../../kit/control/api/security.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { useCluster } from "../../data/cluster.ts";

@@ -1,4 +1,4 @@
-import type { RecordedFault } from "../../../../harness/timeline/source.ts";
+import type { RecordedFault } from "../../../../timeline/source.ts";
 import type { Timeline } from "../../../api/types.ts";
 import { Badge, type Tone } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";

@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import type { Clock } from "../../../../base/clock.ts";
 import type { ClusterClient } from "../../../../client/cluster-client.ts";
 import { validateTopicName } from "../../../../protocol/topic-names.ts";
-import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
+import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
 import type { SavedValues } from "./request-step.ts";
 import type { Saved } from "./saved.ts";
 

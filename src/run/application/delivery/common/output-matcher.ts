@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from "node:util";
-import type { OutputLine } from "../../../../harness/timeline/run-events.ts";
+import type { OutputLine } from "../../../../timeline/run-events.ts";
 
 /** Applies the regular expression of a `stdout:` option to the application's output, without its colors. */
 export class OutputMatcher {

@@ -1,4 +1,4 @@
-import type { Schema } from "../../../../harness/timeline/run-events.ts";
+import type { Schema } from "../../../../timeline/run-events.ts";
 import { HttpError, httpRequest } from "./http-request.ts";
 import { reasonOf } from "./text.ts";
 

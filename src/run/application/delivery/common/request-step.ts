@@ -1,6 +1,6 @@
 // One HTTP request of `setup` or of `feed`, and the values that it saves for later templates.
 import { pointerSegments } from "@hyperjump/json-pointer";
-import { parseJson } from "../../../../harness/codecs/json.ts";
+import { parseJson } from "../../../../audit/codecs/json.ts";
 import { filledScript } from "../../shell-placeholders.ts";
 import { httpRequest } from "./http-request.ts";
 import { PLACEHOLDER } from "./templates.ts";

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, extname, resolve } from "node:path";
-import { BUILT_IN_PROTOS } from "../../../../harness/codecs/built-in-protos.generated.ts";
-import type { Schema } from "../../../../harness/timeline/run-events.ts";
+import { BUILT_IN_PROTOS } from "../../../../audit/codecs/built-in-protos.generated.ts";
+import type { Schema } from "../../../../timeline/run-events.ts";
 
 const FORMATS: Readonly<Record<string, Schema["format"]>> = {
   ".avsc": "avro",

@@ -1,9 +1,9 @@
 import { type Clock, delay } from "../../../../base/clock.ts";
 import { must } from "../../../../base/assert.ts";
 import { ignore } from "../../../../base/ignore.ts";
-import type { Deliveries } from "../../../../harness/checks/deliveries.ts";
-import type { FeedControl } from "../../../../harness/faults/application.ts";
-import type { EventSink } from "../../../../harness/timeline/writer.ts";
+import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { FeedControl } from "../../../../faults/application.ts";
+import type { EventSink } from "../../../../timeline/writer.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeder } from "./feeder.ts";
 import { TopicFeed } from "./topic.ts";

@@ -1,4 +1,4 @@
-import type { InputEvent, InputVariant } from "../../../../harness/timeline/run-events.ts";
+import type { InputEvent, InputVariant } from "../../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 import type { RequestStep } from "../common/request-step.ts";
 import type { Inputs } from "./inputs.ts";

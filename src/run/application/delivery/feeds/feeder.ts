@@ -1,8 +1,8 @@
 import { type Clock, eventLoopTick, type Timer } from "../../../../base/clock.ts";
 import { within } from "../../../../client/wait.ts";
-import { type Content, IdMatcher } from "../../../../harness/checks/evidence/id-matcher.ts";
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
-import { isIrregular } from "../../../../harness/timeline/variants.ts";
+import { type Content, IdMatcher } from "../../../../audit/checks/evidence/id-matcher.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
+import { isIrregular } from "../../../../timeline/variants.ts";
 import { httpStatusOf } from "../common/http-request.ts";
 import { reasonOf } from "../common/text.ts";
 import type { Feed, Receipt } from "./feed.ts";

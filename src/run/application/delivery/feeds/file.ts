@@ -1,5 +1,5 @@
 import { appendFile } from "node:fs/promises";
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";

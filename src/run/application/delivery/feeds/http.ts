@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
-import { isInvalid } from "../../../../harness/timeline/variants.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
+import { isInvalid } from "../../../../timeline/variants.ts";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { HttpError, httpRequest } from "../common/http-request.ts";
 import { contentTypeOf, urlWithSaved } from "../common/request-step.ts";

@@ -1,6 +1,6 @@
 import { type Clock, SystemClock } from "../../../../base/clock.ts";
-import { getOrCreate } from "../../../../harness/checks/evidence/collections.ts";
-import type { Schema } from "../../../../harness/timeline/run-events.ts";
+import { getOrCreate } from "../../../../audit/checks/evidence/collections.ts";
+import type { Schema } from "../../../../timeline/run-events.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 import { type Fill, type SavedValues, withSaved } from "../common/request-step.ts";
 import type { SchemaFile } from "../common/schema-file.ts";

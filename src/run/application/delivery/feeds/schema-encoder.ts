@@ -1,8 +1,8 @@
 import { ClusterError } from "../../../../client/errors.ts";
-import type { Encoder } from "../../../../harness/codecs/codec.ts";
-import { loadSchema } from "../../../../harness/codecs/load.ts";
-import { headerOf } from "../../../../harness/codecs/wire-format.ts";
-import type { Schema } from "../../../../harness/timeline/run-events.ts";
+import type { Encoder } from "../../../../audit/codecs/codec.ts";
+import { loadSchema } from "../../../../audit/codecs/load.ts";
+import { headerOf } from "../../../../audit/codecs/wire-format.ts";
+import type { Schema } from "../../../../timeline/run-events.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 import { readSchema, type SchemaFile } from "../common/schema-file.ts";
 import { reasonOf } from "../common/text.ts";

@@ -1,4 +1,4 @@
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
 import type { EndpointKind } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";

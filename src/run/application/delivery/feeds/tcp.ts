@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { ignore } from "../../../../base/ignore.ts";
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
 import type { EndpointKind } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";

@@ -11,8 +11,8 @@ import {
 } from "../../../../client/topic-admin.ts";
 import { writeTransaction } from "../../../../client/transaction.ts";
 import { Deadline } from "../../../../client/wait.ts";
-import type { Removal } from "../../../../harness/faults/application.ts";
-import { FEED_CLIENT_ID, type InputVariant } from "../../../../harness/timeline/run-events.ts";
+import type { Removal } from "../../../../faults/application.ts";
+import { FEED_CLIENT_ID, type InputVariant } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";
 import type { Inputs } from "./inputs.ts";

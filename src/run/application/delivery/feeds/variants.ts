@@ -1,9 +1,9 @@
 // Makes the invalid and unusual variants of an input.
 import { SystemClock } from "../../../../base/clock.ts";
 import type { ProducedRecord } from "../../../../client/producer.ts";
-import { HEADER_BYTES, headerOf } from "../../../../harness/codecs/wire-format.ts";
-import type { InputVariant } from "../../../../harness/timeline/run-events.ts";
-import { UNUSUAL_VARIANTS } from "../../../../harness/timeline/variants.ts";
+import { HEADER_BYTES, headerOf } from "../../../../audit/codecs/wire-format.ts";
+import type { InputVariant } from "../../../../timeline/run-events.ts";
+import { UNUSUAL_VARIANTS } from "../../../../timeline/variants.ts";
 import type { Encoding, Inputs } from "./inputs.ts";
 
 /** Half of Kafka's default `message.max.bytes`. */

@@ -1,4 +1,4 @@
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { runShell } from "../../execution/shell.ts";
 import type { EndpointContext, EndpointKind } from "../common/endpoint.ts";
 import { commandWithSaved } from "../common/request-step.ts";

@@ -1,4 +1,4 @@
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, FILE, parseFile } from "../common/endpoint.ts";
 import { LineFile } from "../common/line-file.ts";
 import type { Sink, SinkSpec, Visit } from "./sink.ts";

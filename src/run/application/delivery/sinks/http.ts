@@ -1,5 +1,5 @@
 import type { Clock } from "../../../../base/clock.ts";
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, HTTP, parseUrl } from "../common/endpoint.ts";
 import { httpRequest } from "../common/http-request.ts";
 import { urlWithSaved } from "../common/request-step.ts";

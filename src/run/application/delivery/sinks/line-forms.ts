@@ -1,7 +1,7 @@
-import type { Deliveries } from "../../../../harness/checks/deliveries.ts";
-import type { IdFinder } from "../../../../harness/checks/evidence/id-matcher.ts";
-import { OutputCounter } from "../../../../harness/checks/outputs.ts";
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { IdFinder } from "../../../../audit/checks/evidence/id-matcher.ts";
+import { OutputCounter } from "../../../../audit/checks/outputs.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { beginningOf, digestOf } from "../common/text.ts";
 
 /** The start of a JSON value. The rest is not checked, because a crash may have left half of a line before a whole one. */

@@ -1,5 +1,5 @@
-import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
 import type { Sink, Visit } from "./sink.ts";
 
 /** A growing list of outputs in the run's own memory. An error stands for one that cannot be read. */

@@ -1,5 +1,5 @@
-import type { Deliveries } from "../../../../harness/checks/deliveries.ts";
-import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
+import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
 import type { InputsIn, Visit } from "./sink.ts";
 
 /**

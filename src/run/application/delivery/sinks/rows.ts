@@ -1,5 +1,5 @@
-import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
-import { parseJson } from "../../../../harness/codecs/json.ts";
+import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
+import { parseJson } from "../../../../audit/codecs/json.ts";
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g;
 const NESTING: Readonly<Record<string, number>> = { "[": 1, "{": 1, "]": -1, "}": -1 };

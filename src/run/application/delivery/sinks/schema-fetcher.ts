@@ -1,7 +1,7 @@
 import { ignore } from "../../../../base/ignore.ts";
-import type { Decoder } from "../../../../harness/codecs/decoder.ts";
-import { schemaIdOf } from "../../../../harness/codecs/wire-format.ts";
-import type { EventSink } from "../../../../harness/timeline/writer.ts";
+import type { Decoder } from "../../../../audit/codecs/decoder.ts";
+import { schemaIdOf } from "../../../../audit/codecs/wire-format.ts";
+import type { EventSink } from "../../../../timeline/writer.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 
 /** Fetches the schemas of records. It gives each to the run's decoder, and through the timeline to the audit's. */

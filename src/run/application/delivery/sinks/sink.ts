@@ -1,5 +1,5 @@
-import type { Content } from "../../../../harness/checks/evidence/id-matcher.ts";
-import type { OutputLine, SinkGap } from "../../../../harness/timeline/run-events.ts";
+import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
+import type { OutputLine, SinkGap } from "../../../../timeline/run-events.ts";
 import type { Endpoint, EndpointContext } from "../common/endpoint.ts";
 import type { SchemaFetcher } from "./schema-fetcher.ts";
 

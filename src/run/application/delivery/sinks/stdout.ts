@@ -1,5 +1,5 @@
-import { parsePattern } from "../../../../harness/checks/evidence/id-location.ts";
-import type { OutputLine } from "../../../../harness/timeline/run-events.ts";
+import { parsePattern } from "../../../../audit/checks/evidence/id-location.ts";
+import type { OutputLine } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, STDOUT } from "../common/endpoint.ts";
 import { OutputMatcher } from "../common/output-matcher.ts";
 import { MemorySink } from "./memory.ts";

@@ -1,13 +1,13 @@
 import type { Clock } from "../../../../base/clock.ts";
-import type { Deliveries } from "../../../../harness/checks/deliveries.ts";
+import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
 import {
   type Content,
   fieldsOf,
   type IdFinder,
-} from "../../../../harness/checks/evidence/id-matcher.ts";
-import { OutputCounter } from "../../../../harness/checks/outputs.ts";
-import type { SinkGap } from "../../../../harness/timeline/run-events.ts";
-import type { EventSink } from "../../../../harness/timeline/writer.ts";
+} from "../../../../audit/checks/evidence/id-matcher.ts";
+import { OutputCounter } from "../../../../audit/checks/outputs.ts";
+import type { SinkGap } from "../../../../timeline/run-events.ts";
+import type { EventSink } from "../../../../timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";
 import type { LineForms } from "./line-forms.ts";
 import { OldRows } from "./old-rows.ts";

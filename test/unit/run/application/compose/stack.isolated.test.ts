@@ -125,7 +125,7 @@ test("a feed does not register its schema where the containers would not look fo
       ...changes,
     };
     engine.services = { kafka: { image: "apache/kafka:4.1.0" }, app, ...others };
-    const fed = { feed: "topic:orders", schema: "test/unit/harness/codecs/schemas/order.avsc" };
+    const fed = { feed: "topic:orders", schema: "test/unit/audit/codecs/schemas/order.avsc" };
     return ComposeStack.load(configOf({ compose: [import.meta.dirname], ...fed, schemaRegistry }));
   };
   const environment = { SCHEMA_REGISTRY_URL: "http://own" };

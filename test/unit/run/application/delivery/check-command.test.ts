@@ -8,11 +8,11 @@ import { deliverySpecOf } from "../../../../../src/run/application/delivery/spec
 import { runShell } from "../../../../../src/run/application/execution/shell.ts";
 import { redactFact } from "../../../../../src/run/engine/redacted.ts";
 import { Redactor } from "../../../../../src/run/engine/secrets.ts";
-import { Aggregate } from "../../../../../src/harness/checks/aggregate.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { Aggregate } from "../../../../../src/audit/checks/aggregate.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { withTemporaryFolder } from "../../../../support/broker-process.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
-import { PipelineRun } from "../../../harness/checks/support/pipeline-run.ts";
+import { PipelineRun } from "../../../audit/checks/support/pipeline-run.ts";
 import { trackerOf } from "./support.ts";
 
 const inputOf = (id: string, input?: number): SentInput => ({ id, key: null, value: id, input });

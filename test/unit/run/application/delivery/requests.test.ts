@@ -11,8 +11,8 @@ import {
   deliverySpecOf,
 } from "../../../../../src/run/application/delivery/spec.ts";
 import { Saved } from "../../../../../src/run/application/delivery/common/saved.ts";
-import { describeDoubt } from "../../../../../src/harness/report/doubts.ts";
-import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
+import { describeDoubt } from "../../../../../src/audit/report/doubts.ts";
+import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";
 

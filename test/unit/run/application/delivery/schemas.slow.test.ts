@@ -15,16 +15,16 @@ import {
   type DeliveryOptions,
   deliverySpecOf,
 } from "../../../../../src/run/application/delivery/spec.ts";
-import { IdMatcher } from "../../../../../src/harness/checks/evidence/id-matcher.ts";
-import { Decoder } from "../../../../../src/harness/codecs/decoder.ts";
-import { headerOf } from "../../../../../src/harness/codecs/wire-format.ts";
-import { startSchemaRegistry } from "../../../../../src/harness/targets/schema-registry/server.ts";
-import type { RunEvent } from "../../../../../src/harness/timeline/run-events.ts";
+import { IdMatcher } from "../../../../../src/audit/checks/evidence/id-matcher.ts";
+import { Decoder } from "../../../../../src/audit/codecs/decoder.ts";
+import { headerOf } from "../../../../../src/audit/codecs/wire-format.ts";
+import { startSchemaRegistry } from "../../../../../src/kit/targets/schema-registry/server.ts";
+import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { trackerOf } from "./support.ts";
 
 const ID = "31234567890120";
-const SCHEMAS = "test/unit/harness/codecs/schemas";
+const SCHEMAS = "test/unit/audit/codecs/schemas";
 const feed = "topic:orders";
 const schema = `${SCHEMAS}/order.proto#Events.Order`;
 

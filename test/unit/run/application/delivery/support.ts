@@ -8,9 +8,9 @@ import {
   DeliveryTracker,
   type DeliveryTrackerDependencies,
 } from "../../../../../src/run/application/delivery/tracker.ts";
-import { Deliveries } from "../../../../../src/harness/checks/deliveries.ts";
-import type { RunEvent, RunFact } from "../../../../../src/harness/timeline/run-events.ts";
-import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
+import { Deliveries } from "../../../../../src/audit/checks/deliveries.ts";
+import type { RunEvent, RunFact } from "../../../../../src/timeline/run-events.ts";
+import type { EventReader } from "../../../../../src/timeline/writer.ts";
 
 /** Returns a tracker whose timeline has only live readers, and adds its events to `events`. */
 export function trackerOf(...args: Parameters<typeof trackerWithTimeline>): DeliveryTracker {

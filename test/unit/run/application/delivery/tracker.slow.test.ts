@@ -18,8 +18,8 @@ import { httpRequest } from "../../../../../src/run/application/delivery/common/
 import { ExecSink } from "../../../../../src/run/application/delivery/sinks/exec.ts";
 import type { DeliveryOptions } from "../../../../../src/run/application/delivery/spec.ts";
 import type { DeliveryTrackerDependencies } from "../../../../../src/run/application/delivery/tracker.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
-import type { EventReader } from "../../../../../src/harness/timeline/writer.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
+import type { EventReader } from "../../../../../src/timeline/writer.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf, trackerWithTimeline } from "./support.ts";

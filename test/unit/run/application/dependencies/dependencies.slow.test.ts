@@ -7,7 +7,7 @@ import { Dependencies } from "../../../../../src/run/application/dependencies/de
 import { httpRequest } from "../../../../../src/run/application/delivery/common/http-request.ts";
 import { runShell } from "../../../../../src/run/application/execution/shell.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { listening, RawClient } from "../../../../support/dependency-relay.ts";
 import { freePorts } from "../../../../support/ports.ts";

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
 import { SchemaRegistryRelay } from "../../../../../src/run/application/dependencies/schema-registry.ts";
 import { Redactor } from "../../../../../src/run/engine/secrets.ts";
-import { startSchemaRegistry } from "../../../../../src/harness/targets/schema-registry/server.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { startSchemaRegistry } from "../../../../../src/kit/targets/schema-registry/server.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import type { RunOptions } from "../../../../../src/index.ts";
 import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";

@@ -8,7 +8,7 @@ import {
   applicationSpecOf,
   instancesOf,
 } from "../../../../../src/run/application/processes/spec.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { until } from "../../../../support/until.ts";
 
 const scripts = vi.hoisted(() => ({ ps: "", lsof: "", pid: "" }));

@@ -13,8 +13,8 @@ import { configOf } from "../../../../../src/run/engine/config.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options.ts";
 import { Saved } from "../../../../../src/run/application/delivery/common/saved.ts";
 import { Redactor } from "../../../../../src/run/engine/secrets.ts";
-import { LIVENESS_WORDS } from "../../../../../src/harness/report/liveness.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { LIVENESS_WORDS } from "../../../../../src/audit/report/liveness.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 
 async function serve(listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, "127.0.0.1");

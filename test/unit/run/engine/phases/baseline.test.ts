@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { ObservedTraffic } from "../../../../../src/harness/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
 import { waitForBaseline } from "../../../../../src/run/engine/phases/baseline.ts";
-import { PipelineRun } from "../../../harness/checks/support/pipeline-run.ts";
+import { PipelineRun } from "../../../audit/checks/support/pipeline-run.ts";
 
 const START_TIMEOUT_MS = 60_000;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { ObservedTraffic } from "../../../../../src/harness/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
 import {
   FaultPhase,
@@ -9,8 +9,8 @@ import {
 import { Rounds } from "../../../../../src/run/engine/strategies/rounds.ts";
 import type { Point } from "../../../../../src/run/engine/strategies/strategy.ts";
 import type { Finding } from "../../../../../src/index.ts";
-import { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
-import { FakeTarget } from "../../../harness/faults/fake-target.ts";
+import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
+import { FakeTarget } from "../../../faults/fake-target.ts";
 
 /** Plays each point against the next of `targets`. */
 async function phaseAfter(

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { LikelyFindings } from "../../../../../src/harness/checks/likely-findings.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
+import { LikelyFindings } from "../../../../../src/audit/checks/likely-findings.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
 import { FaultPhase } from "../../../../../src/run/engine/phases/faults.ts";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/run/engine/strategies/fixed-plan.ts";
-import { type RunChanges, ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
-import { FakeTarget } from "../../../harness/faults/fake-target.ts";
+import { type RunChanges, ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
+import { FakeTarget } from "../../../faults/fake-target.ts";
 import { ScriptedState } from "./support.ts";
 
 const OPTIONS = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };

@@ -1,5 +1,5 @@
 // A model of a service, with its feed and its sinks. It knows what it has done to each input, so a test knows the truth.
-import { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 import { ModelGroup } from "./model-group.ts";
 import { GROUP, ModelTopic } from "./model-topic.ts";
 

@@ -1,5 +1,5 @@
 // The instances of the model application, as members of its group.
-import type { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import type { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 import { GROUP } from "./model-topic.ts";
 
 const HEARTBEAT_MS = 3_000;

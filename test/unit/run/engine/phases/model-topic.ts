@@ -1,7 +1,7 @@
 // The input topic of the model application, as the brokers see it.
-import { FEED_CLIENT_ID } from "../../../../../src/harness/timeline/run-events.ts";
-import { Script } from "../../../harness/checks/support/script.ts";
-import type { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import { FEED_CLIENT_ID } from "../../../../../src/timeline/run-events.ts";
+import { Script } from "../../../audit/checks/support/script.ts";
+import type { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 
 export const GROUP = "billing";
 

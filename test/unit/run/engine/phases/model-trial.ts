@@ -1,15 +1,15 @@
 // Takes a model application through the real phases and the real audit, in virtual time.
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { LikelyFindings } from "../../../../../src/harness/checks/likely-findings.ts";
+import { LikelyFindings } from "../../../../../src/audit/checks/likely-findings.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
 import { FaultPhase } from "../../../../../src/run/engine/phases/faults.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/run/engine/phases/phases.ts";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/run/engine/strategies/fixed-plan.ts";
-import { stepNameOf } from "../../../../../src/harness/faults/target-limits.ts";
-import type { Scenario } from "../../../../../src/harness/faults/types.ts";
-import type { RunPhase } from "../../../../../src/harness/report/reporter.ts";
-import { FakeTarget } from "../../../harness/faults/fake-target.ts";
+import { stepNameOf } from "../../../../../src/faults/target-limits.ts";
+import type { Scenario } from "../../../../../src/faults/types.ts";
+import type { RunPhase } from "../../../../../src/audit/report/reporter.ts";
+import { FakeTarget } from "../../../faults/fake-target.ts";
 import { type Design, ModelApplication, type Reaction } from "./model-application.ts";
 import { ScriptedState } from "./support.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
-import type { HeldRequest } from "../../../../../src/harness/faults/target.ts";
-import { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import type { HeldRequest } from "../../../../../src/faults/target.ts";
+import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 
 function recoveryOf(skip = () => Promise.resolve(false)) {

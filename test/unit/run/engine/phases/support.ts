@@ -1,7 +1,7 @@
 import type { LiveState } from "../../../../../src/run/engine/phases/monitor.ts";
-import { ObservedTraffic } from "../../../../../src/harness/checks/traffic.ts";
-import type { RunFact } from "../../../../../src/harness/timeline/run-events.ts";
-import { requestFacts, type RequestOptions } from "../../../harness/checks/support/scripted-run.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
+import type { RunFact } from "../../../../../src/timeline/run-events.ts";
+import { requestFacts, type RequestOptions } from "../../../audit/checks/support/scripted-run.ts";
 
 /** A live state on a scripted clock. Each tick of a wait takes a second, and runs `onTick`. */
 export class ScriptedState implements LiveState {

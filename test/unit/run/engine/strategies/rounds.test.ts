@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { ObservedTraffic } from "../../../../../src/harness/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
 import { configOf } from "../../../../../src/run/engine/config.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options.ts";
 import { Rounds, scenariosOf } from "../../../../../src/run/engine/strategies/rounds.ts";
-import type { ScenarioStep } from "../../../../../src/harness/faults/plan.ts";
-import { BUILT_IN_SCENARIOS } from "../../../../../src/harness/faults/scenarios/built-in.ts";
-import type { RunFact, StepOutcome } from "../../../../../src/harness/timeline/run-events.ts";
-import { ScriptedRun } from "../../../harness/checks/support/scripted-run.ts";
+import type { ScenarioStep } from "../../../../../src/faults/plan.ts";
+import { BUILT_IN_SCENARIOS } from "../../../../../src/faults/scenarios/built-in.ts";
+import type { RunFact, StepOutcome } from "../../../../../src/timeline/run-events.ts";
+import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 
 function setUp(faults: string, options: RunOptions = { repeat: true }, seed = 1) {
   const traffic = new ObservedTraffic();

@@ -4,7 +4,7 @@ import { APIS } from "../../../../../src/protocol/apis.ts";
 import { errorCode } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { buildBatch } from "../../../../../src/protocol/records/batch-builder.ts";
 import { ANY } from "../../../../../src/server/security/acl/binding.ts";
-import { ANY_ACL } from "../../../../../src/harness/targets/security/acls.ts";
+import { ANY_ACL } from "../../../../../src/kit/targets/security/acls.ts";
 import { allow, errorsIn, grant, revokeAll } from "../../../../support/acls/clients.ts";
 import { BATCH, TRANSACTIONAL_BATCH } from "../../../../support/acls/requests.ts";
 import { type AclBroker, startAclBroker, stateOf } from "./support.ts";

@@ -1,7 +1,7 @@
 import {
   createAuthority,
   issueCertificate,
-} from "../../../../../src/harness/targets/security/certificates.ts";
+} from "../../../../../src/kit/targets/security/certificates.ts";
 import { type LoadedConfig, resolveConfig } from "../../../../../src/server/config/config.ts";
 
 export type Properties = Readonly<Record<string, string>>;

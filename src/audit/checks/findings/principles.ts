@@ -1,0 +1,93 @@
+// Chooses the advice for a record that did not arrive. If the facts support no specific change, the fix is empty.
+import { SCHEMA_REGISTRY } from "../../../faults/dependency.ts";
+import type { RecordedFault } from "../../../timeline/source.ts";
+import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
+import type { GroupProgress } from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import { type NonDelivery, isConflict, isFailure } from "../non-delivery.ts";
+import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
+
+/** The clients that have had the record, and the fault that has hit them. */
+export interface InvolvedClients {
+  readonly consumer?: string | null | undefined;
+  readonly progress?: GroupProgress | undefined;
+  readonly producer?: string | undefined;
+  readonly fault?: RecordedFault | null;
+}
+
+/** The events that determine the fix by themselves, whatever the `ending` is. */
+const BY_EVENT: Partial<Record<NonDelivery["event"], GeneralChange>> = {
+  "second-attempt": "repeatable-work",
+  overtaken: "allow-late-rows",
+  replaced: "copy-records",
+  "offset-gap": "allow-offset-gaps",
+};
+
+/** For each reason why a producer stopped retrying, the config to raise. */
+const RETRY_LIMITS: Partial<Record<NonNullable<NonDelivery["retries"]>, ClientChange>> = {
+  none: "retries",
+  "used-up": "retries",
+  "timed-out": "delivery-timeout",
+};
+
+/** The SQLSTATE classes "data exception" and "integrity constraint violation". */
+const DATA_ERROR = /^2[23]...$/;
+
+export function fixOf(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients = {}): Fix {
+  if (facts.isJoin === true) return generalFix("durable-state");
+  if (facts.markedBy !== undefined) return generalFix("keep-stored");
+  if (facts.ending === "exited") return fixOfExit(evidence, facts, clients);
+  const change = BY_EVENT[facts.event] ?? (isConflict(facts.error) ? "repeatable-work" : undefined);
+  if (change !== undefined) return generalFix(change);
+  // A server that rejects a record for its content does so at each retry, so retrying would turn the loss into a stall.
+  if (DATA_ERROR.test(facts.error ?? "")) return generalFix();
+  if (facts.stalls !== undefined) return fixOfStall(facts);
+  return isFailure(facts) ? fixOfFailure(evidence, facts, clients) : fixOfDrop(evidence, facts);
+}
+
+function fixOfExit(
+  evidence: Evidence,
+  facts: NonDelivery,
+  { progress, producer, fault }: InvolvedClients,
+): Fix {
+  if (facts.releasedBy === "commit" && progress !== undefined) return commitFix(evidence, progress);
+  if (facts.lastSeen === "stored") return generalFix("keep-stored");
+  if (facts.releasedBy === "own-position") return generalFix("position-with-output");
+  // A process that is killed cannot flush.
+  if (fault?.kind === "application-crash") return generalFix("wait-for-ack");
+  const clientId = producer ?? typicalProducer(evidence);
+  return clientFix(evidence, clientId, ["flush-on-exit"], "wait-for-ack");
+}
+
+function fixOfFailure(evidence: Evidence, facts: NonDelivery, clients: InvolvedClients): Fix {
+  const { call, releasedBy, retries } = facts;
+  const { consumer = null, producer = null } = clients;
+  const early = releasedBy === "commit" ? (["commit-after-processing"] as const) : [];
+  if (facts.lastSeen === "transaction") {
+    if (releasedBy === "own-position") return generalFix("position-with-output");
+    return clientFix(evidence, consumer, early, "repeat-transaction");
+  }
+  if (call?.endpoint === SCHEMA_REGISTRY && consumer !== null)
+    return clientFix(evidence, consumer, ["retry-schema-lookup"]);
+  if (call !== undefined) return clientFix(evidence, consumer, ["retry-or-stop", ...early]);
+  const limit = retries && RETRY_LIMITS[retries];
+  return clientFix(evidence, producer, [...(limit ? [limit] : []), "check-results", ...early]);
+}
+
+function fixOfDrop(evidence: Evidence, facts: NonDelivery): Fix {
+  const { lastSeen, event, hasFewerOutputs, isInBacklog } = facts;
+  if (lastSeen === "topic" || hasFewerOutputs === true) return generalFix();
+  if (isInBacklog === true) return generalFix("drop-nothing", "keep-across-rebalance");
+  if (event === "rebalance") return generalFix("keep-across-rebalance");
+  if (event === "no-fault") return generalFix("drop-nothing");
+  if (lastSeen !== "accepted") return generalFix();
+  // Under acks=0, there is no acknowledgement to wait for.
+  const clientId = typicalProducer(evidence);
+  const lacksAcks = evidence.producers.ofClient(clientId).some(({ acks }) => acks.has(0));
+  return clientFix(evidence, clientId, lacksAcks ? ["acks-all"] : [], "wait-for-ack");
+}
+
+function fixOfStall({ ending, stalls = [] }: NonDelivery): Fix {
+  const hasEnded = ending === "silent" && stalls.every(({ downNode }) => downNode === undefined);
+  return hasEnded ? generalFix("resume-or-exit") : generalFix();
+}

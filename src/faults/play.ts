@@ -1,0 +1,209 @@
+import { delay, SystemClock } from "../base/clock.ts";
+import { randomBelow, SeededRandom } from "../base/random.ts";
+import { DEFAULT_TIMEOUT_MS } from "../client/wait.ts";
+import {
+  crashApplication,
+  crashApplicationAt,
+  crashApplicationIf,
+  freezeApplication,
+  restartApplication,
+} from "./application-faults.ts";
+import { describing } from "./held-output.ts";
+import type { ExpiryFaultKind } from "./faults.ts";
+import { partitionOf } from "./steps.ts";
+import type { StepContext } from "./step-context.ts";
+import type { HeldRequest, SessionSteps } from "./target.ts";
+import { expectWriteError } from "./write-error.ts";
+import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
+
+/** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
+export const DEFAULT_OUTAGE_MS = 35_000;
+/** How long a node stays down if the caller does not watch the application's requests. */
+const UNWATCHED_DOWNTIME_MS = 10_000;
+const UNKNOWN_TIMEOUTS = { recoveryMs: 0, stepMs: 0 };
+
+/** For each step that the session carries out, whether it injects a fault from which the application must recover. */
+const BEGINS_RECOVERY: Readonly<Record<keyof SessionSteps, boolean>> = {
+  failRequest: true,
+  failRequestsFor: true,
+  inject: true,
+  moveLeaders: true,
+  lagMetadata: false,
+  release: false,
+  revertConfigs: false,
+  waitForRequest: false,
+  absenceMs: false,
+  isCancelled: false,
+  nodeIds: false,
+  overview: false,
+  partitions: false,
+  waitUntilHealthy: false,
+};
+
+const clock = new SystemClock();
+
+/** Waits for a request that triggers the scenario, and plays it. Resolves with whether it has logged a step. */
+export async function playScenario(
+  scenario: Scenario,
+  aim: ScenarioAim,
+  context: StepContext,
+): Promise<boolean> {
+  let hasLogged = false;
+  const log = (sentence: string, isSkipped?: boolean): void => {
+    hasLogged = true;
+    context.log(sentence, isSkipped);
+  };
+  const run = scenarioRunOf({ ...context, log }, aim);
+  const request = await run.next(scenario.apis);
+  if (request !== null) await scenario.play(run, request);
+  return hasLogged;
+}
+
+/** Builds the steps of a scenario from the operations of a session. */
+export function scenarioRunOf(context: StepContext, aim: ScenarioAim): ScenarioRun {
+  const { topic, group, seed = 1, outageMs = DEFAULT_OUTAGE_MS } = aim;
+  const stepTimeoutMs = aim.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+  const { session, log } = context;
+  const random = new SeededRandom(seed);
+  const startMs = clock.nowMs();
+  return {
+    ...sessionStepsOf(context),
+    outageMs,
+    log: (sentence) => log(sentence),
+    skip(sentence, playedAs) {
+      log(sentence, true);
+      if (playedAs !== undefined) context.onPlayedAs?.(playedAs);
+    },
+    ...applicationPartsOf(context),
+    choose: (bound) => randomBelow(random, bound),
+    elapsedMs: () => clock.nowMs() - startMs,
+    wallMs: () => clock.wallMs(),
+    wait: (durationMs) => delay(clock, durationMs),
+    next: (apis, timeoutMs = stepTimeoutMs, only) =>
+      session.next({ apis, topic, group, timeoutMs, ...only }),
+    async keepHeld(request) {
+      await session.keepHeld(request);
+      const { clientPort, api } = request;
+      const describe = describing(
+        api === "Produce" ? `the writes to ${partitionOf(request)}` : `its ${api} request`,
+      );
+      return { clientPort, api, describe, end: (ending) => session.endHold(request, ending) };
+    },
+    allowTrafficUntilServed: (request) => session.releaseAll(request),
+    async allowTraffic(durationMs = 0) {
+      await session.releaseAll(null);
+      await delay(clock, durationMs);
+    },
+    async allowTrafficUntilDiskFails() {
+      await session.releaseAll(null);
+      await session.waitForDiskFault();
+    },
+    timeOutTransaction: (request) => expire(context, "expire-transaction", request),
+    timeOutSession: (request) => expire(context, "expire-member", request),
+    expectWriteError: (error, inject) => expectWriteError(context, error, inject),
+    crashApplication: (request, action) => crashApplication(context, request, action),
+    crashApplicationAt: (port, whileFrozen) => crashApplicationAt(context, port, whileFrozen),
+    crashApplicationIf: (port, decide) => crashApplicationIf(context, port, decide),
+    restartApplication: (request, whileDown) =>
+      restartApplication(context, request ?? null, whileDown && { whileDown }),
+    freezeApplication: (request) => freezeApplication(context, request?.clientPort ?? null),
+    unblockApplication: () => unblockApplication(context),
+    async waitForFailover(request) {
+      await waitForFailover(context, request);
+    },
+    waitForClientFailover: (request) => waitForClientFailover(context, request),
+  };
+}
+
+function applicationPartsOf({ application, beforePhase }: StepContext) {
+  const { feed = null, output: view = null, dependencies = null } = application ?? {};
+  // A fault that overlaps with the scenario waits for requests, which held output would keep from coming.
+  const output = beforePhase === undefined ? view : null;
+  return {
+    feed,
+    output,
+    dependencies,
+    canHoldOutput: output !== null && output.topics.length + (dependencies?.list().length ?? 0) > 0,
+    inputFetches: () => application?.fetches?.get(feed?.topic ?? ""),
+    timeouts: () => application?.timeouts?.() ?? UNKNOWN_TIMEOUTS,
+  };
+}
+
+function sessionStepsOf({ session, beforePhase }: StepContext): SessionSteps {
+  const steps = Object.entries(BEGINS_RECOVERY).map(([name, beginsRecovery]) => [
+    name,
+    async (...args: readonly unknown[]): Promise<unknown> => {
+      if (beginsRecovery) await beforePhase?.("recovery");
+      // The keys of an object literal are the ones that its type lists.
+      return Reflect.apply(session[name as keyof SessionSteps], session, args);
+    },
+  ]);
+  return Object.fromEntries(steps) as SessionSteps;
+}
+
+async function expire(
+  context: StepContext,
+  kind: ExpiryFaultKind,
+  request: HeldRequest,
+): Promise<boolean> {
+  const hasExpired = await context.session.expire(kind, request);
+  // The request is still held, so its sender has not begun to recover.
+  if (hasExpired) await context.beforePhase?.("recovery");
+  return hasExpired;
+}
+
+async function unblockApplication({ session, application, log }: StepContext): Promise<boolean> {
+  await session.releaseAll(null);
+  const outcomes = (await application?.unblock?.()) ?? [];
+  for (const outcome of outcomes) {
+    log(
+      outcome === "skipped"
+        ? "The application was blocked, so it was stopped, its group was moved past the record, and it was started again."
+        : "The application is blocked, and moving its group's offset cannot skip only that input, so the run ends.",
+    );
+  }
+  return outcomes.length > 0;
+}
+
+/** Resolves with whether the partition has got another leader. */
+async function waitForFailover(
+  { session, log }: StepContext,
+  request: HeldRequest,
+): Promise<boolean> {
+  if (request.replicas.length === 1) return false;
+  const successor = await session.waitForFailover(request);
+  const subject = successor === null ? "No other node" : `Node ${successor}`;
+  log(`${subject} became the leader of ${request.topic}-${request.partition}.`);
+  return successor !== null;
+}
+
+async function waitForClientFailover(context: StepContext, request: HeldRequest): Promise<void> {
+  const { session, application, log } = context;
+  // The client may find the successor before this process does.
+  const downMs = clock.wallMs();
+  await session.releaseAll(null);
+  if (!(await waitForFailover(context, request))) return;
+  // An application that needs an offline partition is not to blame for waiting.
+  if ((await session.partitions()).some(({ leader }) => leader === null)) return;
+  // Nor is one that could only learn of the successor from the node that is down (rule `real-faults`).
+  if (application?.soleBootstrapNode === request.leader) {
+    log(`Node ${request.leader} came back early, because the application has only its address.`);
+    application.warn?.(describeSoleAddress(request.leader));
+    return;
+  }
+  if (application?.waitUntilServed === undefined)
+    return session.failRequestsFor(UNWATCHED_DOWNTIME_MS, []);
+  const isServed = await application.waitUntilServed(request, downMs);
+  if (!isServed && (await session.isCancelled())) return;
+  log(
+    `${isServed ? "The application's" : "No"} ${request.api} request reached the successor while node ${request.leader} was down.`,
+  );
+}
+
+function describeSoleAddress(nodeId: number): string {
+  return (
+    `Node ${nodeId} was not kept down, because the application has a single bootstrap address. ` +
+    "A client that connects while that broker is down cannot find the others. " +
+    "To test the failover, give it all brokers, with {brokers} or KAFKA_BOOTSTRAP_SERVERS."
+  );
+}

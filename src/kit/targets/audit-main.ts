@@ -1,0 +1,58 @@
+// The entry point of an audit process (dist/bin/audit.js). An audit computes for seconds without a
+// pause, so it cannot run in the supervisor, on which requests with a fault wait.
+import { once } from "node:events";
+import nodeModule from "node:module";
+import { auditCluster } from "../../audit/report/audit.ts";
+import { withRunWarnings } from "../../audit/report/warnings.ts";
+import type { AuditRequest } from "../../audit/checks/types.ts";
+import type { EvidenceDestination } from "../../timeline/files.ts";
+import type { AuditReport } from "../../audit/report/types.ts";
+import type { AuditJob, FindObstacles } from "../../timeline/job.ts";
+import { copyLogs, sourceOf } from "../../timeline/open.ts";
+import { TimelineReader } from "../../timeline/reader.ts";
+import { endTimeline } from "../../timeline/saved.ts";
+
+/** A message from the supervisor, to which this process responds with the AuditReport. */
+export interface AuditMessage extends Omit<AuditJob, "findObstacles"> {
+  readonly request: AuditRequest;
+  /** Set if the audit is to end the timeline and save it. */
+  readonly evidence?: EvidenceDestination | undefined;
+}
+
+/** A message to the supervisor. It responds to `waiting` with an AuditUpdate. */
+export type AuditOutput =
+  | { readonly kind: "waiting"; readonly partitions: Parameters<FindObstacles>[0] }
+  | { readonly kind: "report"; readonly report: AuditReport };
+
+/** The state of the cluster while the audit waits. A broker may have lost power or started meanwhile. */
+export interface AuditUpdate extends Pick<AuditJob, "brokers"> {
+  readonly obstacles: readonly string[] | null;
+}
+
+process.on("disconnect", () => process.exit(0));
+// The supervisor ends this process with SIGKILL, so Node would never write the compile cache. Node 20 has none.
+(nodeModule as { flushCompileCache?: () => void }).flushCompileCache?.();
+for (;;) {
+  // The supervisor is our own program, so its message needs no validation. If the audit fails, the
+  // rejection ends the process, and the supervisor reports its output.
+  const [job] = (await once(process, "message")) as [AuditMessage];
+  process.send?.(await run(job));
+}
+
+async function run({ request, evidence, ...job }: AuditMessage): Promise<AuditOutput> {
+  const findObstacles: FindObstacles = async (partitions) => {
+    process.send?.({ kind: "waiting", partitions } satisfies AuditOutput);
+    const [update] = (await once(process, "message")) as [AuditUpdate];
+    copyJob.brokers = update.brokers;
+    return update.obstacles;
+  };
+  const copyJob = { topics: request.topics, findObstacles, ...job };
+  const copied = await copyLogs(copyJob);
+  const timeline = new TimelineReader(job.timeline);
+  const source = sourceOf(timeline, copied);
+  const report = await auditCluster(source, request);
+  const copies = { ...copied, logs: source.finalLogs };
+  const reason = evidence && endTimeline(timeline, { copies, request }, evidence);
+  const problem = `The evidence was not saved, so \`holdfast audit --from\` cannot repeat this audit: ${reason}.`;
+  return { kind: "report", report: withRunWarnings(report, reason ? [problem] : []) };
+}

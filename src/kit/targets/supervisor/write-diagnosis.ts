@@ -1,0 +1,76 @@
+// Explains why writes to a topic stall. A client that retries reports nothing, but the brokers have seen its requests.
+import { groupBy } from "../../../base/group-by.ts";
+import { namesOf, type WriteDiagnosis } from "../../../client/topic-problems.ts";
+import type { PartitionView } from "../../../server/process/parent.ts";
+import type { LoggedRequest } from "../../control/api/types.ts";
+import type { RecordedFault } from "../../../timeline/source.ts";
+import type { Snapshot } from "./snapshot.ts";
+
+export interface WriteEvidence {
+  readonly snapshot: Pick<Snapshot, "partitions" | "topicProblems">;
+  /** Every fault so far. */
+  readonly faults: readonly Pick<RecordedFault, "description" | "endMs">[];
+  /** The Produce requests for the topic, oldest first. */
+  readonly requests: readonly LoggedRequest[];
+}
+
+/** Describes a topic's writes since `sinceMs`, a time since the Unix epoch. */
+export function diagnoseWrites(
+  topic: string,
+  sinceMs: number,
+  { snapshot, faults, requests }: WriteEvidence,
+): WriteDiagnosis {
+  const active = faults.filter(({ endMs }) => endMs === null).map((each) => each.description);
+  const partitions = snapshot.partitions.filter(
+    (each) => each.topic === topic && each.leader !== null,
+  );
+  const isAtLeader = (request: LoggedRequest): boolean =>
+    partitions.some((each) => each.leader === request.node && writesTo(request, each));
+  const leaders = Array.from(
+    groupBy(partitions, ({ leader }) => leader),
+    ([leader, led]) =>
+      `Node ${leader}, the leader of ${namesOf(led)}, ` +
+      describeRequests(
+        requests.filter((each) => each.node === leader && isAtLeader(each)),
+        sinceMs,
+      ),
+  );
+  const sentences = [
+    ...(active.length === 0 ? [] : [`Active faults: ${active.join("; ")}.`]),
+    ...new Set(snapshot.topicProblems(topic)),
+    ...leaders,
+  ];
+
+  // A client that a current leader rejects or keeps waiting has no chance to write to the other partitions.
+  const last = requests.at(-1);
+  if (last !== undefined && isAtLeader(last) && last.errors?.length !== 0)
+    return { sentences, oldLeaders: [] };
+  const oldLeaders = partitions.flatMap((partition) => {
+    const { node } = requests.findLast((request) => writesTo(request, partition)) ?? {};
+    return node === undefined || node === partition.leader ? [] : node;
+  });
+  return { sentences, oldLeaders: [...new Set(oldLeaders)] };
+}
+
+/** Describes the requests that one leader has received. The result continues a sentence whose subject is that leader. */
+function describeRequests(requests: readonly LoggedRequest[], sinceMs: number): string {
+  const recent = requests.filter(({ timestampMs }) => timestampMs >= sinceMs);
+  if (recent.length > 0) {
+    const count = `${recent.length} Produce ${recent.length === 1 ? "request" : "requests"}`;
+    return `has had ${count} during the wait. ${describeResponse(recent)}`;
+  }
+  const earlier =
+    requests.at(-1)?.errors === null ? " It has not responded to an earlier one." : "";
+  return `has had no Produce request during the wait.${earlier}`;
+}
+
+/** Describes the latest response, because a client that retries nearly always has a further request in flight. */
+function describeResponse(requests: readonly LoggedRequest[]): string {
+  const errors = requests.findLast((request) => request.errors !== null)?.errors ?? null;
+  if (errors === null) return "It has sent no response.";
+  return `Its last response had ${errors.length === 0 ? "no error" : `the error ${errors.join(", ")}`}.`;
+}
+
+function writesTo({ topics }: LoggedRequest, { topic, partition }: PartitionView): boolean {
+  return topics.some((each) => each.topic === topic && each.partitions.includes(partition));
+}

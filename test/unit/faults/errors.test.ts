@@ -1,0 +1,74 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import type { FeedControl } from "../../../src/faults/application.ts";
+import { playScenario } from "../../../src/faults/play.ts";
+import { SCENARIOS } from "../../../src/faults/scenarios/table.ts";
+import type { TargetSession } from "../../../src/faults/target.ts";
+import type { WriteSummary } from "../../../src/faults/traffic-summary.ts";
+import { FakeTarget } from "./fake-target.ts";
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+const REJECTED: WriteSummary = {
+  lastWrite: { timestampMs: Infinity, errors: ["MESSAGE_TOO_LARGE"] },
+};
+
+/** Plays a scenario with a feed into `feedTopic`, and returns the calls and the reason for a skip. */
+async function play(
+  name: keyof typeof SCENARIOS,
+  target: FakeTarget,
+  feedTopic = "inputs",
+  writes: WriteSummary = REJECTED,
+): Promise<string> {
+  const instant = await target.open({ scenario: name, apis: SCENARIOS[name].apis });
+  const next: TargetSession["next"] = async (query) =>
+    (await instant.next(query)) ?? new Promise((end) => setTimeout(end, query.timeoutMs, null));
+  const context = {
+    session: { ...instant, next },
+    application: {
+      ...target.application,
+      feed: { topic: feedTopic } as FeedControl,
+      writes: new Map([["worker#2", writes]]),
+    },
+    log: (sentence: string, isSkipped = false) => {
+      if (isSkipped) target.calls.push(sentence);
+    },
+  };
+  const playing = playScenario(SCENARIOS[name], {}, context);
+  await vi.runAllTimersAsync();
+  await playing;
+  return target.calls.join(" | ");
+}
+
+describe("record-too-large", () => {
+  test("lowers the limit for one write only, and does not restart a process that falls silent", async () => {
+    const calls = await play("record-too-large", new FakeTarget(["Produce"]));
+    expect(calls).toContain('"78"}} | release 0 | wait for the response of 0 | revert');
+    expect(calls).not.toContain("SIGTERM");
+  });
+
+  const rejected = ["MESSAGE_TOO_LARGE"];
+
+  test.for<[string, WriteSummary["lastWrite"], boolean]>([
+    ["its write is rejected", { timestampMs: Infinity, errors: rejected }, false],
+    ["its batch fits", { timestampMs: Infinity, errors: [] }, true],
+    ["it gets another error", { timestampMs: Infinity, errors: ["NOT_ENOUGH_REPLICAS"] }, true],
+    ["it gets no response", { timestampMs: Infinity, errors: null }, true],
+    ["only an earlier write was rejected", { timestampMs: 1, errors: rejected }, true],
+  ])("stated-scope: hits only with its error: %s", async ([, lastWrite, isSkipped]) => {
+    const target = new FakeTarget(["Produce", "Produce"]);
+    const calls = await play("record-too-large", target, "inputs", { lastWrite });
+    expect(calls.includes("got no response with")).toBe(isSkipped);
+  });
+
+  test("spares the feed's topic", async () => {
+    const calls = await play("record-too-large", new FakeTarget(["Produce"]), "orders");
+    expect(calls).toContain("because the feed writes to it too");
+    expect(calls).not.toContain("configure-topic");
+  });
+});
+
+test("aborted-transaction has nothing to test if the offset commit names no member", async () => {
+  const calls = await play("aborted-transaction", new FakeTarget(["TxnOffsetCommit"]));
+  expect(calls).toMatch(/expire-member 0 .* names no member/);
+});

@@ -1,0 +1,95 @@
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { connect } from "node:net";
+import { join } from "node:path";
+import { pipeline } from "node:stream";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { downloadJars, repositoryUrlOf } from "../../../../../src/kit/targets/kafka/download.ts";
+import { startRepository, temporaryFolder, writeFileIn } from "./fixtures.ts";
+
+async function download(url: string): Promise<string> {
+  const directory = temporaryFolder();
+  const jars = { "a.jar": createHash("sha256").update("classes").digest("hex") };
+  await downloadJars(jars, { url, directory, retryDelayMs: 0 });
+  return readFileSync(join(directory, "a.jar"), "utf8");
+}
+
+describe("downloadJars", () => {
+  test("retries server errors and corrupt downloads", async () => {
+    const { url, responses } = await startRepository();
+    responses.set("a.jar", [503, 429, "clas", "classes"]);
+    expect(await download(url)).toBe("classes");
+  });
+
+  test("rejects a jar that differs from the pinned one", async () => {
+    const { url, responses } = await startRepository();
+    responses.set("a.jar", ["tampered"]);
+    await expect(download(url)).rejects.toThrow("does not have the checksum that Holdfast expects");
+  });
+
+  test("follows a redirect to another host, without the credentials", async () => {
+    const mirror = await startRepository();
+    const storage = await startRepository();
+    mirror.responses.set("a.jar", [new URL(`${storage.url}/a.jar`)]);
+    storage.responses.set("a.jar", ["classes"]);
+    expect(await download(mirror.url.replace("//", "//ann:secret@"))).toBe("classes");
+    expect(storage.requests.map(({ headers }) => headers.authorization)).toEqual([undefined]);
+  });
+
+  test("reaches the repository through the proxy in the environment", async () => {
+    const { server, url, responses } = await startRepository();
+    const { origin, hostname, port } = new URL(url);
+    const tunnels: (string | undefined)[] = [];
+    server.on("connect", (request, socket) => {
+      tunnels.push(request.url);
+      socket.write("HTTP/1.1 200 OK\r\n\r\n");
+      pipeline(socket, connect(Number(port), hostname), socket, () => undefined);
+    });
+    responses.set("a.jar", ["classes"]);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("no_proxy", "").stubEnv("https_proxy", undefined).stubEnv("HTTPS_PROXY", origin);
+    // The tunnel opens, but this repository has no TLS.
+    await expect(download("https://maven.invalid/maven2")).rejects.toThrow("Failed to download");
+    expect(tunnels).toContain("maven.invalid:443");
+    vi.stubEnv("http_proxy", origin);
+    expect(await download("http://maven.invalid/maven2")).toBe("classes");
+  });
+
+  test("names the URL, the cause and the remedy if the repository is unreachable", async () => {
+    const { url, close } = await startRepository();
+    close();
+    await expect(download(url)).rejects.toThrow(
+      new RegExp(`^Failed to download ${url}/a.jar: connect ECONNREFUSED .*HOLDFAST_MAVEN_MIRROR`),
+    );
+  });
+
+  test("sends the credentials in its URL, does not retry a rejection, and never prints them", async () => {
+    const { url, responses, requests } = await startRepository();
+    responses.set("a.jar", [401]);
+    await expect(download(url.replace("//", "//ann:s%40cret@"))).rejects.toThrow(
+      `Failed to download ${url}/a.jar: HTTP 401`,
+    );
+    expect(requests.map(({ headers }) => headers.authorization)).toEqual([
+      `Basic ${btoa("ann:s@cret")}`,
+    ]);
+    await expect(download("ann:secret@nexus")).rejects.toThrow(/^(?!.*secret).*not an http/);
+  });
+});
+
+describe("repositoryUrlOf", () => {
+  test.each([
+    [["*"], "0"],
+    [["*", "central"], "1"],
+    [["snapshots", "external:*, !other"], "1"],
+    [["*,!central"], "https://repo.maven.apache.org/maven2"],
+  ])("chooses among Maven's mirrors of %j", (patterns, url) => {
+    const HOME = temporaryFolder();
+    const mirrors = patterns.map(
+      (pattern, index) => `<mirror><mirrorOf>${pattern}</mirrorOf><url>${index}</url></mirror>`,
+    );
+    const xml = `<settings><mirrors>${mirrors.join("")}</mirrors></settings>`;
+    writeFileIn(HOME, ".m2/settings.xml", xml);
+    expect(repositoryUrlOf({ HOME })).toBe(url);
+    expect(repositoryUrlOf({ HOME, HOLDFAST_MAVEN_MIRROR: "own" })).toBe("own");
+  });
+});
