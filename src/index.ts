@@ -1,8 +1,8 @@
 import { ObservedCluster, type ObserveOptions } from "./kit/control/client/observed-cluster.ts";
-import type { ExplorationDetails } from "./audit/report/exploration/types.ts";
-import type { RunReport } from "./audit/report/reporter.ts";
+import type { ExplorationDetails } from "./audit/report/model/exploration.ts";
+import type { RunReport } from "./audit/report/model/reporter.ts";
 import type { ExploreOptions } from "./run/engine/explore/options.ts";
-import type { RunOptions } from "./run/engine/options.ts";
+import type { RunOptions } from "./run/engine/options/options.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./server/process/embedded-types.ts";
 
 export type { Logger } from "./base/logger.ts";
@@ -43,18 +43,18 @@ export type {
   Guarantee,
   Severity,
   Verdict,
-} from "./audit/checks/types.ts";
-export type { Advice, AuditReport, Doubt, Finding, Warning } from "./audit/report/types.ts";
+} from "./audit/checks/results/types.ts";
+export type { Advice, AuditReport, Doubt, Finding, Warning } from "./audit/report/model/types.ts";
 export type { RequestAction } from "./intercept/faults/action-types.ts";
-export type { DistinctFailure } from "./audit/report/exploration/types.ts";
-export type { RunDetails } from "./audit/report/reporter.ts";
+export type { DistinctFailure } from "./audit/report/model/exploration.ts";
+export type { RunDetails } from "./audit/report/model/reporter.ts";
 export type { KnownEntry, FindingSignature } from "./timeline/known-entry.ts";
 export type { DeliveryOptions } from "./run/application/delivery/spec.ts";
-export type { DependencyOptions } from "./run/application/dependency-option.ts";
+export type { DependencyOptions } from "./run/application/addresses/dependency-option.ts";
 export type { RequestStep } from "./run/application/delivery/common/request-step.ts";
 export type { ApplicationOptions, ProcessOptions, SetupStep } from "./run/application/options.ts";
 export type { DiskOperation } from "./base/disk-operations.ts";
-export type * from "./faults/disk-faults.ts";
+export type * from "./faults/model/disk-faults.ts";
 export {
   consumerScenarios,
   producerScenarios,
@@ -67,7 +67,7 @@ export type {
   DependencyFaultKind,
   FaultKind,
   NodeSelector,
-} from "./faults/faults.ts";
+} from "./faults/model/faults.ts";
 export type {
   FaultStep,
   Plan,
@@ -84,9 +84,9 @@ export type {
   Trigger,
   Until,
   Write,
-} from "./faults/plan.ts";
-export type { TopicCondition, TriggerApi } from "./faults/target.ts";
-export type { ScenarioAim, ScenarioResult } from "./faults/types.ts";
+} from "./faults/model/plan.ts";
+export type { TopicCondition, TriggerApi } from "./faults/model/fault-target.ts";
+export type { ScenarioAim, ScenarioResult } from "./faults/model/types.ts";
 export type {
   BrokerOptions,
   EmbeddedBroker,

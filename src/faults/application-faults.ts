@@ -2,13 +2,13 @@
 import { delay, SystemClock } from "../base/clock.ts";
 import { within } from "../client/wait.ts";
 import type { RequestAction } from "../intercept/faults/action-types.ts";
-import type { InstanceControl } from "./application.ts";
+import type { InstanceControl } from "./model/application.ts";
 import type { RestartHooks } from "./combinations/types.ts";
-import { HOLD_MS } from "./held-output.ts";
+import { HOLD_MS } from "./steps/held-output.ts";
 import type { StepContext } from "./step-context.ts";
-import { FLUSH_DELAY_MS } from "./steps.ts";
-import type { HeldRequest, HoldEnding } from "./target.ts";
-import type { Hold } from "./types.ts";
+import { FLUSH_DELAY_MS } from "./steps/steps.ts";
+import type { HeldRequest, HoldEnding } from "./model/fault-target.ts";
+import type { Hold } from "./model/types.ts";
 
 /** How long a write stays held before the signal, so that more records queue up behind it. */
 const BACKLOG_MS = 500;

@@ -8,13 +8,13 @@ import {
   type CallRule,
   type DependencyCall,
   SCHEMA_REGISTRY,
-} from "./dependency.ts";
+} from "./model/dependency.ts";
 import { TRIGGER_TIMEOUT_MS } from "./fault-steps.ts";
-import type { CallTrigger, DependencyFault, DependencyStep } from "./plan.ts";
+import type { CallTrigger, DependencyFault, DependencyStep } from "./model/plan.ts";
 import { isWrite, rankOf } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { definitionOf, protocolOfError } from "./table.ts";
-import type { CallSummary, OperationSummary } from "./traffic-summary.ts";
+import type { CallSummary, OperationSummary } from "./model/traffic-summary.ts";
 
 /** How often a wait for a call checks whether the run is ending, and whether input is in flight. */
 const POLL_MS = 100;

@@ -1,8 +1,8 @@
 // The faults that let a coordinator's timeout pass for the sender of a held request.
-import type { ExpiryFaultKind } from "./faults.ts";
+import type { ExpiryFaultKind } from "./model/faults.ts";
 import type { StepContext } from "./step-context.ts";
 import { EXPIRY_FAULTS } from "./table.ts";
-import type { HeldRequest } from "./target.ts";
+import type { HeldRequest } from "./model/fault-target.ts";
 
 /** The max number of requests to try. Some applications begin a transaction with each of them. */
 const MAX_REQUESTS = 20;

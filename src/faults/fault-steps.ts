@@ -2,7 +2,7 @@ import { must } from "../base/assert.ts";
 import { ClusterError } from "../client/errors.ts";
 import type { RequestAction } from "../intercept/faults/action-types.ts";
 import { expireSender } from "./expiry-faults.ts";
-import type { ClusterFault, NodeSelector } from "./faults.ts";
+import type { ClusterFault, NodeSelector } from "./model/faults.ts";
 import type {
   FaultStep,
   PlannedFault,
@@ -10,10 +10,10 @@ import type {
   RelativeFault,
   RequestFault,
   Until,
-} from "./plan.ts";
+} from "./model/plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
-import { partitionOf, WITHHOLD } from "./steps.ts";
+import { partitionOf, WITHHOLD } from "./steps/steps.ts";
 import {
   APPLICATION_FAULTS,
   CLUSTER_FAULTS,
@@ -23,8 +23,8 @@ import {
   isRelativeFault,
   isRequestFault,
 } from "./table.ts";
-import type { HeldRequest, TargetSession } from "./target.ts";
-import type { ScenarioRun } from "./types.ts";
+import type { HeldRequest, TargetSession } from "./model/fault-target.ts";
+import type { ScenarioRun } from "./model/types.ts";
 
 /** Long enough for a JVM to start on a busy machine. */
 export const TRIGGER_TIMEOUT_MS = 60_000;

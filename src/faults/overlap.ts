@@ -1,11 +1,17 @@
 import { must } from "../base/assert.ts";
 import { SystemClock } from "../base/clock.ts";
 import { ignore } from "../base/ignore.ts";
-import type { ApplicationControl } from "./application.ts";
+import type { ApplicationControl } from "./model/application.ts";
 import { playFaultSteps, TRIGGER_TIMEOUT_MS, waitForTrigger } from "./fault-steps.ts";
-import type { FaultStep, Phase, Trigger } from "./plan.ts";
+import type { FaultStep, Phase, Trigger } from "./model/plan.ts";
 import { isRequestFault } from "./table.ts";
-import type { HeldCall, HeldRequest, RequestQuery, Target, TargetSession } from "./target.ts";
+import type {
+  HeldCall,
+  HeldRequest,
+  RequestQuery,
+  Target,
+  TargetSession,
+} from "./model/fault-target.ts";
 
 /** How often the wait for a request checks whether its time is up, which the previous step decides. */
 const POLL_MS = 200;

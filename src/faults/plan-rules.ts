@@ -9,9 +9,9 @@ import {
   type PlanStep,
   type ScenarioStep,
   type Trigger,
-} from "./plan.ts";
+} from "./model/plan.ts";
 import { isApplicationFault, isExpiryFault, isRelativeFault, isRequestFault } from "./table.ts";
-import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
+import { TRIGGER_APIS, type TriggerApi } from "./model/fault-target.ts";
 
 /** The APIs whose requests can fail for one partition and succeed for the others. */
 const PARTIAL_APIS: readonly TriggerApi[] = [

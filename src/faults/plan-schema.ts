@@ -15,7 +15,7 @@ import {
   type PlanStep,
   type RequestFault,
   type ScenarioStep,
-} from "./plan.ts";
+} from "./model/plan.ts";
 import { problemOf } from "./plan-rules.ts";
 import {
   APPLICATION_FAULTS,
@@ -25,7 +25,7 @@ import {
   EXPIRY_FAULTS,
   kindsOf,
 } from "./table.ts";
-import { TRIGGER_APIS, type TriggerApi } from "./target.ts";
+import { TRIGGER_APIS, type TriggerApi } from "./model/fault-target.ts";
 
 const count = z.int32().min(0);
 const name = z.string().min(1);

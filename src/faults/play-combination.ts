@@ -1,18 +1,18 @@
 // Plays a state and a fault. Their definitions in combinations/ reach the session and the application only through this file.
 import { delay, SystemClock } from "../base/clock.ts";
 import { handOver, restartApplication } from "./application-faults.ts";
-import type { ApplicationControl } from "./application.ts";
+import type { ApplicationControl } from "./model/application.ts";
 import { errorFor, finalCallsOf, playOutcome, workOperationsOf } from "./dependency-steps.ts";
-import { type CallFilter, SCHEMA_REGISTRY } from "./dependency.ts";
-import { holdCalls, holdFurtherInputs, holdOutput, OUTPUT_WAIT_MS } from "./held-output.ts";
-import type { ScenarioStep } from "./plan.ts";
+import { type CallFilter, SCHEMA_REGISTRY } from "./model/dependency.ts";
+import { holdCalls, holdFurtherInputs, holdOutput, OUTPUT_WAIT_MS } from "./steps/held-output.ts";
+import type { ScenarioStep } from "./model/plan.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
-import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "./steps.ts";
+import { outageErrorOf, partitionOf, RETRY_WAIT_MS, WRITES } from "./steps/steps.ts";
 import { definitionOf } from "./table.ts";
-import type { HoldEnding, TargetSession } from "./target.ts";
-import type { CallSummary } from "./traffic-summary.ts";
-import type { Hold } from "./types.ts";
+import type { HoldEnding, TargetSession } from "./model/fault-target.ts";
+import type { CallSummary } from "./model/traffic-summary.ts";
+import type { Hold } from "./model/types.ts";
 import { CALL_ERRORS } from "./combinations/faults.ts";
 import { partsOf, reportedNameOf } from "./combinations/table.ts";
 import type {

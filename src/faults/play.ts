@@ -8,13 +8,13 @@ import {
   freezeApplication,
   restartApplication,
 } from "./application-faults.ts";
-import { describing } from "./held-output.ts";
-import type { ExpiryFaultKind } from "./faults.ts";
-import { partitionOf } from "./steps.ts";
+import { describing } from "./steps/held-output.ts";
+import type { ExpiryFaultKind } from "./model/faults.ts";
+import { partitionOf } from "./steps/steps.ts";
 import type { StepContext } from "./step-context.ts";
-import type { HeldRequest, SessionSteps } from "./target.ts";
+import type { HeldRequest, SessionSteps } from "./model/fault-target.ts";
 import { expectWriteError } from "./write-error.ts";
-import type { Scenario, ScenarioAim, ScenarioRun } from "./types.ts";
+import type { Scenario, ScenarioAim, ScenarioRun } from "./model/types.ts";
 
 /** Beyond the common time limit of 30 seconds, and the retries of most libraries that count them. */
 export const DEFAULT_OUTAGE_MS = 35_000;

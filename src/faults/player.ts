@@ -2,11 +2,11 @@ import { assert, must } from "../base/assert.ts";
 import { ignore } from "../base/ignore.ts";
 import { ClusterError } from "../client/errors.ts";
 import { sleep } from "../client/wait.ts";
-import type { ApplicationControl } from "./application.ts";
+import type { ApplicationControl } from "./model/application.ts";
 import { playCombination } from "./play-combination.ts";
 import { playDependencyStep } from "./dependency-steps.ts";
 import { nodesOf, playFaultSteps } from "./fault-steps.ts";
-import type { Capability } from "./faults.ts";
+import type { Capability } from "./model/faults.ts";
 import { Overlap } from "./overlap.ts";
 import {
   type DependencyStep,
@@ -17,15 +17,15 @@ import {
   type PlanStep,
   type ScenarioStep,
   type Strength,
-} from "./plan.ts";
+} from "./model/plan.ts";
 import { playScenario } from "./play.ts";
 import { crashProgram } from "./program-crash.ts";
 import { type Scenarios, unknownScenario } from "./selection.ts";
 import type { StepContext } from "./step-context.ts";
 import { capabilitiesFor, isApplicationFault } from "./table.ts";
 import { needsOf, stepNameOf } from "./target-limits.ts";
-import type { Target, TargetSession, TriggerApi } from "./target.ts";
-import type { ScenarioResult } from "./types.ts";
+import type { Target, TargetSession, TriggerApi } from "./model/fault-target.ts";
+import type { ScenarioResult } from "./model/types.ts";
 
 /** How long a scenario waits for a request. Clients commit offsets automatically every 5 seconds. */
 const REQUEST_WAIT_MS = 6_000;

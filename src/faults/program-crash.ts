@@ -1,13 +1,13 @@
 // Kills one program of an application that has several. It need not have a Kafka client, so no request triggers this.
 import { crashApplicationAt } from "./application-faults.ts";
-import type { ApplicationControl } from "./application.ts";
+import type { ApplicationControl } from "./model/application.ts";
 import { finalCallsOf } from "./dependency-steps.ts";
-import type { CallFilter, DependencyControl } from "./dependency.ts";
-import { describing, HOLD_MS } from "./held-output.ts";
+import type { CallFilter, DependencyControl } from "./model/dependency.ts";
+import { describing, HOLD_MS } from "./steps/held-output.ts";
 import { scenarioRunOf } from "./play.ts";
 import type { StepContext } from "./step-context.ts";
-import { WRITES } from "./steps.ts";
-import type { Hold, ScenarioRun } from "./types.ts";
+import { WRITES } from "./steps/steps.ts";
+import type { Hold, ScenarioRun } from "./model/types.ts";
 import { programOf } from "../timeline/run-events.ts";
 
 /** How long to look for one kind of output. */

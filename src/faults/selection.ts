@@ -3,11 +3,16 @@ import { ClusterError } from "../client/errors.ts";
 import { BROKER_SET } from "./broker-set.ts";
 import { COMBINATIONS, obstacleTo } from "./combinations/table.ts";
 import type { Combination } from "./combinations/types.ts";
-import { SCHEMA_REGISTRY } from "./dependency.ts";
-import { type DependencyFault, isFaultStep, type PlanStep, type ScenarioStep } from "./plan.ts";
+import { SCHEMA_REGISTRY } from "./model/dependency.ts";
+import {
+  type DependencyFault,
+  isFaultStep,
+  type PlanStep,
+  type ScenarioStep,
+} from "./model/plan.ts";
 import { DEFAULT_OUTAGE_MS } from "./play.ts";
-import type { CallSummary, Interval, OperationSummary } from "./traffic-summary.ts";
-import type { Scenario, Situation, TopicFilter } from "./types.ts";
+import type { CallSummary, Interval, OperationSummary } from "./model/traffic-summary.ts";
+import type { Scenario, Situation, TopicFilter } from "./model/types.ts";
 
 type IsMember = (scenario: AnyScenario, situation: Situation, name: string) => boolean;
 

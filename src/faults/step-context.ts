@@ -1,6 +1,6 @@
-import type { ApplicationControl } from "./application.ts";
-import type { Phase, Strength } from "./plan.ts";
-import type { TargetSession } from "./target.ts";
+import type { ApplicationControl } from "./model/application.ts";
+import type { Phase, Strength } from "./model/plan.ts";
+import type { TargetSession } from "./model/fault-target.ts";
 
 /** The session and the application into which a step of a plan injects its faults, and its log. */
 export interface StepContext {

@@ -3,7 +3,7 @@
 // src/intercept, because the brokers apply them.
 import * as z from "zod";
 import { ACTION_NAMES } from "../intercept/faults/actions.ts";
-import type { CallRule, DependencyProtocol } from "./dependency.ts";
+import type { CallRule, DependencyProtocol } from "./model/dependency.ts";
 import { diskRule, selector } from "./fault-schemas.ts";
 import {
   type ApplicationFaultKind,
@@ -13,7 +13,7 @@ import {
   type ExpiryFaultKind,
   type NodeSelector,
   UNPLANNED_FAULT_KINDS,
-} from "./faults.ts";
+} from "./model/faults.ts";
 import {
   type DependencyFault,
   isDependencyFault,
@@ -22,10 +22,10 @@ import {
   type RelativeFault,
   type RequestFault,
   type Trigger,
-} from "./plan.ts";
-import { DISCARD } from "./steps.ts";
-import { type HeldRequest, TRIGGER_APIS } from "./target.ts";
-import type { ScenarioRun } from "./types.ts";
+} from "./model/plan.ts";
+import { DISCARD } from "./steps/steps.ts";
+import { type HeldRequest, TRIGGER_APIS } from "./model/fault-target.ts";
+import type { ScenarioRun } from "./model/types.ts";
 
 export type ClusterFaultKind = ClusterFault["kind"];
 

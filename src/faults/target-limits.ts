@@ -1,6 +1,6 @@
 // Decides which scenarios and steps a kind of target can do, before any cluster has started.
-import { type Capability, TARGET_CAPABILITIES, type TargetKind } from "./faults.ts";
-import { isFaultStep, type PlanStep } from "./plan.ts";
+import { type Capability, TARGET_CAPABILITIES, type TargetKind } from "./model/faults.ts";
+import { isFaultStep, type PlanStep } from "./model/plan.ts";
 import type { Scenarios } from "./selection.ts";
 import { capabilitiesFor } from "./table.ts";
 

@@ -4,7 +4,7 @@ import type { PartitionId } from "../storage/manager/options.ts";
 import type { FollowerAssignment, LeaderAssignment, Leadership } from "./partition/assignments.ts";
 import type { FollowerPartition } from "./partition/follower-partition.ts";
 import { LeaderPartition } from "./partition/leader-partition.ts";
-import { noTraffic, type TrafficCounters } from "./partition/traffic.ts";
+import { noTraffic, type TrafficCounters } from "./partition/traffic-counters.ts";
 import { assert } from "../base/assert.ts";
 import type { TimeSlice } from "../base/time-slice.ts";
 

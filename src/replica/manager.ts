@@ -58,7 +58,7 @@ import type {
 import { isStorageError } from "./partition/errors.ts";
 import type { ReplicationReceivers } from "./stream/replication-receivers.ts";
 import type { ExpectedLeader, Follower, ReplicationSources } from "./stream/replication-ports.ts";
-import { addTraffic, noTraffic, type TrafficCounters } from "./partition/traffic.ts";
+import { addTraffic, noTraffic, type TrafficCounters } from "./partition/traffic-counters.ts";
 import type { BrokerIncarnations } from "./partition/isr-state.ts";
 
 /**

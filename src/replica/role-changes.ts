@@ -1,7 +1,7 @@
 import type { Replica } from "./hosted-topic.ts";
 import { FollowerReads } from "./partition/follower-reads.ts";
 import { LeaderPartition } from "./partition/leader-partition.ts";
-import { addTraffic, type TrafficCounters } from "./partition/traffic.ts";
+import { addTraffic, type TrafficCounters } from "./partition/traffic-counters.ts";
 
 /**
  * Serves consumers between the moment at which a replica stops, because the leader has changed, and

@@ -1,11 +1,11 @@
-import type { AuditOptions } from "../audit/checks/types.ts";
+import type { AuditOptions } from "../audit/checks/results/types.ts";
 import type { WaitOptions } from "../kit/control/api/types.ts";
 import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts";
-import type { AuditReport } from "../audit/report/types.ts";
-import { describeAssumptions, KAFKA_PROFILE } from "../audit/report/assumptions.ts";
-import { formatSummary } from "../audit/report/summary.ts";
-import { printableLines } from "../audit/report/text.ts";
-import { groupFindings } from "../audit/report/verdict.ts";
+import type { AuditReport } from "../audit/report/model/types.ts";
+import { describeAssumptions, KAFKA_PROFILE } from "../audit/report/findings/assumptions.ts";
+import { formatSummary } from "../audit/report/summary/summary.ts";
+import { printableLines } from "../audit/report/text/text.ts";
+import { groupFindings } from "../audit/report/summary/verdict.ts";
 import { describeFailure } from "./traffic-failure.ts";
 
 /** The matchers that `holdfast-kafka/matchers` adds to an assertion. */

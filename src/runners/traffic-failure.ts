@@ -1,11 +1,11 @@
 // The message of `toHaveNoDataLoss` for a traffic: how many ids, where they were last seen, and the audit's cause and fix.
 import type { TrafficEvidence } from "../kit/control/client/traffic.ts";
-import type { FindingKind } from "../audit/checks/types.ts";
+import type { FindingKind } from "../audit/checks/results/types.ts";
 import { distinctOf } from "../kit/control/client/id-tally.ts";
-import { formatLines, type Line, paragraph } from "../audit/report/layout.ts";
-import { agree, formatCount } from "../audit/report/text.ts";
-import type { Finding } from "../audit/report/types.ts";
-import { groupFindings } from "../audit/report/verdict.ts";
+import { formatLines, type Line, paragraph } from "../audit/report/summary/layout.ts";
+import { agree, formatCount } from "../audit/report/text/text.ts";
+import type { Finding } from "../audit/report/model/types.ts";
+import { groupFindings } from "../audit/report/summary/verdict.ts";
 
 /** Some ids that have had the same fate. */
 interface Case {

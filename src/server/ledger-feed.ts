@@ -5,7 +5,7 @@ import type {
   MetadataFeed,
   TopicDurability,
 } from "../intercept/ledger/metadata-changes.ts";
-import { RECOVERING } from "./controller/leader-election.ts";
+import { RECOVERING } from "./controller/core/leader-election.ts";
 import {
   type ConfigImage,
   EMPTY_IMAGE,

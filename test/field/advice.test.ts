@@ -2,7 +2,7 @@
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import type { Advice } from "../../src/audit/report/types.ts";
+import type { Advice } from "../../src/audit/report/model/types.ts";
 import { partOf } from "../support/parts.ts";
 import { editFile, variantsOf } from "./support/cases.ts";
 import { gradeOf } from "./support/grade.ts";

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../src/client/cluster-client.ts";
-import type { Scenario } from "../../src/faults/types.ts";
+import type { Scenario } from "../../src/faults/model/types.ts";
 import { run, type RunOptions } from "../../src/index.ts";
 import { APIS } from "../../src/protocol/apis.ts";
 import { SCENARIOS } from "../../src/faults/scenarios/table.ts";

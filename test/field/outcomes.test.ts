@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { run, type RunOptions } from "../../src/index.ts";
 import { outcomesOf } from "../../src/run/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../src/run/outcomes/types.ts";
-import type { FaultStep, PlanStep } from "../../src/faults/plan.ts";
-import type { TriggerApi } from "../../src/faults/target.ts";
+import type { FaultStep, PlanStep } from "../../src/faults/model/plan.ts";
+import type { TriggerApi } from "../../src/faults/model/fault-target.ts";
 import { PYTHON } from "../support/python.ts";
 import { COMMAND } from "../unit/faults/situation.ts";
 

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import pg from "pg";
 import { beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ignore } from "../../src/base/ignore.ts";
-import type { CallRule } from "../../src/faults/dependency.ts";
+import type { CallRule } from "../../src/faults/model/dependency.ts";
 import { FIRST_ID, startRelay } from "../support/dependency-relay.ts";
 import { outputOf, runProgram } from "../support/programs.ts";
 import { until } from "../support/until.ts";

@@ -1,4 +1,4 @@
-import { FINDING_KINDS } from "../../src/audit/checks/types.ts";
+import { FINDING_KINDS } from "../../src/audit/checks/results/types.ts";
 import { type AuditRunResult, runAuditSeed } from "./workloads/audit/run.ts";
 import { underLoad } from "./workloads/data/plan.ts";
 import { type DataRunResult, runDataSeed } from "./workloads/data/run.ts";

@@ -1,7 +1,7 @@
 // Hand-written audit reports, for the tests of the code that presents them.
-import type { FaultEvent } from "../../src/audit/checks/types.ts";
-import type { AuditReport, Finding } from "../../src/audit/report/types.ts";
-import type { RunDetails, RunReport } from "../../src/audit/report/reporter.ts";
+import type { FaultEvent } from "../../src/audit/checks/results/types.ts";
+import type { AuditReport, Finding } from "../../src/audit/report/model/types.ts";
+import type { RunDetails, RunReport } from "../../src/audit/report/model/reporter.ts";
 
 const START_MS = Date.UTC(2026, 0, 1);
 

@@ -4,7 +4,7 @@ import { onTestFinished } from "vitest";
 import type { Address } from "../../src/base/address.ts";
 import type { Clock } from "../../src/base/clock.ts";
 import { ignore } from "../../src/base/ignore.ts";
-import type { DependencyProtocol } from "../../src/faults/dependency.ts";
+import type { DependencyProtocol } from "../../src/faults/model/dependency.ts";
 import type { DependencyCallEvent } from "../../src/timeline/run-events.ts";
 import { DependencyRelays } from "../../src/run/relays/relays.ts";
 import { spinUntil } from "./until.ts";

@@ -4,9 +4,9 @@ import type {
   ExplorationDetails,
   FaultPoint,
   PointState,
-} from "../../src/audit/report/exploration/types.ts";
+} from "../../src/audit/report/model/exploration.ts";
 import { auditReport, LOST, RUN } from "./audit-reports.ts";
-import type { RunReport } from "../../src/audit/report/reporter.ts";
+import type { RunReport } from "../../src/audit/report/model/reporter.ts";
 
 export function faultPoint(subject: string, outcome: string, state: PointState): FaultPoint {
   return {

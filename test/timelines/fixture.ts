@@ -1,8 +1,8 @@
 // A saved run as a small file, so that the checks can be tested on what real applications did. See README.md.
 import { statSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import type { AuditOptions, Verdict } from "../../src/audit/checks/types.ts";
-import type { AuditReport } from "../../src/audit/report/types.ts";
+import type { AuditOptions, Verdict } from "../../src/audit/checks/results/types.ts";
+import type { AuditReport } from "../../src/audit/report/model/types.ts";
 import type { LedgerEvent } from "../../src/timeline/events.ts";
 import { TIMELINE_VERSION } from "../../src/timeline/files.ts";
 import type { RunEvent } from "../../src/timeline/run-events.ts";

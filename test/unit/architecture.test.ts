@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 
 // Rules about files as a whole, such as which folder may import which. .oxlintrc.json has the rest.
@@ -19,8 +19,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/replica": "stream < partition < fetch < .",
   "src/server":
     "config < metadata < security < controller, coordinator < transaction < group < lifecycle < network < peers, admin, quota < api < metrics < http < . < process",
-  "src/server/controller":
-    "active-controller.ts, controller.ts, leader-election.ts, partition-change.ts < fencing < .",
+  "src/server/controller": "core < fencing < .",
   "src/server/security": ". < acl, sasl, tls",
   "src/server/api": ". < handlers",
   "src/server/group": "shard < assignors, classic < consumer < .",
@@ -33,21 +32,21 @@ const LAYERS: Readonly<Record<string, string>> = {
   "src/console/server": "kafka < monitor < records < .",
   "src/audit": "codecs < checks < report",
   "src/kit": "control, wire < targets",
-  "src/faults":
-    "application.ts, dependency.ts, faults.ts, held-output.ts, plan.ts, steps.ts, target.ts, types.ts < combinations < . < scenarios",
+  "src/faults": "model < steps < combinations < . < scenarios",
   "src/kit/wire": ". < kafka",
-  "src/run/relays": "protocol.ts < http, postgresql < .",
+  "src/run/relays": "protocols < .",
+  "src/run/relays/protocols": ". < http, postgresql",
   "src/audit/checks":
-    "aggregate.ts, calls.ts, deliveries.ts, irregular-inputs.ts, outputs.ts, status.ts, times.ts, traffic.ts < liveness < non-delivery.ts, repetition.ts, cause.ts, warning.ts, types.ts, doubt.ts < evidence, output < findings < .",
+    "common < processes < results < inputs < liveness < evidence < findings < brokers < applications < verdict < trial < .",
   "src/audit/report":
-    "types.ts, text.ts, causes.ts, errors.ts, non-delivery.ts, markup.ts < trace, exploration < .",
+    "model < text < advice, causes, exploration < findings, trace < summary < html < formats < .",
   "src/kit/control": "api < client, server",
   "src/kit/targets": ". < security, schema-registry < nodes < holdfast, kafka < supervisor",
   "src/run": "outcomes, relays < application < engine",
-  "src/run/application":
-    "execution, dependency-option.ts, location.ts, address-placeholders.ts, broker-placeholders.ts, shell-placeholders.ts < delivery < . < processes < dependencies < compose",
+  "src/run/application": "addresses, execution < delivery < . < processes < dependencies < compose",
   "src/run/application/delivery": "common < feeds, sinks < .",
-  "src/run/engine": "options.ts < option-table < config.ts < strategies < phases < . < explore",
+  "src/run/engine":
+    "options < option-table, secrets < config < strategies < phases, saved < trial < init, jobs < ., explore",
   "src/cli": "common < cluster, doctor, run, supervisor < console, explain, lab < .",
   "test/sim": "clients < cluster < workloads < .",
   "test/sim/workloads": "data, node, quorum < groups, transactions < audit",
@@ -109,9 +108,7 @@ function mayImport(importer: string, imported: string): boolean {
   const layers = LAYERS[from.slice(0, depth).join("/")]?.split(" < ") ?? [];
   const layerOf = (folder = "."): number =>
     layers.findIndex((layer) => layer.split(", ").includes(folder));
-  // A file that the subfolders share can be a layer of its own.
-  const part = to[depth] ?? [basename(imported)].find((name) => layerOf(name) !== -1);
-  return layerOf(part) !== -1 && layerOf(part) < layerOf(from[depth]);
+  return layerOf(to[depth]) !== -1 && layerOf(to[depth]) < layerOf(from[depth]);
 }
 
 /** Modules that do I/O, and the only files that may import them. The rest of src uses the ports. */
@@ -119,7 +116,7 @@ const IO_MODULES: readonly { readonly module: RegExp; readonly files: RegExp }[]
   {
     module: /^(node:)?fs(\/promises)?$/,
     files:
-      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|timeline\/|kit\/(control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|audit\/report\/(files|page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
+      /^test\/sim\/workloads\/audit\/supervisor\.ts|^src\/(storage\/disk\/(node-disk|name-calls|lock-files|lost-pages|sync-files)\.ts|server\/(config\/|security\/sasl\/jwks\.ts|process\/)|intercept\/(ledger\/files|supervised\/request-log)\.ts|timeline\/|kit\/(control|targets)\/|run\/|cli\/cluster\/|cli\/run\/(execute|init|run-file)\.ts|audit\/report\/(formats\/files|html\/page)\.ts|cli\/lab\/(lab|real|writer)\.ts|console\/server\/pages\.ts)/,
   },
   {
     module: /^(node:)?(net|tls)$/,

@@ -1,32 +1,38 @@
 import { loadCodec } from "../../protocol/records/compression.ts";
 import { Decoder } from "../codecs/decoder.ts";
 import type { AuditSource } from "../../timeline/source.ts";
-import { findAssumptions } from "./assumptions.ts";
-import { countFailedWrites, countUnresolved } from "./findings/abandoned.ts";
-import { CHECKS } from "./findings/all.ts";
-import { findWarnings } from "./findings/warnings.ts";
+import { findAssumptions } from "./brokers/assumptions.ts";
+import { countFailedWrites, countUnresolved } from "./brokers/abandoned.ts";
+import { CHECKS } from "./verdict/all.ts";
+import { findWarnings } from "./verdict/warnings.ts";
 import {
   expectedFailuresOf,
   type CheckResults,
   failingKindsOf,
   findDoubts,
-} from "./findings/doubts.ts";
+} from "./verdict/doubts.ts";
 import type { Arrivals } from "./evidence/arrivals.ts";
 import { distinctUses } from "./evidence/clients.ts";
 import { locationsOf } from "./evidence/id-location.ts";
 import { Evidence } from "./evidence/evidence.ts";
 import { Findings, type Incident, type Tally } from "./findings/findings.ts";
-import { findLikelyLosses } from "./findings/missing.ts";
+import { findLikelyLosses } from "./applications/missing.ts";
 import { readHistories } from "./evidence/histories.ts";
-import { passedOffsetsOf } from "./findings/passed-offsets.ts";
+import { passedOffsetsOf } from "./brokers/passed-offsets.ts";
 import { sortHistories } from "./evidence/retries.ts";
-import type { AuditOptions, AuditRequest, AuditTotals, ClientUse, Timeline } from "./types.ts";
-import type { CodedDoubt } from "./doubt.ts";
-import { doubtInvariants } from "./invariants.ts";
-import { type CheckedRun, readRun } from "./run.ts";
-import type { StepAudit } from "./steps.ts";
-import { type InputResults, inputResultsOf, sumOf } from "./sum.ts";
-import { verdictOf } from "./verdict.ts";
+import type {
+  AuditOptions,
+  AuditRequest,
+  AuditTotals,
+  ClientUse,
+  Timeline,
+} from "./results/types.ts";
+import type { CodedDoubt } from "./findings/doubt.ts";
+import { doubtInvariants } from "./verdict/invariants.ts";
+import { type CheckedRun, readRun } from "./trial/run.ts";
+import type { StepAudit } from "./verdict/steps.ts";
+import { type InputResults, inputResultsOf, sumOf } from "./verdict/sum.ts";
+import { verdictOf } from "./verdict/verdict.ts";
 
 const CUT_SHORT =
   "The run was killed or broke before its audit. Its timeline has no final logs, so no record could be checked for loss.";

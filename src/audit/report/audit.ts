@@ -1,16 +1,16 @@
 import { type AuditLimits, runChecks } from "../checks/audit.ts";
-import type { AuditRequest } from "../checks/types.ts";
-import type { AuditReport, Doubt, Finding, Warning } from "./types.ts";
+import type { AuditRequest } from "../checks/results/types.ts";
+import type { AuditReport, Doubt, Finding, Warning } from "./model/types.ts";
 import type { AuditSource } from "../../timeline/source.ts";
-import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
+import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
 import { filterTopics } from "../../timeline/topic-filter.ts";
-import { describePaging } from "./delivery.ts";
-import { describeDoubt } from "./doubts.ts";
-import { describeFinding } from "./findings.ts";
-import { clientBugOf } from "./client-bugs.ts";
-import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./quotes.ts";
-import { describeStep } from "./steps.ts";
-import { describeWarning } from "./warnings.ts";
+import { describePaging } from "./findings/delivery.ts";
+import { describeDoubt } from "./findings/doubts.ts";
+import { describeFinding } from "./findings/findings.ts";
+import { clientBugOf } from "./advice/client-bugs.ts";
+import { type Focus, focusOnEnd, focusOnFinding, quotesFor } from "./findings/quotes.ts";
+import { describeStep } from "./summary/steps.ts";
+import { describeWarning } from "./findings/warnings.ts";
 import { traceFindings } from "./trace/traces.ts";
 
 /** Runs the checks on a timeline, and puts their results into words. It blocks the event loop while it reads. */

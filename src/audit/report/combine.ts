@@ -1,17 +1,17 @@
 // One report of several trials: the parts of a run, the runs of an exploration, or the shards of either.
 import { must } from "../../base/assert.ts";
 import { groupBy } from "../../base/group-by.ts";
-import type { FaultCoverage } from "../checks/coverage.ts";
-import { type DependencyScope, withMissed } from "../checks/dependency-use.ts";
+import type { FaultCoverage } from "../checks/applications/coverage.ts";
+import { type DependencyScope, withMissed } from "../checks/applications/dependency-use.ts";
 import { distinctUses } from "../checks/evidence/clients.ts";
 import { compareFindings } from "../checks/findings/findings.ts";
-import { ASSUMPTION_CODES, type AuditTotals } from "../checks/types.ts";
-import { type Results, verdictOf } from "../checks/verdict.ts";
-import { describeAssumption, KAFKA_PROFILE } from "./assumptions.ts";
-import type { Shard } from "./reporter.ts";
-import { formatList } from "./text.ts";
-import type { Assumption, AuditReport, Doubt, Warning } from "./types.ts";
-import { describeWarning } from "./warnings.ts";
+import { ASSUMPTION_CODES, type AuditTotals } from "../checks/results/types.ts";
+import { type Results, verdictOf } from "../checks/verdict/verdict.ts";
+import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
+import type { Shard } from "./model/reporter.ts";
+import { formatList } from "./text/text.ts";
+import type { Assumption, AuditReport, Doubt, Warning } from "./model/types.ts";
+import { describeWarning } from "./findings/warnings.ts";
 
 /** The warning of every call with more than one job. */
 export const JOBS_WARNING =

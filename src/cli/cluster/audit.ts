@@ -1,10 +1,10 @@
 import { Command, Option } from "commander";
 import { ClusterError, messageOf } from "../../client/errors.ts";
-import type { AuditOptions, FindingKind, Guarantee } from "../../audit/checks/types.ts";
-import type { AuditReport } from "../../audit/report/types.ts";
-import { breakdownsIn } from "../../audit/report/verdict.ts";
-import { formatScreen } from "../../audit/report/layout.ts";
-import { summaryOf } from "../../audit/report/summary.ts";
+import type { AuditOptions, FindingKind, Guarantee } from "../../audit/checks/results/types.ts";
+import type { AuditReport } from "../../audit/report/model/types.ts";
+import { breakdownsIn } from "../../audit/report/summary/verdict.ts";
+import { formatScreen } from "../../audit/report/summary/layout.ts";
+import { summaryOf } from "../../audit/report/summary/summary.ts";
 import { RUN_OPTIONS } from "../../run/engine/option-table/run.ts";
 import { integer, names } from "../../run/engine/option-table/values.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
@@ -93,14 +93,14 @@ async function audit(options: Options): Promise<void> {
 }
 
 async function auditSaved(directory: string, given: AuditOptions): Promise<AuditReport> {
-  const { auditSavedRun } = await import("../../run/engine/saved-audit.ts");
+  const { auditSavedRun } = await import("../../run/engine/saved/saved-audit.ts");
   return auditSavedRun(directory, given);
 }
 
 /** Resolves with the path of the HTML report. */
 async function save(report: AuditReport, directory: string): Promise<string> {
-  const { writeReports } = await import("../../audit/report/files.ts");
-  const { withReportDirectory } = await import("../../run/engine/report-directory.ts");
+  const { writeReports } = await import("../../audit/report/formats/files.ts");
+  const { withReportDirectory } = await import("../../run/engine/saved/report-directory.ts");
   const { html } = await withReportDirectory(directory, () =>
     writeReports(directory, report).catch((cause: unknown) => {
       const message = `Cannot write the report to ${directory} (${messageOf(cause)}). Choose another directory with --report.`;

@@ -6,7 +6,7 @@ import { ClusterError } from "../../client/errors.ts";
 import type { ClusterInfo } from "../../kit/control/api/types.ts";
 import type { Connection } from "../../kit/control/client/connection.ts";
 import { controlToken } from "../../kit/control/client/control-token.ts";
-import { holdfastCommand } from "../../audit/report/command.ts";
+import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { HttpConnection } from "../../kit/control/client/http-connection.ts";
 
 export const DEFAULT_DATA_DIR = "data";

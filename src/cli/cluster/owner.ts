@@ -1,11 +1,11 @@
 import { type FlushConfig, flushesSoonerThanKafka, flushLimitOf } from "../../base/flush-config.ts";
 import { ClusterError } from "../../client/errors.ts";
-import type { CodedAssumption } from "../../audit/checks/types.ts";
+import type { CodedAssumption } from "../../audit/checks/results/types.ts";
 import type { NodeLogEntry } from "../../kit/control/api/ipc.ts";
 import type { ClusterInfo, ClusterSpec, NodeState } from "../../kit/control/api/types.ts";
 import { SupervisorConnection } from "../../kit/control/client/supervisor-connection.ts";
-import { describeAssumptions, KAFKA_PROFILE } from "../../audit/report/assumptions.ts";
-import { holdfastCommand } from "../../audit/report/command.ts";
+import { describeAssumptions, KAFKA_PROFILE } from "../../audit/report/findings/assumptions.ts";
+import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { profileDefaults } from "../../server/config/profiles.ts";
 import { printDiagnostic, printResult, sections, table, withProgress } from "../common/output.ts";
 import { securityText } from "../common/security.ts";

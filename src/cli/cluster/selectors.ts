@@ -1,4 +1,4 @@
-import type { NodeSelector } from "../../faults/faults.ts";
+import type { NodeSelector } from "../../faults/model/faults.ts";
 
 export const NODES_HELP = `
 A node is an id such as 2, or all, controller, leader:TOPIC/PARTITION, coordinator:GROUP

@@ -7,7 +7,7 @@ import type {
   Config,
   TopicOptions,
 } from "../../kit/control/api/types.ts";
-import { holdfastCommand } from "../../audit/report/command.ts";
+import { holdfastCommand } from "../../audit/report/text/command.ts";
 import { holdsCluster } from "../../kit/targets/nodes/data-files.ts";
 import { readPropertiesFile } from "../../server/config/config.ts";
 import { overridesFromEnvironment } from "../../server/config/environment.ts";

@@ -1,4 +1,4 @@
-import type { Verdict } from "../../audit/checks/types.ts";
+import type { Verdict } from "../../audit/checks/results/types.ts";
 import type { ClusterErrorCode } from "../../client/errors.ts";
 
 /** The exit codes of `holdfast`. 78 is EX_CONFIG from sysexits.h. */

@@ -1,4 +1,4 @@
-import { printable, printableLines } from "../../audit/report/text.ts";
+import { printable, printableLines } from "../../audit/report/text/text.ts";
 
 /** Work that finishes within this time shows no progress. */
 const QUIET_MS = 1_000;

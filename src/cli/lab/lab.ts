@@ -9,7 +9,7 @@ import { faultText, topicOf } from "../../lab/matrix/cells.ts";
 import { type Cell, faultOf, type GroupTask, selectCells } from "../../lab/matrix/grid.ts";
 import type { GroupRun, LabReport } from "../../lab/matrix/results.ts";
 import { type LabPlan, runCells } from "../../lab/matrix/run-cells.ts";
-import { checkPageIsOwn, createDirectories } from "../../audit/report/files.ts";
+import { checkPageIsOwn, createDirectories } from "../../audit/report/formats/files.ts";
 import { renderLabPage } from "../../lab/page/page.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";

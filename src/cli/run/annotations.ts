@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
-import { annotationsOf } from "../../audit/report/annotations.ts";
-import { replaceFile } from "../../audit/report/files.ts";
-import type { Report } from "../../audit/report/reporter.ts";
+import { annotationsOf } from "../../audit/report/formats/annotations.ts";
+import { replaceFile } from "../../audit/report/formats/files.ts";
+import type { Report } from "../../audit/report/model/reporter.ts";
 
 /** Writes a report's annotations to the file that the GitHub Action has named. Outside a Git repository there are none. */
 export async function writeAnnotations(report: Report): Promise<void> {

@@ -11,7 +11,7 @@ import {
   TARGET_OPTIONS,
   TIME_LIMIT_OPTIONS,
 } from "../../run/engine/option-table/run.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
 import { addFlags, givenFlags } from "../common/flags.ts";
 import { printDiagnostic, printResult } from "../common/output.ts";
 import { SECURITY_FLAGS } from "../common/security.ts";

@@ -1,8 +1,8 @@
 // The words of `holdfast init`: what it has seen, and what the user must or may add to the draft.
 import { addressText, parseAddress } from "../../base/address.ts";
-import type { Observation, Store } from "../../run/engine/observation.ts";
-import { FAILURE } from "../../run/engine/output-search.ts";
-import { formatList } from "../../audit/report/text.ts";
+import type { Observation, Store } from "../../run/engine/init/observation.ts";
+import { FAILURE } from "../../run/engine/init/output-search.ts";
+import { formatList } from "../../audit/report/text/text.ts";
 import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
 import { nameOf } from "./server-guesses.ts";
 

@@ -2,24 +2,24 @@
 import { realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { isatty } from "node:tty";
-import type { Reporter, RunReport } from "../../audit/report/reporter.ts";
+import type { Reporter, RunReport } from "../../audit/report/model/reporter.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { reportPathsOf } from "../../audit/report/files.ts";
-import { type Terminal, terminalReporter } from "../../audit/report/terminal.ts";
-import { breakdownsIn } from "../../audit/report/verdict.ts";
-import { printable, shellQuoted } from "../../audit/report/text.ts";
+import { reportPathsOf } from "../../audit/report/formats/files.ts";
+import { type Terminal, terminalReporter } from "../../audit/report/formats/terminal.ts";
+import { breakdownsIn } from "../../audit/report/summary/verdict.ts";
+import { printable, shellQuoted } from "../../audit/report/text/text.ts";
 import { exitCodeOfSignal } from "../../run/application/execution/exit.ts";
 import type { RequestStep } from "../../run/application/delivery/common/request-step.ts";
-import { longFormOf } from "../../run/application/dependency-option.ts";
-import { originOf } from "../../run/application/location.ts";
+import { longFormOf } from "../../run/application/addresses/dependency-option.ts";
+import { originOf } from "../../run/application/addresses/location.ts";
 import type { ExploreOptions } from "../../run/engine/explore/options.ts";
-import { withSecrets } from "../../run/engine/hidden-options.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
-import { type Replay, retargeted, withTimeLimits } from "../../run/engine/replay.ts";
+import { withSecrets } from "../../run/engine/secrets/hidden-options.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
+import { type Replay, retargeted, withTimeLimits } from "../../run/engine/saved/replay.ts";
 import { replayRun } from "../../run/engine/run.ts";
 import { mainCommandOf, processesOf } from "../../run/application/processes/spec.ts";
-import { readSavedRun } from "../../run/engine/saved-run.ts";
-import { Redactor } from "../../run/engine/secrets.ts";
+import { readSavedRun } from "../../run/engine/saved/saved-run.ts";
+import { Redactor } from "../../run/engine/secrets/secrets.ts";
 import { exitCodeOfVerdict } from "../common/exit-codes.ts";
 import {
   exitAfterOutput,

@@ -1,7 +1,7 @@
 // Combines the flags of `holdfast run` with holdfast.yaml, whose keys are their names.
 import type { OptionTable } from "../../run/engine/option-table/definition.ts";
 import { RUN_OPTIONS, TARGET_OPTIONS } from "../../run/engine/option-table/run.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
 import { SECURITY_FLAGS, type SecurityFlags, securityOf } from "../common/security.ts";
 
 export const REPLAY_DIRECTORY = "holdfast-replay";

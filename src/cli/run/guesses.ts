@@ -1,9 +1,9 @@
 // How `holdfast init` completes a description: it guesses from one trial, and keeps the guesses that the next one confirms.
 import { NEW_TOPIC_PARTITIONS } from "../../run/application/delivery/feeds/topic.ts";
-import { SCHEMA_REGISTRY } from "../../faults/dependency.ts";
-import type { Observation } from "../../run/engine/observation.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
-import { FAILURE } from "../../run/engine/output-search.ts";
+import { SCHEMA_REGISTRY } from "../../faults/model/dependency.ts";
+import type { Observation } from "../../run/engine/init/observation.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
+import { FAILURE } from "../../run/engine/init/output-search.ts";
 import { dependencyGuessesOf, type Guess, localServersOf, type Machine } from "./server-guesses.ts";
 
 export const KAFKA_PORT = 9092;

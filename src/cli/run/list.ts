@@ -1,17 +1,17 @@
 // `holdfast run --list`: the steps that a run would play. It starts neither a cluster nor the application.
 import { groupBy } from "../../base/group-by.ts";
 import { ClusterError } from "../../client/errors.ts";
-import { configOf, requestedStepsOf, type RunConfig } from "../../run/engine/config.ts";
-import { withLastFailed } from "../../run/engine/last-failed.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
-import { split } from "../../run/engine/parts.ts";
+import { configOf, requestedStepsOf, type RunConfig } from "../../run/engine/config/config.ts";
+import { withLastFailed } from "../../run/engine/saved/last-failed.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
+import { split } from "../../run/engine/jobs/parts.ts";
 import { scenariosOf } from "../../run/engine/strategies/rounds.ts";
 import { partsOf } from "../../faults/combinations/table.ts";
-import type { PlanStep } from "../../faults/plan.ts";
+import type { PlanStep } from "../../faults/model/plan.ts";
 import { DEFAULT_OUTAGE_MS } from "../../faults/play.ts";
 import { type AnyScenario, STAGES, unknownScenario } from "../../faults/selection.ts";
 import { limitOf } from "../../faults/target-limits.ts";
-import { describeLimit } from "../../audit/report/target.ts";
+import { describeLimit } from "../../audit/report/summary/target-text.ts";
 import { type Result, sections, table } from "../common/output.ts";
 
 type Stage = (typeof STAGES)[number];

@@ -1,11 +1,11 @@
 // Guesses from where an application takes the address of a server, so that `holdfast init` can put a relay there.
 import { lookup } from "node:dns/promises";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
-import { parseLocation, schemeAt } from "../../run/application/location.ts";
-import { longFormOf } from "../../run/application/dependency-option.ts";
+import { parseLocation, schemeAt } from "../../run/application/addresses/location.ts";
+import { longFormOf } from "../../run/application/addresses/dependency-option.ts";
 import { type Environment, processesOf } from "../../run/application/processes/spec.ts";
-import type { Observation } from "../../run/engine/observation.ts";
-import type { RunOptions } from "../../run/engine/options.ts";
+import type { Observation } from "../../run/engine/init/observation.ts";
+import type { RunOptions } from "../../run/engine/options/options.ts";
 import { LOOPBACK } from "../../kit/targets/nodes/ports.ts";
 
 /** The variables that lead to tools, and not to a server of the application. */

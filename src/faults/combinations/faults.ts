@@ -1,8 +1,8 @@
 // The faults that combine with a state. A new one is one entry in `FAULTS`. Those on a dependency follow the policies of
 // Rainmaker (Chen et al., NSDI 2023).
 import type { RequestAction } from "../../intercept/faults/action-types.ts";
-import { crashAndDiscard, waitForEarlyCommit } from "../held-output.ts";
-import type { DependencyFault } from "../plan.ts";
+import { crashAndDiscard, waitForEarlyCommit } from "../steps/held-output.ts";
+import type { DependencyFault } from "../model/plan.ts";
 import {
   COMMIT_WAIT_MS,
   COMMITS,
@@ -19,9 +19,9 @@ import {
   WITHHOLD,
   WRITE_WAIT_MS,
   WRITES,
-} from "../steps.ts";
-import type { HeldRequest, TriggerApi } from "../target.ts";
-import type { Hold } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
+import type { Hold } from "../model/types.ts";
 import type { CallOutcomes, Fault, Moment, StepRun } from "./types.ts";
 
 /** The requests that show an application at work. */

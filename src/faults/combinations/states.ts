@@ -1,15 +1,15 @@
 // The states of an application. A new one is one entry in `STATES`, and combines with every fault that it does not rule out.
 import { ignore } from "../../base/ignore.ts";
-import type { FeedControl } from "../application.ts";
+import type { FeedControl } from "../model/application.ts";
 import {
   learnCommitInterval,
   NO_OUTPUT_HELD,
   periodicCommit,
   spreadLeaders,
-} from "../held-output.ts";
-import { FETCHES, FLUSH_DELAY_MS, forServices, isFed, WRITES } from "../steps.ts";
-import type { HeldRequest, TriggerApi } from "../target.ts";
-import type { Hold } from "../types.ts";
+} from "../steps/held-output.ts";
+import { FETCHES, FLUSH_DELAY_MS, forServices, isFed, WRITES } from "../steps/steps.ts";
+import type { HeldRequest, TriggerApi } from "../model/fault-target.ts";
+import type { Hold } from "../model/types.ts";
 import type { BoundFault, Moment, State, StepRun } from "./types.ts";
 
 /** The max number of commits, and their max span, after which to look for output for `waitMs`. */

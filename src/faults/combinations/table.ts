@@ -1,7 +1,7 @@
 // Every state with every fault that is possible in it, and the choice among them that a default run plays.
-import { HOLD_MS } from "../held-output.ts";
-import { forServices, isFed, isKillable } from "../steps.ts";
-import type { Situation } from "../types.ts";
+import { HOLD_MS } from "../steps/held-output.ts";
+import { forServices, isFed, isKillable } from "../steps/steps.ts";
+import type { Situation } from "../model/types.ts";
 import { type FaultName, FAULTS, WORK } from "./faults.ts";
 import { type StateName, STATES } from "./states.ts";
 import type { Combination, Fault, State } from "./types.ts";

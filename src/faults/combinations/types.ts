@@ -1,9 +1,9 @@
 // A step is a state, a fault and a duration. States and faults know each other only through the types in this file.
-import type { DependencyProtocol } from "../dependency.ts";
-import type { Capability } from "../faults.ts";
-import type { DependencyFault, Strength } from "../plan.ts";
-import type { HeldRequest, LastingFault, TriggerApi } from "../target.ts";
-import type { Hold, Scenario, ScenarioRun, Situation } from "../types.ts";
+import type { DependencyProtocol } from "../model/dependency.ts";
+import type { Capability } from "../model/faults.ts";
+import type { DependencyFault, Strength } from "../model/plan.ts";
+import type { HeldRequest, LastingFault, TriggerApi } from "../model/fault-target.ts";
+import type { Hold, Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 /** The target of a fault. A fault on an `output`, a `commit` or `metadata` waits for such a request or call by itself. */
 export type Subject = "nothing" | "process" | "group" | "broker" | "output" | "commit" | "metadata";

@@ -1,5 +1,5 @@
 // Scenarios that kill an instance of the application at one of its commits.
-import { waitForEarlyCommit } from "../held-output.ts";
+import { waitForEarlyCommit } from "../steps/held-output.ts";
 import {
   COMMIT_WAIT_MS,
   COMMITS,
@@ -9,9 +9,9 @@ import {
   isKillable,
   isPipeline,
   SLOW_COMMIT_WAIT_MS,
-} from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 /** How long commits are compared with the sinks, and how long to wait for another early one. */
 const WATCH_MS = 30_000;

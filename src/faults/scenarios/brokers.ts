@@ -8,9 +8,9 @@ import {
   partitionOf,
   stopFollowers,
   WRITES,
-} from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 export const UNREPLICATED_TAIL: Scenario = {
   description: "Replication stalls, the leader takes more writes, and then it crashes.",

@@ -1,10 +1,10 @@
 // Scenarios in which an operator changes a topic or a broker that is in use.
 import { must } from "../../base/assert.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/topic-names.ts";
-import type { Removal } from "../application.ts";
-import { FETCHES, forServices, partitionOf, rebalance, WRITES } from "../steps.ts";
-import type { ClusterOverview, HeldRequest, TopicOverview } from "../target.ts";
-import type { Scenario, ScenarioRun } from "../types.ts";
+import type { Removal } from "../model/application.ts";
+import { FETCHES, forServices, partitionOf, rebalance, WRITES } from "../steps/steps.ts";
+import type { ClusterOverview, HeldRequest, TopicOverview } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun } from "../model/types.ts";
 
 /** How long clients work with a changed cluster before the next change. */
 const WORK_MS = 500;

@@ -1,6 +1,6 @@
 // Scenarios with an error that the client library does not retry, so that the application's own error path runs.
-import { isKillable, partitionOf, WRITES } from "../steps.ts";
-import type { Scenario } from "../types.ts";
+import { isKillable, partitionOf, WRITES } from "../steps/steps.ts";
+import type { Scenario } from "../model/types.ts";
 
 /** The size of a transaction marker. The topic must go on accepting those, or a transaction could never end. */
 const MARKER_BYTES = 78;

@@ -1,7 +1,7 @@
 // Scenarios in which the cluster forgets a client, as it does after the client has been idle for long.
-import { FETCHES, forServices, partitionOf, RETRY_WAIT_MS, WRITES } from "../steps.ts";
-import type { TriggerApi } from "../target.ts";
-import type { Scenario } from "../types.ts";
+import { FETCHES, forServices, partitionOf, RETRY_WAIT_MS, WRITES } from "../steps/steps.ts";
+import type { TriggerApi } from "../model/fault-target.ts";
+import type { Scenario } from "../model/types.ts";
 
 /** The requests with which a transaction can begin. */
 const TRANSACTION_STARTS: readonly TriggerApi[] = [

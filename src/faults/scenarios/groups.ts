@@ -6,7 +6,7 @@ import {
   OUTPUT_WAIT_MS,
   periodicCommit,
   waitForEarlyCommit,
-} from "../held-output.ts";
+} from "../steps/held-output.ts";
 import {
   canMove,
   COMMITS,
@@ -17,9 +17,9 @@ import {
   partitionOf,
   rebalance,
   WRITE_WAIT_MS,
-} from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Hold, Scenario, ScenarioRun } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Hold, Scenario, ScenarioRun } from "../model/types.ts";
 
 const REBALANCE_COUNT = 2;
 /**

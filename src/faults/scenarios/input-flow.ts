@@ -1,9 +1,9 @@
 // Scenarios in which valid input comes differently than usual: in transactions, or twice.
 import type { InputVariant } from "../../timeline/run-events.ts";
-import type { FeedControl } from "../application.ts";
-import { FETCHES, isFed, WRITES } from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+import type { FeedControl } from "../model/application.ts";
+import { FETCHES, isFed, WRITES } from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 /** Consecutive ids go to different partitions, of which a new topic has three. */
 const SPREAD_COUNT = 3;

@@ -5,9 +5,9 @@ import {
   isInvalid,
   UNUSUAL_VARIANTS,
 } from "../../timeline/variants.ts";
-import type { FeedControl } from "../application.ts";
-import { COMMITS, FETCHES, WRITES } from "../steps.ts";
-import type { Scenario, ScenarioRun, Situation } from "../types.ts";
+import type { FeedControl } from "../model/application.ts";
+import { COMMITS, FETCHES, WRITES } from "../steps/steps.ts";
+import type { Scenario, ScenarioRun, Situation } from "../model/types.ts";
 
 /** For this long, a scenario sends one kind at a time, so that a finding names the right one. Then it sends the rest. */
 const ONE_BY_ONE_MS = 5_000;

@@ -8,9 +8,9 @@ import {
   spareNextWrite,
   writeOrFetch,
   WRITES,
-} from "../steps.ts";
-import type { HeldRequest, PartitionLeader, PartitionReplicas } from "../target.ts";
-import type { Scenario, ScenarioRun } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest, PartitionLeader, PartitionReplicas } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun } from "../model/types.ts";
 
 /** The time between two moves, in which a client retries, so that they do not all hit one record. */
 const SETTLE_MS = 300;

@@ -7,9 +7,9 @@ import {
   killLeader,
   writeOrFetch,
   WRITES,
-} from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Scenario, ScenarioRun } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Scenario, ScenarioRun } from "../model/types.ts";
 
 /** With the restart, this outlasts the default retries of most clients that limit them by count. */
 const SHORT_OUTAGE_MS = 3_000;

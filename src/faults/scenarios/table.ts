@@ -1,5 +1,5 @@
 import { BROKER_SET } from "../broker-set.ts";
-import type { Scenario } from "../types.ts";
+import type { Scenario } from "../model/types.ts";
 import * as application from "./application.ts";
 import * as brokers from "./brokers.ts";
 import * as changes from "./changes.ts";

@@ -7,9 +7,9 @@ import {
   spareNextWrite,
   waitsForIsr,
   WRITES,
-} from "../steps.ts";
-import type { HeldRequest } from "../target.ts";
-import type { Scenario } from "../types.ts";
+} from "../steps/steps.ts";
+import type { HeldRequest } from "../model/fault-target.ts";
+import type { Scenario } from "../model/types.ts";
 
 /** Well beyond the 3 seconds after which a leader with a stalled disk resigns. */
 const DISK_STALL_MS = 6_000;

@@ -3,10 +3,10 @@
 import { once } from "node:events";
 import nodeModule from "node:module";
 import { auditCluster } from "../../audit/report/audit.ts";
-import { withRunWarnings } from "../../audit/report/warnings.ts";
-import type { AuditRequest } from "../../audit/checks/types.ts";
+import { withRunWarnings } from "../../audit/report/findings/warnings.ts";
+import type { AuditRequest } from "../../audit/checks/results/types.ts";
 import type { EvidenceDestination } from "../../timeline/files.ts";
-import type { AuditReport } from "../../audit/report/types.ts";
+import type { AuditReport } from "../../audit/report/model/types.ts";
 import type { AuditJob, FindObstacles } from "../../timeline/job.ts";
 import { copyLogs, sourceOf } from "../../timeline/open.ts";
 import { TimelineReader } from "../../timeline/reader.ts";

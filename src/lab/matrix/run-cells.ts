@@ -1,6 +1,6 @@
 // Decides which seeds run, and summarizes the runs of each cell.
 import { must } from "../../base/assert.ts";
-import { holdfastCommand } from "../../audit/report/command.ts";
+import { holdfastCommand } from "../../audit/report/text/command.ts";
 import type { Profile } from "../../server/config/profiles.ts";
 import { cellText, observedText } from "./cell-text.ts";
 import { VARIANTS } from "./cells.ts";

@@ -2,9 +2,9 @@
 import { FAULTS, type CellFaultKind } from "../matrix/cells.ts";
 import { type CellReport, hasLoss, type LabReport } from "../matrix/results.ts";
 import { timelineOf } from "./timeline.ts";
-import { type Markup, markup } from "../../audit/report/markup.ts";
-import { renderPage } from "../../audit/report/page.ts";
-import { countOf, formatCount, formatSeconds } from "../../audit/report/text.ts";
+import { type Markup, markup } from "../../audit/report/text/markup.ts";
+import { renderPage } from "../../audit/report/html/page.ts";
+import { countOf, formatCount, formatSeconds } from "../../audit/report/text/text.ts";
 
 /** Up to this many cells are all shown. With more, a cell's panel opens when it is selected. */
 const MAX_OPEN_CELLS = 12;

@@ -1,6 +1,6 @@
 // Draws one run of a matrix cell. It is plain SVG, because a page has hundreds of these.
 import { type LeaderChange, type Timeline, TIMELINE_STEP_MS } from "../matrix/results.ts";
-import { type Content, type Markup, markup } from "../../audit/report/markup.ts";
+import { type Content, type Markup, markup } from "../../audit/report/text/markup.ts";
 
 /** The brokers of every run. Broker 1 is the first leader. */
 const BROKER_IDS = [1, 2, 3];

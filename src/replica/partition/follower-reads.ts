@@ -7,7 +7,7 @@ import {
   type ReadablePartition,
   rejectionOf,
 } from "./readable-partition.ts";
-import { noTraffic, type TrafficCounters } from "./traffic.ts";
+import { noTraffic, type TrafficCounters } from "./traffic-counters.ts";
 
 /** The follower replica that a FollowerReads serves reads from. */
 export interface FollowerReplica {

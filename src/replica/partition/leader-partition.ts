@@ -48,7 +48,7 @@ import type {
 } from "../stream/replication-ports.ts";
 import { UnknownProducers } from "./unknown-producers.ts";
 import { type Verification, VerificationGuards } from "./verification-guards.ts";
-import { noTraffic, type TrafficCounters } from "./traffic.ts";
+import { noTraffic, type TrafficCounters } from "./traffic-counters.ts";
 import {
   effectiveMinInsyncReplicas,
   hasEnoughInsyncReplicas,

@@ -1,6 +1,6 @@
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { PartitionLog } from "./partition-log.ts";
-import type { TrafficCounters } from "./traffic.ts";
+import type { TrafficCounters } from "./traffic-counters.ts";
 
 /** The replicas that a client may read from, which depends on the kind of client (KIP-392). */
 export type ReadScope =

@@ -1,6 +1,6 @@
 import type { Pointers, RequestStep } from "./delivery/common/request-step.ts";
 import type { DeliveryOptions } from "./delivery/spec.ts";
-import type { DependencyOptions } from "./dependency-option.ts";
+import type { DependencyOptions } from "./addresses/dependency-option.ts";
 
 /** The options of {@link run} that say how to start and stop the application. */
 export interface ApplicationOptions extends Pick<DeliveryOptions, "feed"> {

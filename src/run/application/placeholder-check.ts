@@ -3,7 +3,7 @@ import { ClusterError } from "../../client/errors.ts";
 import { savedNamesOf } from "./delivery/common/request-step.ts";
 import { namesIn, SHELL_QUOTED } from "./delivery/common/templates.ts";
 import type { DeliveryOptions } from "./delivery/spec.ts";
-import { longFormOf } from "./dependency-option.ts";
+import { longFormOf } from "./addresses/dependency-option.ts";
 import type { ApplicationOptions, SetupStep } from "./options.ts";
 
 /** Shorter names resemble each other by chance. */

@@ -1,24 +1,24 @@
 import { checkSchemaFiles } from "../application/delivery/spec.ts";
-import type { CodedDoubt } from "../../audit/checks/doubt.ts";
-import { RunViews } from "../../audit/checks/views.ts";
+import type { CodedDoubt } from "../../audit/checks/findings/doubt.ts";
+import { RunViews } from "../../audit/checks/trial/views.ts";
 import { checkPlatform } from "../../kit/control/client/start-cluster.ts";
 import { limitOf, splitBySupport } from "../../faults/target-limits.ts";
-import type { RunReport } from "../../audit/report/reporter.ts";
-import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./config.ts";
-import type { RunOptions } from "./options.ts";
-import { type Replay, withoutUnsupportedSteps } from "./replay.ts";
-import { reportDirectoryOf, withReportDirectory } from "./report-directory.ts";
-import { clearDirectory } from "./saved-run.ts";
+import type { RunReport } from "../../audit/report/model/reporter.ts";
+import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./config/config.ts";
+import type { RunOptions } from "./options/options.ts";
+import { type Replay, withoutUnsupportedSteps } from "./saved/replay.ts";
+import { reportDirectoryOf, withReportDirectory } from "./saved/report-directory.ts";
+import { clearDirectory } from "./saved/saved-run.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";
-import { reportersOf, trial } from "./trial.ts";
-import { describeDoubt } from "../../audit/report/doubts.ts";
-import { describeLimit } from "../../audit/report/target.ts";
-import { emptyReportOf } from "./empty-report.ts";
-import { playParts } from "./parts.ts";
-import type { Reporters } from "./reporters.ts";
-import { withLastFailed } from "./last-failed.ts";
+import { reportersOf, trial } from "./trial/trial.ts";
+import { describeDoubt } from "../../audit/report/findings/doubts.ts";
+import { describeLimit } from "../../audit/report/summary/target-text.ts";
+import { emptyReportOf } from "./jobs/empty-report.ts";
+import { playParts } from "./jobs/parts.ts";
+import type { Reporters } from "./trial/reporters.ts";
+import { withLastFailed } from "./saved/last-failed.ts";
 
 /** Runs a command under faults, and resolves with the report. src/index.ts documents it. */
 export function run(options: RunOptions): Promise<RunReport> {

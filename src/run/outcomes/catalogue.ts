@@ -7,8 +7,8 @@
 // - Those that state a fact about the broker's state, such as OFFSET_OUT_OF_RANGE, OUT_OF_ORDER_SEQUENCE_NUMBER,
 //   UNKNOWN_PRODUCER_ID, INVALID_PRODUCER_ID_MAPPING, FENCED_MEMBER_EPOCH, FENCED_INSTANCE_ID and the errors of
 //   fetch sessions. Injected, they would be false. The broker returns them when a fault has made them true.
-import type { TriggerApi } from "../../faults/target.ts";
-import type { Situation } from "../../faults/types.ts";
+import type { TriggerApi } from "../../faults/model/fault-target.ts";
+import type { Situation } from "../../faults/model/types.ts";
 import { CONNECTION_SETUP, FIND_COORDINATOR, METADATA } from "./discovery.ts";
 import {
   CONSUMER_GROUP_HEARTBEAT,
@@ -28,7 +28,7 @@ import {
   END_TXN,
   INIT_PRODUCER_ID,
 } from "./transactions.ts";
-import type { FaultStep } from "../../faults/plan.ts";
+import type { FaultStep } from "../../faults/model/plan.ts";
 import type { Outcome, RequestTraits } from "./types.ts";
 
 const LIKELIHOODS: readonly Outcome["likelihood"][] = ["routine", "occasional", "rare"];

@@ -1,6 +1,6 @@
 // The vocabulary in which the tables of outcomes are written.
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
-import type { Situation } from "../../faults/types.ts";
+import type { Situation } from "../../faults/model/types.ts";
 import type { Outcome, RequestTraits } from "./types.ts";
 
 /** How long a persistent fault or a slow response lasts: beyond the deadlines that applications typically set. */

@@ -1,5 +1,5 @@
-import type { FaultStep } from "../../faults/plan.ts";
-import type { TriggerApi } from "../../faults/target.ts";
+import type { FaultStep } from "../../faults/model/plan.ts";
+import type { TriggerApi } from "../../faults/model/fault-target.ts";
 
 /** The properties of an application's requests that decide which outcomes Kafka can give them. */
 export interface RequestTraits {

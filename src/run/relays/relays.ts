@@ -5,16 +5,16 @@ import type {
   CallRule,
   DependencyControl,
   DependencyProtocol,
-} from "../../faults/dependency.ts";
+} from "../../faults/model/dependency.ts";
 import type { DependencyCallEvent } from "../../timeline/run-events.ts";
 import type { EventSink } from "../../timeline/writer.ts";
 import { TcpRelay } from "../../kit/wire/tcp-relay.ts";
-import { HTTP } from "./http/framer.ts";
-import { POSTGRESQL } from "./postgresql/framer.ts";
-import type { Protocol } from "./protocol.ts";
+import { HTTP } from "./protocols/http/framer.ts";
+import { POSTGRESQL } from "./protocols/postgresql/framer.ts";
+import type { Protocol } from "./protocols/protocol.ts";
 import { Rule } from "./rule.ts";
 import { type Endpoint, Session } from "./session.ts";
-import { TCP } from "./tcp.ts";
+import { TCP } from "./protocols/tcp.ts";
 
 /** The protocols that are more than TCP. */
 const PROTOCOLS: readonly Protocol[] = [HTTP, POSTGRESQL];

@@ -1,6 +1,6 @@
 import type { Clock } from "../../base/clock.ts";
-import type { ActiveRule, CallRule, DependencyCall } from "../../faults/dependency.ts";
-import type { Request } from "./protocol.ts";
+import type { ActiveRule, CallRule, DependencyCall } from "../../faults/model/dependency.ts";
+import type { Request } from "./protocols/protocol.ts";
 
 /** A client that retries in a tight loop would otherwise fill the memory. */
 const MAX_HITS = 10_000;

@@ -2,9 +2,9 @@ import type { Address } from "../../base/address.ts";
 import type { Clock, Timer } from "../../base/clock.ts";
 import type { DependencyCallEvent } from "../../timeline/run-events.ts";
 import type { RelayedConnection, Route, Segment } from "../../kit/wire/tcp-relay.ts";
-import type { Call, Failure, Framer, Link, Protocol, Request } from "./protocol.ts";
+import type { Call, Failure, Framer, Link, Protocol, Request } from "./protocols/protocol.ts";
 import type { Rule } from "./rule.ts";
-import { TCP } from "./tcp.ts";
+import { TCP } from "./protocols/tcp.ts";
 
 const BLOCKED = { isBlocked: true, latencyMs: 0 };
 /** The silence after which a client is taken to wait for the server. Nothing in its bytes shows that. */

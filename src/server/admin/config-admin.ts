@@ -31,7 +31,7 @@ import {
   type ConfigChange,
   operationOf,
 } from "../controller/config-operations.ts";
-import { type ApiError, apiError } from "../controller/controller.ts";
+import { type ApiError, apiError } from "../controller/core/controller.ts";
 import { ALTER_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from "../controller/commands.ts";
 import {
   BROKER_LOGGER_RESOURCE,

@@ -1,7 +1,7 @@
 import type { IncrementalAlterConfigsRequest } from "../../protocol/messages/44-incremental-alter-configs.ts";
 import { isLogLevel, LOG_LEVELS, type LogLevels, ROOT_LOGGER } from "../../base/log-levels.ts";
 import { operationOf } from "../controller/config-operations.ts";
-import { type ApiError, apiError } from "../controller/controller.ts";
+import { type ApiError, apiError } from "../controller/core/controller.ts";
 
 type Resource = IncrementalAlterConfigsRequest["resources"][number];
 type Change = Resource["configs"][number];

@@ -10,8 +10,13 @@ import {
   validateFilter,
 } from "../security/acl/binding.ts";
 import { command } from "./commands.ts";
-import { apiError, errorFields, MAX_RECORDS_PER_REQUEST, metadataRecord } from "./controller.ts";
-import { fitsOneBatch } from "./record-batches.ts";
+import {
+  apiError,
+  errorFields,
+  MAX_RECORDS_PER_REQUEST,
+  metadataRecord,
+} from "./core/controller.ts";
+import { fitsOneBatch } from "./core/record-batches.ts";
 
 /** Max product of a DeleteAcls request's filters and the ACLs that each is compared with. */
 const MAX_COMPARISONS = 25_000_000;

@@ -1,4 +1,9 @@
-import { type ControllerResult, apiError, type ApiError, metadataRecord } from "./controller.ts";
+import {
+  type ControllerResult,
+  apiError,
+  type ApiError,
+  metadataRecord,
+} from "./core/controller.ts";
 import { validateClientMetrics } from "./client-metrics.ts";
 import { applyConfigChange, type ConfigChange } from "./config-operations.ts";
 import { validateGroupConfig } from "./group-configs.ts";
@@ -15,9 +20,9 @@ import {
   TOPIC_RESOURCE,
   topicOverrides,
 } from "../metadata/image.ts";
-import type { PartitionChange } from "./partition-change.ts";
+import type { PartitionChange } from "./core/partition-change.ts";
 import type { Switches } from "../config/switches.ts";
-import { fitsOneBatch } from "./record-batches.ts";
+import { fitsOneBatch } from "./core/record-batches.ts";
 import { isTopicConfigKey, TOPIC_CONFIGS } from "../config/topic-config-keys.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import { validateTopicName } from "../../protocol/topic-names.ts";

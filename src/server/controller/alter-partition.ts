@@ -3,17 +3,17 @@ import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts"
 import { decodeMetadataRecord } from "../../protocol/metadata-records.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
 import { checkBrokerEpoch } from "./fencing/operations.ts";
-import type { ControllerResult } from "./controller.ts";
+import type { ControllerResult } from "./core/controller.ts";
 import { type MetadataImage, type PartitionImage, type TopicImage } from "../metadata/image.ts";
 import { partitionRecord } from "./image-records.ts";
-import { RECOVERING } from "./leader-election.ts";
+import { RECOVERING } from "./core/leader-election.ts";
 import {
   changePartition,
   handOverLeadership,
   partitionChangeRecord,
   partitionRules,
   type RulesOf,
-} from "./partition-change.ts";
+} from "./core/partition-change.ts";
 import { mergeChange } from "../metadata/record-replay.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";

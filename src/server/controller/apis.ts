@@ -1,7 +1,7 @@
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { KafkaError, ProtocolError } from "../../protocol/errors/kafka-error.ts";
 import type { Infer, Message } from "../../protocol/codec/schema.ts";
-import type { ActiveController, AppendedResult } from "./active-controller.ts";
+import type { ActiveController, AppendedResult } from "./core/active-controller.ts";
 import {
   ALTER_CONFIGS,
   type ControllerCommand,

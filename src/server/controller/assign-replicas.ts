@@ -3,7 +3,7 @@ import type { Uuid } from "../../base/ids.ts";
 import { errorCode, type ErrorName } from "../../protocol/errors/kafka-error.ts";
 import type { Infer } from "../../protocol/codec/schema.ts";
 import { checkBrokerEpoch, isInIsrOrElr } from "./fencing/operations.ts";
-import type { ControllerResult } from "./controller.ts";
+import type { ControllerResult } from "./core/controller.ts";
 import { LOST_DIRECTORY, type MetadataImage, type PartitionImage } from "../metadata/image.ts";
 import {
   changePartition,
@@ -11,7 +11,7 @@ import {
   type PartitionRules,
   partitionRules,
   type PartitionTarget,
-} from "./partition-change.ts";
+} from "./core/partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type AssignReplicasCommand = Infer<typeof CONTROLLER_APIS.assignReplicasToDirs.request>;

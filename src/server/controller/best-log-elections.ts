@@ -4,7 +4,7 @@ import { type Clock, delay } from "../../base/clock.ts";
 import { type Logger, MAX_LOGGED_PARTITIONS } from "../../base/logger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { TopicIdPartition, LogEnds } from "../../replica/partition/log-ends.ts";
-import type { ActiveController } from "./active-controller.ts";
+import type { ActiveController } from "./core/active-controller.ts";
 import {
   type BestLog,
   chooseBestAvailable,
@@ -16,7 +16,7 @@ import {
   type ReportedLogEnd,
   unreportedReplicas,
 } from "./best-log.ts";
-import { partitionRules } from "./partition-change.ts";
+import { partitionRules } from "./core/partition-change.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import { type ActiveBroker, activeBrokers } from "../metadata/image-queries.ts";
 import { type OfflinePartition, offlineReason } from "../metadata/offline-reason.ts";

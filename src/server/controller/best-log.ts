@@ -1,5 +1,5 @@
 import { assert } from "../../base/assert.ts";
-import { type ControllerResult, type ApiError, apiError } from "./controller.ts";
+import { type ControllerResult, type ApiError, apiError } from "./core/controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {
   type MetadataImage,
@@ -7,7 +7,7 @@ import {
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
-import { canLeadIn, type PartitionRules, partitionRules } from "./partition-change.ts";
+import { canLeadIn, type PartitionRules, partitionRules } from "./core/partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 import type { Uuid } from "../../base/ids.ts";

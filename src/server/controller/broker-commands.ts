@@ -17,7 +17,7 @@ import {
   type RegisterBrokerCommand,
 } from "./broker-registration.ts";
 import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
-import { type ApiError, errorFields } from "./controller.ts";
+import { type ApiError, errorFields } from "./core/controller.ts";
 import { LOST_DIRECTORY } from "../metadata/image.ts";
 import { allocateProducerIds } from "./producer-id-blocks.ts";
 import { featureRanges } from "../metadata/record-replay.ts";

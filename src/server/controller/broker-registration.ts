@@ -10,7 +10,7 @@ import {
   METADATA_VERSION,
   metadataRecord,
   SUPPORTED_FEATURES,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import {
   type BrokerImage,
   type ControllerImage,
@@ -25,7 +25,7 @@ import {
 } from "../metadata/image.ts";
 import { endPointFields, featureFields } from "./image-records.ts";
 import { validateNode } from "./node-validation.ts";
-import { canLeadIn, updatePartitions } from "./partition-change.ts";
+import { canLeadIn, updatePartitions } from "./core/partition-change.ts";
 import { isReplicaDirectoryOnline } from "../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 

@@ -5,7 +5,7 @@ import {
   listType,
   splitList,
 } from "../config/types.ts";
-import { type ApiError, apiError } from "./controller.ts";
+import { type ApiError, apiError } from "./core/controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** The definition of one config key of a client metrics subscription. */

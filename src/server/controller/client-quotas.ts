@@ -4,7 +4,12 @@ import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { AlterClientQuotasRequest } from "../../protocol/messages/49-alter-client-quotas.ts";
 import { type MetadataImage, type QuotaEntity, quotaEntityKey } from "../metadata/image.ts";
 import { command } from "./commands.ts";
-import { apiError, errorFields, MAX_RECORDS_PER_REQUEST, metadataRecord } from "./controller.ts";
+import {
+  apiError,
+  errorFields,
+  MAX_RECORDS_PER_REQUEST,
+  metadataRecord,
+} from "./core/controller.ts";
 
 type Alteration = AlterClientQuotasRequest["entries"][number];
 

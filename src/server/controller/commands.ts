@@ -11,7 +11,7 @@ import type { QuorumDescription } from "../../raft/raft-client.ts";
 import type { BrokerHeartbeatManager } from "./fencing/heartbeat-manager.ts";
 import type { BestLogElections } from "./best-log-elections.ts";
 import { operationOf } from "./config-operations.ts";
-import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
+import { type ApiError, apiError, type ControllerResult, errorFields } from "./core/controller.ts";
 import { createPartitions, createPartitionsError } from "./create-partitions.ts";
 import { createTopics, type CreateTopicsDefaults, createTopicError } from "./create-topics.ts";
 import { deleteTopics, deleteTopicError } from "./delete-topics.ts";

@@ -1,4 +1,4 @@
-import { type ApiError, apiError } from "./controller.ts";
+import { type ApiError, apiError } from "./core/controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** Kafka's AlterConfigOp.OpType. */

@@ -8,10 +8,10 @@ import {
   type ControllerResult,
   errorFields,
   MAX_RECORDS_PER_REQUEST,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import type { MetadataImage, TopicImage } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
-import { placeReplicas } from "./placement.ts";
+import { placeReplicas } from "./core/placement.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/topic-names.ts";
 import type { Access } from "../security/acl/access.ts";
 

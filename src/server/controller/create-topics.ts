@@ -12,11 +12,11 @@ import {
   errorFields,
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import { type MetadataImage, TOPIC_RESOURCE } from "../metadata/image.ts";
 import { type Assignment, validateAssignment, newPartitionRecords } from "./new-partitions.ts";
-import { placeReplicas } from "./placement.ts";
-import { fitsOneBatch } from "./record-batches.ts";
+import { placeReplicas } from "./core/placement.ts";
+import { fitsOneBatch } from "./core/record-batches.ts";
 import { configSourceId, type TopicConfigs } from "../metadata/topic-configs.ts";
 import {
   CLUSTER_METADATA_TOPIC,

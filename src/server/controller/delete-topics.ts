@@ -6,7 +6,7 @@ import {
   type ControllerResult,
   errorFields,
   metadataRecord,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 import type { Access } from "../security/acl/access.ts";
 

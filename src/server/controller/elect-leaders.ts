@@ -3,21 +3,21 @@ import type {
   ElectLeadersRequest,
   ElectLeadersResponse,
 } from "../../protocol/messages/43-elect-leaders.ts";
-import { type ApiError, apiError, type ControllerResult, errorFields } from "./controller.ts";
+import { type ApiError, apiError, type ControllerResult, errorFields } from "./core/controller.ts";
 import {
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
   type TopicImage,
 } from "../metadata/image.ts";
-import type { Election } from "./leader-election.ts";
+import type { Election } from "./core/leader-election.ts";
 import {
   changePartition,
   partitionChangeRecord,
   type PartitionRules,
   partitionRules,
   type RulesOf,
-} from "./partition-change.ts";
+} from "./core/partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type TopicPartitions = NonNullable<ElectLeadersRequest["topicPartitions"]>[number];

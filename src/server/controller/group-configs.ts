@@ -7,7 +7,7 @@ import {
   oneOfType,
   STRING,
 } from "../config/types.ts";
-import { type ApiError, apiError } from "./controller.ts";
+import { type ApiError, apiError } from "./core/controller.ts";
 import type { ConfigImage } from "../metadata/image.ts";
 
 /** The definition of one group-level config key. */

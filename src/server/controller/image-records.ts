@@ -1,4 +1,4 @@
-import { metadataRecord } from "./controller.ts";
+import { metadataRecord } from "./core/controller.ts";
 import type {
   BrokerImage,
   ControllerImage,

@@ -1,5 +1,5 @@
 import type { StaleBroker } from "./fencing/heartbeat-manager.ts";
-import type { ControllerResult } from "./controller.ts";
+import type { ControllerResult } from "./core/controller.ts";
 import { electionRecord } from "./elect-leaders.ts";
 import {
   type MetadataImage,
@@ -12,7 +12,7 @@ import {
   handOverLeadership,
   partitionChangeRecord,
   partitionRules,
-} from "./partition-change.ts";
+} from "./core/partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 /** Max elections in one run of a periodic task, as in Kafka's ReplicationControlManager. */

@@ -1,8 +1,8 @@
 import { must } from "../../base/assert.ts";
 import type { Uuid } from "../../base/ids.ts";
-import { metadataRecord } from "./controller.ts";
+import { metadataRecord } from "./core/controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
-import { activeBrokers, directoriesFor } from "./placement.ts";
+import { activeBrokers, directoriesFor } from "./core/placement.ts";
 
 /** The replica list of each new partition, in partition order. */
 export type Assignment = readonly (readonly number[])[];

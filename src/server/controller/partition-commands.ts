@@ -3,7 +3,7 @@ import { errorCode } from "../../protocol/errors/kafka-error.ts";
 import { alterPartition } from "./alter-partition.ts";
 import { assignReplicasToDirs } from "./assign-replicas.ts";
 import { command, type ControllerCommand, withErrorResponse } from "./commands.ts";
-import { type ApiError, errorFields } from "./controller.ts";
+import { type ApiError, errorFields } from "./core/controller.ts";
 import {
   alterPartitionReassignments,
   listPartitionReassignments,

@@ -12,7 +12,7 @@ import {
   type ControllerResult,
   errorFields,
   MAX_RECORDS_PER_REQUEST,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import type { MetadataImage, PartitionImage, TopicImage } from "../metadata/image.ts";
 import { validateReplicas } from "./new-partitions.ts";
 import {
@@ -22,7 +22,7 @@ import {
   type PartitionRules,
   partitionRules,
   type PartitionTarget,
-} from "./partition-change.ts";
+} from "./core/partition-change.ts";
 import type { TopicConfigs } from "../metadata/topic-configs.ts";
 
 export type ReassignmentCommand = Pick<

@@ -1,6 +1,6 @@
 import { schedulePeerTimeout, type Clock, type Timer } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
-import type { ActiveController } from "./active-controller.ts";
+import type { ActiveController } from "./core/active-controller.ts";
 import { publishControllerMinIsr } from "./alter-configs.ts";
 import type { BrokerFencer } from "./fencing/broker-fencer.ts";
 import type { BrokerHeartbeatManager } from "./fencing/heartbeat-manager.ts";

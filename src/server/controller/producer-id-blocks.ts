@@ -1,5 +1,5 @@
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
-import { type ControllerResult, metadataRecord } from "./controller.ts";
+import { type ControllerResult, metadataRecord } from "./core/controller.ts";
 import type { MetadataImage } from "../metadata/image.ts";
 
 /** A contiguous range of producer ids that is allocated to one broker. */

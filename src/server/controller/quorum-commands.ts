@@ -3,7 +3,7 @@ import type { DescribeQuorumResponse } from "../../protocol/messages/55-describe
 import type { ReplicaKey, VoterChange } from "../../raft/core/voters.ts";
 import type { QuorumDescription } from "../../raft/raft-client.ts";
 import { command, type ControllerCommand, type ControllerContext } from "./commands.ts";
-import { type ControllerResult, errorFields } from "./controller.ts";
+import { type ControllerResult, errorFields } from "./core/controller.ts";
 import { validateNode } from "./node-validation.ts";
 import { CLUSTER_METADATA_TOPIC } from "../../protocol/topic-names.ts";
 

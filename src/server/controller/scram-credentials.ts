@@ -19,7 +19,7 @@ import {
   errorFields,
   MAX_RECORDS_PER_REQUEST,
   metadataRecord,
-} from "./controller.ts";
+} from "./core/controller.ts";
 
 type Deletion = AlterUserScramCredentialsRequest["deletions"][number];
 type Upsertion = AlterUserScramCredentialsRequest["upsertions"][number];

@@ -5,7 +5,7 @@ import {
   KRAFT_VERSION,
   metadataRecord,
   SUPPORTED_FEATURES,
-} from "./controller.ts";
+} from "./core/controller.ts";
 import type { FeatureRange, MetadataImage } from "../metadata/image.ts";
 
 /** The direction in which an UpdateFeatures request allows a feature level to change. */

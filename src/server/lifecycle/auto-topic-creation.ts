@@ -2,7 +2,7 @@ import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { ErrorName } from "../../protocol/errors/kafka-error.ts";
 import { RateLimitedLogger } from "../../base/rate-limited-logger.ts";
-import type { ApiError } from "../controller/controller.ts";
+import type { ApiError } from "../controller/core/controller.ts";
 import type { Access } from "../security/acl/access.ts";
 
 /** The part of MetadataManager that automatic topic creation uses. */

@@ -14,7 +14,7 @@ import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 import { ALTER_PARTITION, ASSIGN_REPLICAS_TO_DIRS } from "../controller/partition-commands.ts";
 import type { ProducerIdBlock } from "../controller/producer-id-blocks.ts";
 import { groupByDirectory, type ReplicaDirectory } from "../metadata/replica-directories.ts";
-import { SUPPORTED_FEATURES } from "../controller/controller.ts";
+import { SUPPORTED_FEATURES } from "../controller/core/controller.ts";
 import { type EndPointImage, LOST_DIRECTORY, type MetadataImage } from "../metadata/image.ts";
 import type { AutoJoin } from "./auto-join.ts";
 import { LossReporter, type LostLogs } from "./local-loss.ts";

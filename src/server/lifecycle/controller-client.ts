@@ -3,7 +3,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { codecFor } from "../../protocol/codec/codec.ts";
 import { type ErrorName, KafkaError } from "../../protocol/errors/kafka-error.ts";
 import type { Encodable, Infer, Message } from "../../protocol/codec/schema.ts";
-import type { AppendedResult } from "../controller/active-controller.ts";
+import type { AppendedResult } from "../controller/core/active-controller.ts";
 import type { ControllerResponse, ControllerApis, ControllerRequest } from "../controller/apis.ts";
 import type { ControllerCommand } from "../controller/commands.ts";
 import { MAX_FORWARDED_BYTES, toEnvelope } from "../controller/envelope.ts";

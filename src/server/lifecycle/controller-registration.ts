@@ -4,7 +4,7 @@ import type { TimerQueue } from "../../base/timer-queue.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { CONTROLLER_REGISTRATION } from "../controller/broker-commands.ts";
 import { featureFields } from "../controller/image-records.ts";
-import { SUPPORTED_FEATURES } from "../controller/controller.ts";
+import { SUPPORTED_FEATURES } from "../controller/core/controller.ts";
 import type { ControllerImage } from "../metadata/image.ts";
 import type { MetadataManager } from "./metadata-manager.ts";
 

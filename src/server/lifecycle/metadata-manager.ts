@@ -12,10 +12,10 @@ import type { FetchLogEnds } from "../controller/best-log-elections.ts";
 import { type ElectionConfig, PeriodicTasks } from "../controller/periodic-tasks.ts";
 import { BrokerFencer } from "../controller/fencing/broker-fencer.ts";
 import type { ReplicaDirectory } from "../metadata/replica-directories.ts";
-import { ActiveController, type AppendedResult } from "../controller/active-controller.ts";
+import { ActiveController, type AppendedResult } from "../controller/core/active-controller.ts";
 import { BrokerHeartbeatManager } from "../controller/fencing/heartbeat-manager.ts";
 import type { ConfigValidationContext } from "../controller/alter-configs.ts";
-import { type ApiError, apiError, metadataRecord } from "../controller/controller.ts";
+import { type ApiError, apiError, metadataRecord } from "../controller/core/controller.ts";
 import {
   ControllerApis,
   type ControllerRequest,

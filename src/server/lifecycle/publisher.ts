@@ -24,7 +24,7 @@ import type {
   LeaderAssignment,
   ReplicaAssignment,
 } from "../../replica/partition/assignments.ts";
-import { RECOVERING } from "../controller/leader-election.ts";
+import { RECOVERING } from "../controller/core/leader-election.ts";
 
 /** The part of a topic's config that its replicas need. */
 export interface PublishedConfig {

@@ -3,7 +3,11 @@ import { TimeSlice } from "../../base/time-slice.ts";
 import { errorName } from "../../protocol/errors/kafka-error.ts";
 import type { FetchSessions } from "../../replica/fetch/sessions.ts";
 import { type HostedTopic, trafficOf } from "../../replica/hosted-topic.ts";
-import { addTraffic, noTraffic, type TrafficCounters } from "../../replica/partition/traffic.ts";
+import {
+  addTraffic,
+  noTraffic,
+  type TrafficCounters,
+} from "../../replica/partition/traffic-counters.ts";
 import type { Dispatcher } from "../api/dispatch.ts";
 import type { TimeHistogram } from "../api/request-stats.ts";
 import type { Listeners } from "../network/listeners.ts";

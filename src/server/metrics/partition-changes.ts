@@ -1,4 +1,4 @@
-import { RECOVERING } from "../controller/leader-election.ts";
+import { RECOVERING } from "../controller/core/leader-election.ts";
 import { NO_LEADER, type PartitionImage } from "../metadata/image.ts";
 import type { MetadataDelta } from "../metadata/image-builder.ts";
 

@@ -9,7 +9,7 @@ import type { BrokerLifecycle } from "../lifecycle/broker-lifecycle.ts";
 import { LOST_DIRECTORY, type MetadataImage, type PartitionImage } from "../metadata/image.ts";
 import { activeBrokers, findPartition } from "../metadata/image-queries.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
-import { canLeadIn } from "../controller/partition-change.ts";
+import { canLeadIn } from "../controller/core/partition-change.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { NodePeers } from "./node-peers.ts";
 

@@ -16,7 +16,7 @@ import { hasBecomeLastInSync, markVanishedLogEnds } from "../lifecycle/local-los
 import type { AlterPartitionCommand } from "../controller/alter-partition.ts";
 import type { MetadataManager } from "../lifecycle/metadata-manager.ts";
 import { findPartition } from "../metadata/image-queries.ts";
-import { RECOVERING } from "../controller/leader-election.ts";
+import { RECOVERING } from "../controller/core/leader-election.ts";
 import { ALTER_PARTITION } from "../controller/partition-commands.ts";
 import type { LogManager } from "../../storage/manager/log-manager.ts";
 import type { MonitoredDisk } from "../../storage/manager/monitored-disk.ts";

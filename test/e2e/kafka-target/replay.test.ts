@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { messageOf } from "../../../src/client/errors.ts";
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import { DEFAULT_KAFKA_VERSION } from "../../../src/kit/targets/kafka/distribution.ts";
 import { findJava } from "../../../src/kit/targets/kafka/java.ts";
 import { run } from "../../../src/index.ts";

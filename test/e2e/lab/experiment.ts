@@ -3,15 +3,15 @@ import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import { must } from "../../../src/base/assert.ts";
 import { SystemClock } from "../../../src/base/clock.ts";
 import { failedRun, type GroupRun } from "../../../src/lab/matrix/results.ts";
 import { observe, type WriterAck } from "./observe.ts";
 import { clusterOf, type Experiment, planOf } from "./plan.ts";
-import type { Reporter } from "../../../src/audit/report/reporter.ts";
+import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
 import { run } from "../../../src/run/engine/run.ts";
-import { openSavedEvidence } from "../../../src/run/engine/saved-run.ts";
+import { openSavedEvidence } from "../../../src/run/engine/saved/saved-run.ts";
 import type { WriterJob } from "./writer.ts";
 
 const clock = new SystemClock();

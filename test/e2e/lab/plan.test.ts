@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { VARIANTS } from "../../../src/lab/matrix/cells.ts";
 import { groupsOf, selectCells } from "../../../src/lab/matrix/grid.ts";
 import { experimentOf, planOf, REAL_CELLS } from "./plan.ts";
-import type { FaultStep } from "../../../src/faults/plan.ts";
+import type { FaultStep } from "../../../src/faults/model/plan.ts";
 import { parsePlan } from "../../../src/faults/plan-schema.ts";
 import { type Profile, PROFILES } from "../../../src/server/config/profiles.ts";
 

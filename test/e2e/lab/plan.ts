@@ -1,7 +1,12 @@
 // The cells of the durability matrix as plans for `holdfast run`.
 import { assert, must } from "../../../src/base/assert.ts";
-import type { ClusterFault } from "../../../src/faults/faults.ts";
-import { type FaultStep, type Plan, PLAN_VERSION, type Until } from "../../../src/faults/plan.ts";
+import type { ClusterFault } from "../../../src/faults/model/faults.ts";
+import {
+  type FaultStep,
+  type Plan,
+  PLAN_VERSION,
+  type Until,
+} from "../../../src/faults/model/plan.ts";
 import type { Profile } from "../../../src/server/config/profiles.ts";
 import {
   type CellFault,

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { writeReports } from "../../../src/audit/report/files.ts";
-import type { Report } from "../../../src/audit/report/reporter.ts";
+import { writeReports } from "../../../src/audit/report/formats/files.ts";
+import type { Report } from "../../../src/audit/report/model/reporter.ts";
 import {
   auditReport,
   HOSTILE,

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import { CliProcess, holdfast, textWith, unwrapped } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { auditSaved, PRODUCER, reportIn, test, verdictIn } from "./support.ts";

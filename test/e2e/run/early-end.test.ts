@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { describe, expect } from "vitest";
-import type { Reporter } from "../../../src/audit/report/reporter.ts";
+import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
 import { expectFormatsToAgree, screenOf } from "../../unit/audit/checks/support/formats.ts";
 import { reportIn, run, test } from "./support.ts";
 

@@ -4,7 +4,7 @@ import { ClusterClient } from "../../../src/client/cluster-client.ts";
 import { type OwnedCluster, startTarget } from "../../../src/kit/control/client/start-cluster.ts";
 import { APIS } from "../../../src/protocol/apis.ts";
 import { errorName } from "../../../src/protocol/errors/kafka-error.ts";
-import type { TriggerApi } from "../../../src/faults/target.ts";
+import type { TriggerApi } from "../../../src/faults/model/fault-target.ts";
 import { START_TIMEOUT_MS } from "../../support/clusters.ts";
 import { until } from "../../support/until.ts";
 

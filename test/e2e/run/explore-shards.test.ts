@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import type { ExplorationDetails } from "../../../src/audit/report/exploration/types.ts";
+import type { ExplorationDetails } from "../../../src/audit/report/model/exploration.ts";
 import { CliProcess, holdfast } from "../../support/cli.ts";
 import { until } from "../../support/until.ts";
 import { explorationIn, PIPELINE_WORDS, test } from "./support.ts";

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import type { Scenario } from "../../../src/faults/types.ts";
+import type { Scenario } from "../../../src/faults/model/types.ts";
 import type { RunOptions } from "../../../src/index.ts";
 import { isAlive } from "../../support/child-processes.ts";
 import { kindsOf, PIPELINE_WORDS, PRODUCER, reportIn, run, test } from "./support.ts";

@@ -1,10 +1,10 @@
 import { readdirSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect } from "vitest";
-import { withoutNodeWarnings } from "../../../src/audit/checks/output/node-warnings.ts";
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
-import type { Reporter } from "../../../src/audit/report/reporter.ts";
-import type { Scenario } from "../../../src/faults/types.ts";
+import { withoutNodeWarnings } from "../../../src/audit/checks/processes/node-warnings.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
+import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
+import type { Scenario } from "../../../src/faults/model/types.ts";
 import { ClusterError, type RunOptions } from "../../../src/index.ts";
 import { CliProcess, textWith } from "../../support/cli.ts";
 import { PRODUCER_WORDS, run, test } from "./support.ts";

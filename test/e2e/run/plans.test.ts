@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect } from "vitest";
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import type { Plan } from "../../../src/index.ts";
 import { holdfast, textWith } from "../../support/cli.ts";
 import { PRODUCER, reportIn, test } from "./support.ts";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect } from "vitest";
 import { holdfast, textWith } from "../../support/cli.ts";
 import { contentsOf, kindsOf, PRODUCER, reportIn, test } from "./support.ts";
-import { readSavedRun } from "../../../src/run/engine/saved-run.ts";
+import { readSavedRun } from "../../../src/run/engine/saved/saved-run.ts";
 
 describe.concurrent("a saved run", () => {
   test("gives the same audit without a cluster, and the same kind of finding in a replay", async ({

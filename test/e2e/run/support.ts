@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node
 import { tmpdir } from "node:os";
 import { join, relative, resolve } from "node:path";
 import { aroundEach, onTestFinished, test as plainTest } from "vitest";
-import { formatSummary } from "../../../src/audit/report/summary.ts";
-import type { ExplorationDetails } from "../../../src/audit/report/exploration/types.ts";
+import { formatSummary } from "../../../src/audit/report/summary/summary.ts";
+import type { ExplorationDetails } from "../../../src/audit/report/model/exploration.ts";
 import {
   type AuditReport,
   type FindingKind,

@@ -1,5 +1,5 @@
 // Grades one run of a variant, and compares two grades. README.md defines the outcomes.
-import { groupFindings } from "../../../src/audit/report/verdict.ts";
+import { groupFindings } from "../../../src/audit/report/summary/verdict.ts";
 import type { RunOptions, Verdict } from "../../../src/index.ts";
 import type { Variant } from "./cases.ts";
 import type { CheckedRun } from "./truth-reporter.ts";

@@ -1,9 +1,9 @@
 // Plays one plan on Holdfast or on Apache Kafka, and keeps a compact record of the result.
-import { breakdownsIn } from "../../../src/audit/report/verdict.ts";
+import { breakdownsIn } from "../../../src/audit/report/summary/verdict.ts";
 import type { FindingKind, Plan, RunReport, Verdict } from "../../../src/index.ts";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
 import { capabilitiesFor } from "../../../src/faults/table.ts";
-import { TARGET_CAPABILITIES } from "../../../src/faults/faults.ts";
+import { TARGET_CAPABILITIES } from "../../../src/faults/model/faults.ts";
 import type { CheckedRun } from "./truth-reporter.ts";
 import type { Harm } from "./truth.ts";
 

@@ -1,6 +1,6 @@
 // Reads the truth of a run while its cluster is still up, and compares the report with it.
 import { appendFileSync, writeFileSync } from "node:fs";
-import type { Reporter, RunPhase, RunProgress } from "../../../src/audit/report/reporter.ts";
+import type { Reporter, RunPhase, RunProgress } from "../../../src/audit/report/model/reporter.ts";
 import type { FindingKind, RunOptions, RunReport } from "../../../src/index.ts";
 import { holdfast } from "./library.ts";
 import { LineStore } from "./line-store.ts";

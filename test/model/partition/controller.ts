@@ -12,9 +12,9 @@ import {
   startControlledShutdown,
   unfenceBroker,
 } from "../../../src/server/controller/fencing/operations.ts";
-import { assertInvariants } from "../../../src/server/controller/invariants.ts";
-import { RECOVERING } from "../../../src/server/controller/leader-election.ts";
-import { partitionRules } from "../../../src/server/controller/partition-change.ts";
+import { assertInvariants } from "../../../src/server/controller/core/invariants.ts";
+import { RECOVERING } from "../../../src/server/controller/core/leader-election.ts";
+import { partitionRules } from "../../../src/server/controller/core/partition-change.ts";
 import { alterPartitionReassignments } from "../../../src/server/controller/partition-reassignments.ts";
 import { deltaBetween } from "../../../src/server/metadata/image-builder.ts";
 import {

@@ -27,7 +27,7 @@ export const PLANTED_ELECTION_BUGS: readonly (PlantedBug & { readonly search: Se
   {
     name: "a reassignment may leave a single copy",
     search: "wide-reassignment",
-    file: "server/controller/partition-change.ts",
+    file: "server/controller/core/partition-change.ts",
     from: "(rules.switches.reassignsBelowMinIsr || meetsMinIsr(kept, staying, rules))",
     to: "true",
   },
@@ -55,7 +55,7 @@ export const PLANTED_ELECTION_BUGS: readonly (PlantedBug & { readonly search: Se
   {
     name: "a replica stays a candidate when an elected leader can commit without it",
     search: "lower-min-isr",
-    file: "server/controller/partition-change.ts",
+    file: "server/controller/core/partition-change.ts",
     from: "lastKnownElr: [], completeReplicas: []",
     to: "lastKnownElr: elected.lastKnownElr, completeReplicas: []",
   },

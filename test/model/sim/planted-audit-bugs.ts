@@ -70,13 +70,13 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "miss: an absent id is not reported unless the application has stalled",
-    file: "audit/checks/findings/missing.ts",
+    file: "audit/checks/applications/missing.ts",
     from: "missing.push(located);",
     to: "continue;",
   },
   {
     name: "miss: every input is taken for a probe, which need not arrive",
-    file: "audit/checks/deliveries.ts",
+    file: "audit/checks/inputs/deliveries.ts",
     from: "this.#probes?.has(input, this.partitionOf(input)) === true",
     to: "this.#probes !== null",
   },
@@ -94,7 +94,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "false finding: the inputs that wait in a stuck partition count as missing",
-    file: "audit/checks/findings/missing.ts",
+    file: "audit/checks/applications/missing.ts",
     from: " || hops.isAwaitingCommit(history)",
     to: "",
   },
@@ -106,7 +106,7 @@ export const PLANTED_AUDIT_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "false finding: the timeline of a killed run is audited as if it were whole",
-    file: "audit/checks/run.ts",
+    file: "audit/checks/trial/run.ts",
     from: "evidence.source.isCutShort === true",
     to: "false",
   },

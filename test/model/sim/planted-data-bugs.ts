@@ -43,7 +43,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "unclean-election-truncates: an unclean election is held although it is disabled",
-    file: "server/controller/leader-election.ts",
+    file: "server/controller/core/leader-election.ts",
     from: '(isUncleanElectionEnabled && election.kind === "online" && !isAwaited);',
     to: 'election.kind === "online";',
   },
@@ -232,7 +232,7 @@ export const PLANTED_DATA_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "a reassignment completes before the new replicas have caught up",
-    file: "server/controller/partition-change.ts",
+    file: "server/controller/core/partition-change.ts",
     from: "return keepsEnoughCopies(staying, isr, rules) && awaited.every(isInSync);",
     to: "return staying.some(isInSync);",
   },

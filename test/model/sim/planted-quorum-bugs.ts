@@ -13,7 +13,7 @@ export interface PlantedBug {
 export const PLANTED_QUORUM_BUGS: readonly PlantedBug[] = [
   {
     name: "a fenced broker is elected leader",
-    file: "server/controller/partition-change.ts",
+    file: "server/controller/core/partition-change.ts",
     from: "const isActive = !broker.isFenced && !broker.isInControlledShutdown;",
     to: "const isActive = true;",
   },

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { replayCommand } from "../../../src/cli/run/command.ts";
 import { exploreInTerminal } from "../../../src/cli/run/execute.ts";
 import { exploreCommand, mergeCommand } from "../../../src/cli/run/explore-command.ts";
-import { writeReports } from "../../../src/audit/report/files.ts";
+import { writeReports } from "../../../src/audit/report/formats/files.ts";
 import { FAILED_EXPLORATION, PASSED_EXPLORATION } from "../../support/exploration-reports.ts";
 
 vi.mock(import("../../../src/cli/run/execute.ts"), async (original) => ({

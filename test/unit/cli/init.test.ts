@@ -8,13 +8,17 @@ import { revised } from "../../../src/cli/run/draft.ts";
 import { complete, inputTopicOf } from "../../../src/cli/run/guesses.ts";
 import { checkHasNoSecret, composeFilesIn } from "../../../src/cli/run/init.ts";
 import { readDraft, readRunFile } from "../../../src/cli/run/run-file.ts";
-import { withAddresses } from "../../../src/run/application/address-placeholders.ts";
-import { configOf } from "../../../src/run/engine/config.ts";
-import type { Observation } from "../../../src/run/engine/observation.ts";
-import type { RunOptions } from "../../../src/run/engine/options.ts";
-import { fileSinksOf, isResult, stdoutSinksOf } from "../../../src/run/engine/output-search.ts";
-import { psqlOf } from "../../../src/run/engine/table-search.ts";
-import { describeDoubt } from "../../../src/audit/report/doubts.ts";
+import { withAddresses } from "../../../src/run/application/addresses/address-placeholders.ts";
+import { configOf } from "../../../src/run/engine/config/config.ts";
+import type { Observation } from "../../../src/run/engine/init/observation.ts";
+import type { RunOptions } from "../../../src/run/engine/options/options.ts";
+import {
+  fileSinksOf,
+  isResult,
+  stdoutSinksOf,
+} from "../../../src/run/engine/init/output-search.ts";
+import { psqlOf } from "../../../src/run/engine/init/table-search.ts";
+import { describeDoubt } from "../../../src/audit/report/findings/doubts.ts";
 
 const NOTHING: Observation = {
   read: [],

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { runCommand } from "../../../src/cli/run/command.ts";
 import { listSteps } from "../../../src/cli/run/list.ts";
-import type { RunOptions } from "../../../src/run/engine/options.ts";
+import type { RunOptions } from "../../../src/run/engine/options/options.ts";
 
 const SERVICE = { command: ["app"], feed: "topic:in", expect: ["topic:out"] };
 

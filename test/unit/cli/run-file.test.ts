@@ -6,7 +6,7 @@ import { runCommand } from "../../../src/cli/run/command.ts";
 import { revised } from "../../../src/cli/run/draft.ts";
 import { mergeFlags, optionsOf } from "../../../src/cli/run/flags.ts";
 import { readRunFile, runFileJsonSchema } from "../../../src/cli/run/run-file.ts";
-import { configOf } from "../../../src/run/engine/config.ts";
+import { configOf } from "../../../src/run/engine/config/config.ts";
 
 function read(text: string | Buffer) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-yaml-"));

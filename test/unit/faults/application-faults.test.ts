@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
-import type { TriggerApi } from "../../../src/faults/target.ts";
-import type { Situation } from "../../../src/faults/types.ts";
+import type { TriggerApi } from "../../../src/faults/model/fault-target.ts";
+import type { Situation } from "../../../src/faults/model/types.ts";
 import { FakeTarget } from "./fake-target.ts";
 import { playStep } from "./play.ts";
 import { COMMAND } from "./situation.ts";

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { FeedControl } from "../../../src/faults/application.ts";
+import type { FeedControl } from "../../../src/faults/model/application.ts";
 import { SCENARIOS } from "../../../src/faults/scenarios/table.ts";
 import { playScenario } from "../../../src/faults/play.ts";
-import type { TopicOverview } from "../../../src/faults/target.ts";
+import type { TopicOverview } from "../../../src/faults/model/fault-target.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 /** A real target returns the same held request to each call of `next`. */

@@ -6,11 +6,11 @@ import type {
   DependencyCall,
   DependencyControl,
   DependencyProtocol,
-} from "../../../src/faults/dependency.ts";
+} from "../../../src/faults/model/dependency.ts";
 import { parsePlan } from "../../../src/faults/plan-schema.ts";
-import type { PlanStep } from "../../../src/faults/plan.ts";
+import type { PlanStep } from "../../../src/faults/model/plan.ts";
 import { PlanPlayer } from "../../../src/faults/player.ts";
-import type { ScenarioResult } from "../../../src/faults/types.ts";
+import type { ScenarioResult } from "../../../src/faults/model/types.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 beforeEach(() => void vi.useFakeTimers());

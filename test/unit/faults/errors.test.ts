@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import type { FeedControl } from "../../../src/faults/application.ts";
+import type { FeedControl } from "../../../src/faults/model/application.ts";
 import { playScenario } from "../../../src/faults/play.ts";
 import { SCENARIOS } from "../../../src/faults/scenarios/table.ts";
-import type { TargetSession } from "../../../src/faults/target.ts";
-import type { WriteSummary } from "../../../src/faults/traffic-summary.ts";
+import type { TargetSession } from "../../../src/faults/model/fault-target.ts";
+import type { WriteSummary } from "../../../src/faults/model/traffic-summary.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 beforeEach(() => void vi.useFakeTimers());

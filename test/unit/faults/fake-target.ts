@@ -1,6 +1,6 @@
 import { KeyedMutex } from "../../../src/base/keyed-mutex.ts";
-import type { ApplicationControl } from "../../../src/faults/application.ts";
-import { CAPABILITIES, type Capability } from "../../../src/faults/faults.ts";
+import type { ApplicationControl } from "../../../src/faults/model/application.ts";
+import { CAPABILITIES, type Capability } from "../../../src/faults/model/faults.ts";
 import type {
   ClusterOverview,
   HeldRequest,
@@ -8,7 +8,7 @@ import type {
   Target,
   TargetSession,
   TriggerApi,
-} from "../../../src/faults/target.ts";
+} from "../../../src/faults/model/fault-target.ts";
 
 /** A target that logs its calls. Its application sends the scripted requests, each to node 2 for orders-0. */
 export class FakeTarget implements Target {

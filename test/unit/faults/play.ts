@@ -1,6 +1,6 @@
 import { vi } from "vitest";
 import { playCombination } from "../../../src/faults/play-combination.ts";
-import type { ScenarioStep } from "../../../src/faults/plan.ts";
+import type { ScenarioStep } from "../../../src/faults/model/plan.ts";
 import { playScenario } from "../../../src/faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
 import type { StepContext } from "../../../src/faults/step-context.ts";

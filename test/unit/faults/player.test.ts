@@ -3,11 +3,11 @@ import { ClusterError } from "../../../src/client/errors.ts";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
 import { SCENARIOS } from "../../../src/faults/scenarios/table.ts";
 import { CLUSTER_FAULTS } from "../../../src/faults/table.ts";
-import type { PlanStep } from "../../../src/faults/plan.ts";
+import type { PlanStep } from "../../../src/faults/model/plan.ts";
 import { playScenario } from "../../../src/faults/play.ts";
 import { PlanPlayer } from "../../../src/faults/player.ts";
-import type { TriggerApi } from "../../../src/faults/target.ts";
-import type { Scenario, ScenarioResult } from "../../../src/faults/types.ts";
+import type { TriggerApi } from "../../../src/faults/model/fault-target.ts";
+import type { Scenario, ScenarioResult } from "../../../src/faults/model/types.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 function setUp(requests: readonly TriggerApi[], own: Readonly<Record<string, Scenario>> = {}) {

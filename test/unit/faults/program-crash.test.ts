@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import type { ApplicationControl, FeedControl } from "../../../src/faults/application.ts";
+import type { ApplicationControl, FeedControl } from "../../../src/faults/model/application.ts";
 import { parsePlan } from "../../../src/faults/plan-schema.ts";
 import { PlanPlayer } from "../../../src/faults/player.ts";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
-import type { ScenarioResult } from "../../../src/faults/types.ts";
+import type { ScenarioResult } from "../../../src/faults/model/types.ts";
 import { FakeTarget } from "./fake-target.ts";
 
 const API_PORT = 1;

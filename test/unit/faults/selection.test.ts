@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { BUILT_IN_SCENARIOS } from "../../../src/faults/scenarios/built-in.ts";
 import { consumerScenarios, producerScenarios } from "../../../src/faults/scenarios/table.ts";
 import { selectScenarios } from "../../../src/faults/selection.ts";
-import type { Situation } from "../../../src/faults/types.ts";
+import type { Situation } from "../../../src/faults/model/types.ts";
 import { COMMAND } from "./situation.ts";
 
 describe("selectScenarios", () => {

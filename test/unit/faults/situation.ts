@@ -1,4 +1,4 @@
-import type { Situation } from "../../../src/faults/types.ts";
+import type { Situation } from "../../../src/faults/model/types.ts";
 
 /** The situation of a run with only a command. */
 export const COMMAND: Situation = {

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { readRunFile } from "../../../src/cli/run/run-file.ts";
-import { ENDINGS, EVENTS } from "../../../src/audit/checks/non-delivery.ts";
-import { CODES } from "../../../src/audit/checks/repetition.ts";
-import { ABSENCE_TERMS } from "../../../src/audit/checks/types.ts";
+import { ENDINGS, EVENTS } from "../../../src/audit/checks/results/non-delivery.ts";
+import { CODES } from "../../../src/audit/checks/results/repetition.ts";
+import { ABSENCE_TERMS } from "../../../src/audit/checks/results/types.ts";
 import type { RunReport, Verdict } from "../../../src/index.ts";
 import { variantsOf, writeVariant } from "../../field/support/cases.ts";
 import { gradeOf, needsWholePlan, regressionOf, type Result } from "../../field/support/grade.ts";
@@ -76,7 +76,7 @@ describe("the corpus", () => {
   });
 
   test("names only cause codes that exist", () => {
-    const source = readFileSync("src/audit/checks/cause.ts", "utf8");
+    const source = readFileSync("src/audit/checks/results/cause.ts", "utf8");
     const codes = ALL.flatMap((each) => (each.verdict === "failed" ? each.causeCodes : []));
     const composed = ENDINGS.flatMap((ending) =>
       (ending === "exited" ? ["after-commit", "after-acceptance"] : Object.values(EVENTS)).map(

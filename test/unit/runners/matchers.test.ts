@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { formatSummary } from "../../../src/audit/report/summary.ts";
+import { formatSummary } from "../../../src/audit/report/summary/summary.ts";
 import { toHaveNoDataLoss } from "../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../support/audit-reports.ts";
 import { Script } from "../audit/checks/support/script.ts";

@@ -1,10 +1,10 @@
 // The waits do not require some accepted input, such as probes. If such an input is absent, the ledger must show why, or it
 // is missing.
-import type { Deliveries } from "../deliveries.ts";
-import type { SinkOutputs } from "../outputs.ts";
-import type { InputStatus } from "../status.ts";
-import type { OffsetRange } from "../types.ts";
-import { getOrCreate } from "./collections.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import type { SinkOutputs } from "../inputs/outputs.ts";
+import type { InputStatus } from "../inputs/status.ts";
+import type { OffsetRange } from "../results/types.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { commitPast, firstPositionOf, type GroupProgress } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Copy } from "./histories.ts";

@@ -1,7 +1,7 @@
 import type { ApiVersionsEvent } from "../../../timeline/events.ts";
-import type { Library } from "../cause.ts";
-import type { ClientUse } from "../types.ts";
-import { getOrCreate } from "./collections.ts";
+import type { Library } from "../results/cause.ts";
+import type { ClientUse } from "../results/types.ts";
+import { getOrCreate } from "../common/collections.ts";
 
 type Patterns = readonly (readonly [RegExp, Library])[];
 

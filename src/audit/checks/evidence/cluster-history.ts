@@ -1,4 +1,4 @@
-import type { FaultKind } from "../../../faults/faults.ts";
+import type { FaultKind } from "../../../faults/model/faults.ts";
 import type {
   AuditSource,
   RecordedFault,
@@ -6,8 +6,8 @@ import type {
   TopicDurability,
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
-import { TIMES } from "../times.ts";
-import { getOrCreate, partitionPoint } from "./collections.ts";
+import { TIMES } from "../common/times.ts";
+import { getOrCreate, partitionPoint } from "../common/collections.ts";
 
 /** A partition, by topic id, so that a deleted topic differs from a new one with the same name. */
 export interface PartitionId {

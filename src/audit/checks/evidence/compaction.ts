@@ -1,6 +1,6 @@
 import type { AuditSource } from "../../../timeline/source.ts";
 import type { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "./collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import type { Overwrites } from "./overwrites.ts";

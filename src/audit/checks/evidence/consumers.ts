@@ -8,9 +8,9 @@ import type {
   OffsetFetchEvent,
   TransactionalProducer,
 } from "../../../timeline/events.ts";
-import type { OffsetRange } from "../types.ts";
+import type { OffsetRange } from "../results/types.ts";
 import type { Clients } from "./clients.ts";
-import { getOrCreate, partitionPoint } from "./collections.ts";
+import { getOrCreate, partitionPoint } from "../common/collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { Transactions } from "./transactions.ts";

@@ -8,7 +8,7 @@ import type { AuditSource } from "../../../timeline/source.ts";
 import { Activity } from "./activity.ts";
 import { Clients } from "./clients.ts";
 import { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "./collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { Compaction } from "./compaction.ts";
 import { Consumers } from "./consumers.ts";
 import { Fetches } from "./fetches.ts";

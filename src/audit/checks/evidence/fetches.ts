@@ -1,6 +1,6 @@
 import type { FetchEvent, LedgerEvent } from "../../../timeline/events.ts";
-import type { OffsetRange } from "../types.ts";
-import { getOrCreate } from "./collections.ts";
+import type { OffsetRange } from "../results/types.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { hasVanished } from "./consumers.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 

@@ -1,6 +1,6 @@
 import type { RunEvent } from "../../../timeline/run-events.ts";
-import type { Framework, Library } from "../cause.ts";
-import { getOrCreate } from "./collections.ts";
+import type { Framework, Library } from "../results/cause.ts";
+import { getOrCreate } from "../common/collections.ts";
 
 interface Signs {
   /** The libraries on which it can be built. */

@@ -1,5 +1,5 @@
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
-import { getOrCreate, partitionPoint } from "./collections.ts";
+import { getOrCreate, partitionPoint } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex } from "./log-index.ts";

@@ -1,4 +1,4 @@
-import { getOrCreate } from "./collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, Copy } from "./histories.ts";
 import type { IdentifiedBatch } from "./identity.ts";

@@ -12,11 +12,11 @@ import type {
   OpenTransaction,
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
-import type { Deliveries } from "../deliveries.ts";
-import { getOrCreate, partitionPoint } from "./collections.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import { getOrCreate, partitionPoint } from "../common/collections.ts";
 import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
-import type { OffsetRange } from "../types.ts";
+import type { OffsetRange } from "../results/types.ts";
 
 /** The content of a final log at an offset. A non-transactional record counts as `committed`. */
 export type Slot = (typeof SLOTS)[number];

@@ -6,7 +6,7 @@ import {
   batchProducerId,
 } from "../../../protocol/records/batch.ts";
 import type { AuditSource } from "../../../timeline/source.ts";
-import type { OffsetRange } from "../types.ts";
+import type { OffsetRange } from "../results/types.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { readSends, type Send } from "./sends.ts";
 import type { Transactions } from "./transactions.ts";

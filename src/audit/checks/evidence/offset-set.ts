@@ -1,5 +1,5 @@
-import { partitionPoint } from "./collections.ts";
-import type { OffsetRange } from "../types.ts";
+import { partitionPoint } from "../common/collections.ts";
+import type { OffsetRange } from "../results/types.ts";
 
 /** A set of offsets, stored as ranges. Offsets may be added in any order and more than once. */
 export class OffsetSet {

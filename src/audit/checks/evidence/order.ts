@@ -1,5 +1,5 @@
 import type { SinkContentsEvent } from "../../../timeline/run-events.ts";
-import type { Deliveries } from "../deliveries.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdSearch } from "./id-histories.ts";
 import { readSends } from "./sends.ts";

@@ -1,7 +1,7 @@
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
-import type { OffsetRange } from "../types.ts";
+import type { OffsetRange } from "../results/types.ts";
 import type { ClusterHistory } from "./cluster-history.ts";
-import { getOrCreate } from "./collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { Send } from "./sends.ts";

@@ -1,5 +1,5 @@
-import { TIMES } from "../times.ts";
-import { getOrCreate } from "./collections.ts";
+import { TIMES } from "../common/times.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Attempt, HistoryPass, RecordHistory } from "./histories.ts";
 import type { Send } from "./sends.ts";

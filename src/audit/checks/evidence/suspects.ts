@@ -1,4 +1,4 @@
-import { getOrCreate } from "./collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "./log-index.ts";
 
 /**

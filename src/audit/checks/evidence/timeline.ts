@@ -1,7 +1,7 @@
-import { isDependencyFault } from "../../../faults/plan.ts";
+import { isDependencyFault } from "../../../faults/model/plan.ts";
 import { isTimeOrigin } from "../../../timeline/run-events.ts";
 import type { AuditSource, RecordedFault } from "../../../timeline/source.ts";
-import type { FaultEvent, Timeline } from "../types.ts";
+import type { FaultEvent, Timeline } from "../results/types.ts";
 
 const MAX_BUCKETS = 1000;
 const MIN_BUCKET_MS = 100;

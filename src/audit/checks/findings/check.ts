@@ -1,7 +1,7 @@
-import type { WrongOutput } from "../aggregate.ts";
-import type { Deliveries } from "../deliveries.ts";
-import type { Block, Stall } from "../liveness/types.ts";
-import type { FindingKind, Guarantee } from "../types.ts";
+import type { WrongOutput } from "../inputs/aggregate.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import type { Block, Stall } from "../results/liveness.ts";
+import type { FindingKind, Guarantee } from "../results/types.ts";
 import type { Arrivals } from "../evidence/arrivals.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";

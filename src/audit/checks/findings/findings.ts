@@ -1,16 +1,16 @@
 import { groupBy } from "../../../base/group-by.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
-import type { WrongOutput } from "../aggregate.ts";
-import type { Call } from "../calls.ts";
+import type { WrongOutput } from "../inputs/aggregate.ts";
+import type { Call } from "../processes/calls.ts";
 import type { Exit } from "../evidence/activity.ts";
 import type { Copy } from "../evidence/histories.ts";
-import type { LastSeen } from "../non-delivery.ts";
-import type { IrregularInput } from "../irregular-inputs.ts";
-import { getOrCreate } from "../evidence/collections.ts";
+import type { LastSeen } from "../results/non-delivery.ts";
+import type { IrregularInput } from "../inputs/irregular-inputs.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { countOffsets, OffsetSet } from "../evidence/offset-set.ts";
 import { toFaultEvent } from "../evidence/timeline.ts";
-import type { Cause, Fix } from "../cause.ts";
+import type { Cause, Fix } from "../results/cause.ts";
 import {
   type FaultEvent,
   FINDING_KINDS,
@@ -18,7 +18,7 @@ import {
   type OffsetRange,
   SEVERITIES,
   type Severity,
-} from "../types.ts";
+} from "../results/types.ts";
 import type { FindingSignature } from "../../../timeline/known-entry.ts";
 
 /** Records of one partition and one client that suffered the same harm for the same reason. */

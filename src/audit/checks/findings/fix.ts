@@ -1,4 +1,4 @@
-import type { ClientChange, Fix, GeneralChange, Library } from "../cause.ts";
+import type { ClientChange, Fix, GeneralChange, Library } from "../results/cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 

@@ -1,11 +1,11 @@
-import { isDependencyFault } from "../../../faults/plan.ts";
-import { type Call, isDelayed } from "../calls.ts";
+import { isDependencyFault } from "../../../faults/model/plan.ts";
+import { type Call, isDelayed } from "../processes/calls.ts";
 import type { Exit } from "../evidence/activity.ts";
 import type { LogIndex } from "../evidence/log-index.ts";
 import { isOnApplication } from "../evidence/cluster-history.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
-import { TIMES } from "../times.ts";
+import { TIMES } from "../common/times.ts";
 
 // The run cannot see inside the application, so this file attributes an effect to a fault by their times.
 

@@ -1,10 +1,10 @@
 // Chooses the advice for a record that did not arrive. If the facts support no specific change, the fix is empty.
-import { SCHEMA_REGISTRY } from "../../../faults/dependency.ts";
+import { SCHEMA_REGISTRY } from "../../../faults/model/dependency.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
-import type { ClientChange, Fix, GeneralChange } from "../cause.ts";
+import type { ClientChange, Fix, GeneralChange } from "../results/cause.ts";
 import type { GroupProgress } from "../evidence/consumers.ts";
 import type { Evidence } from "../evidence/evidence.ts";
-import { type NonDelivery, isConflict, isFailure } from "../non-delivery.ts";
+import { type NonDelivery, isConflict, isFailure } from "../results/non-delivery.ts";
 import { clientFix, commitFix, generalFix, typicalProducer } from "./fix.ts";
 
 /** The clients that have had the record, and the fault that has hit them. */

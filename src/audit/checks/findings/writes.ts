@@ -1,10 +1,10 @@
 // Looks for the cause of a missing or stalled record in the Produce requests and dependency calls that carry its id.
 import type { RecordedFault } from "../../../timeline/source.ts";
-import { type Call, endOf, hasFailed, nameOf } from "../calls.ts";
+import { type Call, endOf, hasFailed, nameOf } from "../processes/calls.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { Send } from "../evidence/sends.ts";
 import type { LastHop } from "../evidence/last-hops.ts";
-import { type NonDelivery, isConflict } from "../non-delivery.ts";
+import { type NonDelivery, isConflict } from "../results/non-delivery.ts";
 import { faultBehindFailure } from "./failure-cause.ts";
 import type { Clue } from "./findings.ts";
 import { faultBehindCall } from "./nearby-fault.ts";

@@ -1,8 +1,8 @@
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
-import type { Deliveries } from "../deliveries.ts";
-import type { IrregularInput } from "../irregular-inputs.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import type { IrregularInput } from "../inputs/irregular-inputs.ts";
 import { endsMembership, MEMBERSHIP_APIS } from "./memberships.ts";
-import type { Block, WaitStatus } from "./types.ts";
+import type { Block, WaitStatus } from "../results/liveness.ts";
 
 /** Labels a wait that has timed out as `blocked` if the application has stopped at an invalid or unusual input (a poison pill). */
 export class Blocks {

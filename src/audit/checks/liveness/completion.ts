@@ -1,5 +1,5 @@
 import type { ApplicationExitEvent, RunEvent } from "../../../timeline/run-events.ts";
-import type { Breakdown, Idleness, LivenessDoubt } from "./types.ts";
+import type { Breakdown, Idleness, LivenessDoubt } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
 
 /** Checks that a run was carried out: that its application started and used Kafka, and that nothing ended it early. */

@@ -1,6 +1,6 @@
 import type { WaitGoal } from "../../../timeline/run-events.ts";
 import { noProgress } from "./labels.ts";
-import type { Stall, WaitStatus } from "./types.ts";
+import type { Stall, WaitStatus } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
 
 export type GoalName = WaitGoal["goal"];

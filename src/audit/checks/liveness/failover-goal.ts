@@ -1,7 +1,7 @@
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { FailoverGoal, RunEvent } from "../../../timeline/run-events.ts";
 import { IDLE, noProgress, stallOfGroup, stallOfInputs } from "./labels.ts";
-import type { Silence, Stall, WaitStatus } from "./types.ts";
+import type { Silence, Stall, WaitStatus } from "../results/liveness.ts";
 import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 

@@ -1,8 +1,8 @@
 // Builds the status of a wait that has timed out: `stalled` if work is known to be waiting, and otherwise `overdue` or
 // `unknown`.
-import { TIMES } from "../times.ts";
-import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
-import type { LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
+import { TIMES } from "../common/times.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
+import type { LivenessDoubt, Silence, Stall, WaitStatus } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
 
 /** The status of a wait that has timed out without any sign that the application had work to do. */

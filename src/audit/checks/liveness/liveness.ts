@@ -1,10 +1,10 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent, WaitGoal } from "../../../timeline/run-events.ts";
 import type { IrregularVariant } from "../../../timeline/variants.ts";
-import { type Aggregate, hasAnswered } from "../aggregate.ts";
-import type { Deliveries } from "../deliveries.ts";
-import { TIMES } from "../times.ts";
-import type { ObservedTraffic } from "../traffic.ts";
+import { type Aggregate, hasAnswered } from "../inputs/aggregate.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import { TIMES } from "../common/times.ts";
+import type { ObservedTraffic } from "../processes/process-traffic.ts";
 import { Blocks } from "./blocks.ts";
 import { Completion } from "./completion.ts";
 import { SuccessorGoal } from "./failover-goal.ts";
@@ -12,7 +12,7 @@ import { findBlindSpot, stallOfGroup, stallOfInputs, stallWithoutInput } from ".
 import { type GoalName, ExpiredWaits } from "./expired-waits.ts";
 import { RecoveryGoal } from "./recovery-goal.ts";
 import { allCommits, allInput, commandExit, passingCheck } from "./stage-goals.ts";
-import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "./types.ts";
+import type { Block, LivenessDoubt, Silence, Stall, WaitStatus } from "../results/liveness.ts";
 import { type Goal, Wait } from "./wait.ts";
 import { Work } from "./work.ts";
 

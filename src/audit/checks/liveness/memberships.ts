@@ -1,6 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
-import { losesAssignment, MEMBER_APIS } from "../traffic.ts";
+import { losesAssignment, MEMBER_APIS } from "../processes/process-traffic.ts";
 
 /** The last sign that an instance was a member of a group. */
 interface Membership {

@@ -1,6 +1,6 @@
 import type { RunEvent } from "../../../timeline/run-events.ts";
-import { TIMES } from "../times.ts";
-import { type ProcessTraffic, UNKNOWN_PROCESS } from "../traffic.ts";
+import { TIMES } from "../common/times.ts";
+import { type ProcessTraffic, UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
 import { Backlog } from "./backlog.ts";
 import {
   IDLE,
@@ -10,7 +10,7 @@ import {
   stallOfWrite,
   stallWithoutInput,
 } from "./labels.ts";
-import type { Silence, WaitStatus } from "./types.ts";
+import type { Silence, WaitStatus } from "../results/liveness.ts";
 import type { Goal } from "./wait.ts";
 import type { Work } from "./work.ts";
 

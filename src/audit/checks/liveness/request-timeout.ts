@@ -1,5 +1,5 @@
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
-import { UNKNOWN_PROCESS } from "../traffic.ts";
+import { UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
 
 /** The faults that leave a client waiting for a response on an open connection. */
 const WITHHOLDING_ACTIONS: ReadonlySet<string | undefined> = new Set([

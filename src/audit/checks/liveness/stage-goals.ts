@@ -1,6 +1,6 @@
 // The goals of the waits for all work so far, as at the end of a stage (a group of steps) or of the run.
-import { type CheckResult, hasAnswered } from "../aggregate.ts";
-import { TIMES } from "../times.ts";
+import { type CheckResult, hasAnswered } from "../inputs/aggregate.ts";
+import { TIMES } from "../common/times.ts";
 import { Backlog } from "./backlog.ts";
 import { labelInputs, labelStoppedGroups, noProgress } from "./labels.ts";
 import type { Goal } from "./wait.ts";

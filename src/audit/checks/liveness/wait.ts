@@ -1,6 +1,6 @@
 // Rule `one-wait`: every wait ends when its goal is met, or after one timeout without progress toward that goal.
 import type { RunEvent } from "../../../timeline/run-events.ts";
-import type { Silence, WaitStatus } from "./types.ts";
+import type { Silence, WaitStatus } from "../results/liveness.ts";
 import type { Work } from "./work.ts";
 
 /** The condition that a wait is for. */

@@ -1,12 +1,12 @@
 import { must } from "../../../base/assert.ts";
 import type { RunBeginEvent, RunEvent } from "../../../timeline/run-events.ts";
-import { Aggregate } from "../aggregate.ts";
-import type { Deliveries } from "../deliveries.ts";
-import type { ObservedTraffic } from "../traffic.ts";
-import { TIMES } from "../times.ts";
+import { Aggregate } from "../inputs/aggregate.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import type { ObservedTraffic } from "../processes/process-traffic.ts";
+import { TIMES } from "../common/times.ts";
 import { Memberships } from "./memberships.ts";
 import { RequestTimeout } from "./request-timeout.ts";
-import { Starts } from "./starts.ts";
+import { Starts } from "../processes/starts.ts";
 
 /** The state that all waits share: the input that the application has been given, its output and requests, and the timeouts. */
 export class Work {

@@ -1,8 +1,8 @@
 // The coverage map: a row for each subject, and a cell for each of its outcomes.
 import { groupBy } from "../../../base/group-by.ts";
-import { card, type Content, type Markup, markup, prose, section } from "../markup.ts";
+import { card, type Content, type Markup, markup, prose, section } from "../text/markup.ts";
 import { countIn, formatStates, STATE_NAMES } from "./text.ts";
-import { type FaultPoint, POINT_STATES, type PointState } from "./types.ts";
+import { type FaultPoint, POINT_STATES, type PointState } from "../model/exploration.ts";
 
 /** Each state has a symbol and a border of its own, so that the map can be read without color. */
 const STATES: Readonly<Record<PointState, { readonly symbol: string; readonly meaning: string }>> =

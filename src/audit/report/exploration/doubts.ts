@@ -1,8 +1,8 @@
 // The words for the doubts, warnings and notes of an exploration as a whole.
-import type { Coded } from "../../checks/cause.ts";
-import { countOf, formatList, wordsOf, type WordsByCode } from "../text.ts";
-import type { Doubt } from "../types.ts";
-import type { ExplorationDetails } from "./types.ts";
+import type { Coded } from "../../checks/results/cause.ts";
+import { countOf, formatList, wordsOf, type WordsByCode } from "../text/text.ts";
+import type { Doubt } from "../model/types.ts";
+import type { ExplorationDetails } from "../model/exploration.ts";
 
 const MAX_LISTED_POINTS = 3;
 

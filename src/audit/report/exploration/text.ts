@@ -1,6 +1,6 @@
 // The words for the points, the failures and the progress of an exploration.
-import type { Verdict } from "../../checks/types.ts";
-import { countOf, formatCount } from "../text.ts";
+import type { Verdict } from "../../checks/results/types.ts";
+import { countOf, formatCount } from "../text/text.ts";
 import {
   type DistinctFailure,
   type ExplorationDetails,
@@ -8,7 +8,7 @@ import {
   type FaultPoint,
   POINT_STATES,
   type PointState,
-} from "./types.ts";
+} from "../model/exploration.ts";
 
 export const STATE_NAMES: Readonly<Record<PointState, string>> = {
   survived: "survived",

@@ -1,13 +1,13 @@
-import { endOf } from "../../checks/calls.ts";
-import type { Deliveries } from "../../checks/deliveries.ts";
+import { endOf } from "../../checks/processes/calls.ts";
+import type { Deliveries } from "../../checks/inputs/deliveries.ts";
 import type { Exit } from "../../checks/evidence/activity.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
 import type { Clue, Explanation } from "../../checks/findings/findings.ts";
-import type { IrregularInput } from "../../checks/irregular-inputs.ts";
+import type { IrregularInput } from "../../checks/inputs/irregular-inputs.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
-import { quote } from "../text.ts";
-import type { TraceStep } from "../types.ts";
+import { quote } from "../text/text.ts";
+import type { TraceStep } from "../model/types.ts";
 import { stepOfCall, stepsOfCalls } from "./call-steps.ts";
 import { nameOf } from "./ledger-steps.ts";
 

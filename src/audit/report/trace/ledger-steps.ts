@@ -1,9 +1,9 @@
-import { TIMES } from "../../checks/times.ts";
+import { TIMES } from "../../checks/common/times.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
-import type { TraceStep } from "../types.ts";
-import { acksConfig, formatSeconds, quote } from "../text.ts";
+import type { TraceStep } from "../model/types.ts";
+import { acksConfig, formatSeconds, quote } from "../text/text.ts";
 import { type ClusterHistory } from "../../checks/evidence/cluster-history.ts";
-import { getOrCreate } from "../../checks/evidence/collections.ts";
+import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Copy } from "../../checks/evidence/histories.ts";
 import type { IdentifiedAttempt, IdHistory } from "../../checks/evidence/id-histories.ts";

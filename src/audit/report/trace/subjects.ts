@@ -1,5 +1,5 @@
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
-import { getOrCreate } from "../../checks/evidence/collections.ts";
+import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { IdentifiedBatch } from "../../checks/evidence/identity.ts";

@@ -1,11 +1,11 @@
-import type { Deliveries } from "../../checks/deliveries.ts";
-import type { Trace, TraceStep } from "../types.ts";
+import type { Deliveries } from "../../checks/inputs/deliveries.ts";
+import type { Trace, TraceStep } from "../model/types.ts";
 import type { TalliedFinding, Tally } from "../../checks/findings/findings.ts";
 import { faultsTouching } from "../../checks/findings/nearby-fault.ts";
-import { isDependencyFault } from "../../../faults/plan.ts";
-import { stallsOf } from "../../checks/cause.ts";
-import { describeLastRequest } from "../non-delivery.ts";
-import { list, quote } from "../text.ts";
+import { isDependencyFault } from "../../../faults/model/plan.ts";
+import { stallsOf } from "../../checks/results/cause.ts";
+import { describeLastRequest } from "../causes/non-delivery-text.ts";
+import { list, quote } from "../text/text.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";
 import type { Arrivals } from "../../checks/evidence/arrivals.ts";
 import type { LogIndex } from "../../checks/evidence/log-index.ts";

@@ -1,4 +1,4 @@
-import { formatList, printable } from "../../../audit/report/text.ts";
+import { formatList, printable } from "../../../audit/report/text/text.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
 import type { GroupSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";

@@ -1,4 +1,4 @@
-import { partitionName, printable } from "../../../audit/report/text.ts";
+import { partitionName, printable } from "../../../audit/report/text/text.ts";
 import type { GroupDetails, GroupMember, PartitionLag, Rated } from "../../api/types.ts";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";

@@ -1,4 +1,4 @@
-import { formatCount, formatOffsets } from "../../../audit/report/text.ts";
+import { formatCount, formatOffsets } from "../../../audit/report/text/text.ts";
 import type { TopicPartitions } from "../../api/types.ts";
 
 /** The text in place of a value that is unknown or does not apply. */

@@ -5,7 +5,7 @@ import {
   FINDING_KINDS,
   SEVERITIES,
   VERDICTS,
-} from "../../../audit/checks/types.ts";
+} from "../../../audit/checks/results/types.ts";
 import {
   type Advice,
   type AuditReport,
@@ -13,12 +13,12 @@ import {
   type Finding,
   type Warning,
   TRACE_STEP_KINDS,
-} from "../../../audit/report/types.ts";
-import { LAST_SEEN } from "../../../audit/checks/non-delivery.ts";
+} from "../../../audit/report/model/types.ts";
+import { LAST_SEEN } from "../../../audit/checks/results/non-delivery.ts";
 import { faultKind } from "../../../faults/table.ts";
 import { TARGET_KINDS } from "../../../timeline/target-traits.ts";
 
-// The runtime form of the audit's report (src/audit/report/types.ts), for the OpenAPI document.
+// The runtime form of the audit's report (src/audit/report/model/types.ts), for the OpenAPI document.
 
 const texts = z.array(z.string());
 const nodeIds = z.array(z.int());

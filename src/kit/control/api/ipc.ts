@@ -1,9 +1,9 @@
 // What a supervisor and its owner, the process that started it, call on each other (decision 0036).
 import type { BrokerAddress } from "../../../timeline/job.ts";
-import type { AuditOptions } from "../../../audit/checks/types.ts";
+import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import type { EvidenceDestination } from "../../../timeline/files.ts";
-import type { AuditReport } from "../../../audit/report/types.ts";
-import type { SessionOptions } from "../../../faults/target.ts";
+import type { AuditReport } from "../../../audit/report/model/types.ts";
+import type { SessionOptions } from "../../../faults/model/fault-target.ts";
 import type { OperationName } from "./operations.ts";
 import type { ClusterInfo, ClusterSpec } from "./types.ts";
 

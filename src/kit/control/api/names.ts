@@ -1,6 +1,6 @@
 // The names that follow from an operation's name. The library and the console's pages load this file, so it
 // imports only types.
-import type { ClusterFault } from "../../../faults/faults.ts";
+import type { ClusterFault } from "../../../faults/model/faults.ts";
 import type { OperationName } from "./operations.ts";
 
 /** Converts the name of an operation or of its input to the CLI's form, such as `power-off` for `powerOff`. */

@@ -4,7 +4,7 @@
 //
 // This file loads zod. The library, the CLI and the console's pages import only its types, and use catalog.ts.
 import * as z from "zod";
-import { FINDING_KINDS, GUARANTEES } from "../../../audit/checks/types.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../../audit/checks/results/types.ts";
 import { input, oneOf } from "../../../base/schema-builders.ts";
 import { unknownName } from "../../../base/unknown-name.ts";
 import { parse } from "../../../client/validate.ts";

@@ -1,7 +1,7 @@
 // The data types of the test kit. All are plain JSON, because the control API carries the same values.
 import type { RequestAction } from "../../../intercept/faults/action-types.ts";
-import type { DiskFaultRule } from "../../../faults/disk-faults.ts";
-import type { TargetInfo } from "../../../faults/target.ts";
+import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
+import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 import type { SecurityInfo, SecurityOptions } from "./security.ts";
 
 export type { TopicRecord } from "../../../client/topic-read.ts";

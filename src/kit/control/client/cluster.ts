@@ -1,12 +1,12 @@
-import type { AuditOptions } from "../../../audit/checks/types.ts";
-import type { AuditReport } from "../../../audit/report/types.ts";
+import type { AuditOptions } from "../../../audit/checks/results/types.ts";
+import type { AuditReport } from "../../../audit/report/model/types.ts";
 import { type ScenarioName, isCrashScenario } from "../../../faults/scenarios/table.ts";
-import type { NodeSelector } from "../../../faults/faults.ts";
+import type { NodeSelector } from "../../../faults/model/faults.ts";
 import { clientConfigOf } from "../api/client-config.ts";
 import { coordinatorKeyOf } from "../api/coordinator-key.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { PartitionState } from "../../../client/topic-problems.ts";
-import type { ScenarioAim, ScenarioResult } from "../../../faults/types.ts";
+import type { ScenarioAim, ScenarioResult } from "../../../faults/model/types.ts";
 import type {
   Acl,
   CertificateKind,

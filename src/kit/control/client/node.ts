@@ -1,6 +1,6 @@
 import { must } from "../../../base/assert.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { DiskFaultRule } from "../../../faults/disk-faults.ts";
+import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
 import type { NodeInfo, NodeRole, NodeState, StartOptions, WaitOptions } from "../api/types.ts";
 import { checked } from "./arguments.ts";
 import type { Connection } from "./connection.ts";

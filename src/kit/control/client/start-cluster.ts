@@ -2,7 +2,7 @@ import type { BrokerAddress } from "../../../timeline/job.ts";
 import type { EvidenceDestination } from "../../../timeline/files.ts";
 import { whyPlatformIsUnsupported } from "../../../base/platform.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { Target } from "../../../faults/target.ts";
+import type { Target } from "../../../faults/model/fault-target.ts";
 import type { NodeLogEntry, SupervisorCalls } from "../api/ipc.ts";
 import type { ClusterSpec } from "../api/types.ts";
 import { checked } from "./arguments.ts";

@@ -8,7 +8,7 @@ import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../../base/node-options.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
-import type { Target, TargetSession } from "../../../faults/target.ts";
+import type { Target, TargetSession } from "../../../faults/model/fault-target.ts";
 import type { Arguments, RemoteObject, SupervisorCalls, SupervisorEvents } from "../api/ipc.ts";
 import type { InputOf, OperationName, OutputOf } from "../api/operations.ts";
 import type { ClusterInfo, ClusterSpec } from "../api/types.ts";

@@ -7,7 +7,7 @@ import { newId } from "../../../client/record-ids.ts";
 import type { Position } from "../../../client/topic-read.ts";
 import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
 import { Deadline, Pending, sleep } from "../../../client/wait.ts";
-import type { AuditReport } from "../../../audit/report/types.ts";
+import type { AuditReport } from "../../../audit/report/model/types.ts";
 import type { FaultInfo, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
 import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";

@@ -1,7 +1,7 @@
 // The target "kafka": Apache Kafka nodes behind a proxy, which reach each other through relays.
 import { join } from "node:path";
 import { KafkaProxy } from "../../wire/kafka/proxy.ts";
-import type { TargetInfo } from "../../../faults/target.ts";
+import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
 import { type KafkaDistribution, openDistribution } from "./distribution.ts";
 import { formatStorage } from "./format.ts";

@@ -1,4 +1,4 @@
-import type { TargetInfo } from "../../../faults/target.ts";
+import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 import type { ClusterProfile } from "../../control/api/types.ts";
 import type { ClusterSecurity } from "../security/cluster-security.ts";
 import type { DataDirectory } from "./data-directory.ts";

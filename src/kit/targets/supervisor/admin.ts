@@ -6,7 +6,7 @@ import { MAX_ENTRIES } from "../../../protocol/codec/limits.ts";
 import type { Encodable, Infer, Message } from "../../../protocol/codec/schema.ts";
 import { errorName, KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
-import type { PartitionLeader } from "../../../faults/target.ts";
+import type { PartitionLeader } from "../../../faults/model/fault-target.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { CoordinatorKey, TopicOptions } from "../../control/api/types.ts";

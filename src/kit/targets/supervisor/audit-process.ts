@@ -3,7 +3,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ignore } from "../../../base/ignore.ts";
-import type { AuditReport } from "../../../audit/report/types.ts";
+import type { AuditReport } from "../../../audit/report/model/types.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { BrokerAddress, FindObstacles } from "../../../timeline/job.ts";
 import type { AuditMessage, AuditOutput, AuditUpdate } from "../audit-main.ts";

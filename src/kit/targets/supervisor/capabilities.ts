@@ -1,7 +1,7 @@
 import { ClusterError } from "../../../client/errors.ts";
-import { type Capability, TARGET_CAPABILITIES } from "../../../faults/faults.ts";
+import { type Capability, TARGET_CAPABILITIES } from "../../../faults/model/faults.ts";
 import { CLUSTER_FAULTS, type ClusterFaultKind } from "../../../faults/table.ts";
-import type { TargetInfo } from "../../../faults/target.ts";
+import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
 import { HoldfastNode } from "../holdfast/node.ts";
 import type { SupervisedNode } from "../nodes/node.ts";

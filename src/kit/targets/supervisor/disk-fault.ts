@@ -1,4 +1,4 @@
-import type { DiskFaultRule } from "../../../faults/disk-faults.ts";
+import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
 import { FaultRuleError, parseFaultRule } from "../../../storage/disk/fault-file.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { InjectedFault } from "./faults.ts";

@@ -1,7 +1,7 @@
 import type { FaultFact } from "../../../timeline/cluster-events.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
 import { ACTIONS } from "../../../intercept/faults/actions.ts";
-import type { FaultKind } from "../../../faults/faults.ts";
+import type { FaultKind } from "../../../faults/model/faults.ts";
 import { sentenceOf } from "../../../faults/table.ts";
 import type { FaultInfo, NodeState } from "../../control/api/types.ts";
 

@@ -1,5 +1,5 @@
 import { Pending } from "../../../client/wait.ts";
-import type { ClusterOverview } from "../../../faults/target.ts";
+import type { ClusterOverview } from "../../../faults/model/fault-target.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import type { NodeInfo } from "../../control/api/types.ts";
 import type { Admin } from "./admin.ts";

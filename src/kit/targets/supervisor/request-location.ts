@@ -7,7 +7,7 @@ import {
   type RequestQuery,
   TRIGGER_APIS,
   type TriggerApi,
-} from "../../../faults/target.ts";
+} from "../../../faults/model/fault-target.ts";
 import type { CoordinatorKey } from "../../control/api/types.ts";
 import type { GatedRequest } from "../../wire/request-gate.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";

@@ -1,6 +1,6 @@
 import type { AffectedNodes } from "../../control/api/operations.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { NodeSelector } from "../../../faults/faults.ts";
+import type { NodeSelector } from "../../../faults/model/faults.ts";
 import type { CoordinatorKey, RequestMatch } from "../../control/api/types.ts";
 import type { PartitionId, SupervisedNode } from "../nodes/node.ts";
 import type { Snapshot } from "./snapshot.ts";

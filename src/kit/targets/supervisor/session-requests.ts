@@ -9,7 +9,7 @@ import {
   type HoldEnding,
   type RequestQuery,
   TRIGGER_APIS,
-} from "../../../faults/target.ts";
+} from "../../../faults/model/fault-target.ts";
 import { type Operations, parseInput } from "../../control/api/operations.ts";
 import type { RequestFaultRule } from "../../control/api/types.ts";
 import type { SupervisedNode } from "../nodes/node.ts";

@@ -5,8 +5,8 @@ import { playCombination } from "../../../faults/play-combination.ts";
 import { playScenario } from "../../../faults/play.ts";
 import { BUILT_IN_SCENARIOS } from "../../../faults/scenarios/built-in.ts";
 import type { AnyScenario } from "../../../faults/selection.ts";
-import type { Target, TargetSession } from "../../../faults/target.ts";
-import type { ScenarioAim } from "../../../faults/types.ts";
+import type { Target, TargetSession } from "../../../faults/model/fault-target.ts";
+import type { ScenarioAim } from "../../../faults/model/types.ts";
 import type { StartedScenario } from "../../control/api/active-faults.ts";
 import type { InputOf, OutputOf } from "../../control/api/operations.ts";
 

@@ -3,7 +3,7 @@ import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
-import type { NodeSelector } from "../../../faults/faults.ts";
+import type { NodeSelector } from "../../../faults/model/faults.ts";
 import { type ClusterFaultKind, type Injected, sentenceOf } from "../../../faults/table.ts";
 import type { ActiveFaults } from "../../control/api/active-faults.ts";
 import { clientConfigOf } from "../../control/api/client-config.ts";

@@ -3,7 +3,7 @@ import { ClusterError } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
 import { clusterSpec } from "../../control/api/schemas.ts";
 import type { ClusterSpec } from "../../control/api/types.ts";
-import type { TargetInfo } from "../../../faults/target.ts";
+import type { TargetInfo } from "../../../faults/model/fault-target.ts";
 
 /** Returns the target that the options name. */
 export function targetOf({ target = "holdfast", kafkaVersion }: ClusterSpec): TargetInfo {

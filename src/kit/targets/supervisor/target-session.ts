@@ -8,7 +8,7 @@ import type {
   ClusterFault,
   DependencyFaultKind,
   ExpiryFaultKind,
-} from "../../../faults/faults.ts";
+} from "../../../faults/model/faults.ts";
 import {
   APPLICATION_FAULTS,
   CLUSTER_FAULTS,
@@ -31,7 +31,7 @@ import {
   type TargetSession,
   type TopicCondition,
   type TriggerApi,
-} from "../../../faults/target.ts";
+} from "../../../faults/model/fault-target.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
 import { operationOf } from "../../control/api/names.ts";
 import { invoke, type Operations, parseInput } from "../../control/api/operations.ts";

@@ -1,13 +1,13 @@
 import { assert } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { KeyedMutex } from "../../../base/keyed-mutex.ts";
-import type { Capability } from "../../../faults/faults.ts";
+import type { Capability } from "../../../faults/model/faults.ts";
 import type {
   ClientExpiry,
   SessionOptions,
   Target,
   TargetSession,
-} from "../../../faults/target.ts";
+} from "../../../faults/model/fault-target.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 import type { RequestGate } from "../../wire/request-gate.ts";
 import { ClusterSession, type SessionDependencies } from "./target-session.ts";

@@ -1,5 +1,5 @@
 import { DEFAULT_TIMEOUT_MS, Pending } from "../../../client/wait.ts";
-import type { TopicCondition } from "../../../faults/target.ts";
+import type { TopicCondition } from "../../../faults/model/fault-target.ts";
 import type { PartitionView } from "../../../server/process/parent.ts";
 import type { Snapshot } from "./snapshot.ts";
 import { nameOf } from "../../../client/topic-problems.ts";

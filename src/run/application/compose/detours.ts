@@ -1,6 +1,6 @@
 import { type Address, addressText } from "../../../base/address.ts";
 import type { Entrance } from "../../relays/relays.ts";
-import { parseLocation } from "../location.ts";
+import { parseLocation } from "../addresses/location.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";
 import type { DependencySpec } from "../dependencies/spec.ts";
 import type { Forwarder } from "./forwarder.ts";

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as z from "zod";
-import { withoutNodeWarnings } from "../../../audit/checks/output/node-warnings.ts";
+import { withoutNodeWarnings } from "../../../audit/checks/processes/node-warnings.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";

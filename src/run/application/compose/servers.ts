@@ -1,7 +1,7 @@
 // Finds the services of a project that the application may call, and leads its calls to the run's relays.
 import { parseAddress } from "../../../base/address.ts";
 import type { NoRelayReason } from "../../../timeline/run-events.ts";
-import { hasUrlWithTls, type Location, parseLocation, requiresTls } from "../location.ts";
+import { hasUrlWithTls, type Location, parseLocation, requiresTls } from "../addresses/location.ts";
 import {
   checkFeedIsReadable,
   type SchemaRegistrySpec,

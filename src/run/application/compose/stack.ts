@@ -13,7 +13,7 @@ import { DEFAULT_NODE_COUNT } from "../../../kit/control/api/schemas.ts";
 import type { ClusterSpec } from "../../../kit/control/api/types.ts";
 import type { Cluster } from "../../../kit/control/client/cluster.ts";
 import { checkPortIsFree, LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
-import type { Situation } from "../../../faults/types.ts";
+import type { Situation } from "../../../faults/model/types.ts";
 import { advertiseOn } from "../../../kit/wire/kafka/advertise.ts";
 import { withAddress } from "../dependencies/dependencies.ts";
 import type { SchemaRegistrySpec } from "../dependencies/schema-registry.ts";

@@ -1,5 +1,5 @@
-import type { Deliveries } from "../../../audit/checks/deliveries.ts";
-import { statusOf } from "../../../audit/checks/status.ts";
+import type { Deliveries } from "../../../audit/checks/inputs/deliveries.ts";
+import { statusOf } from "../../../audit/checks/inputs/status.ts";
 import type { InputVariant } from "../../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../../timeline/writer.ts";
 import { runShell } from "../execution/shell.ts";

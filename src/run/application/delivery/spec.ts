@@ -1,11 +1,11 @@
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { locationsOf, parseIdLocation } from "../../../audit/checks/evidence/id-location.ts";
 import { isSerial } from "../../../audit/checks/evidence/id-matcher.ts";
-import type { Guarantee } from "../../../audit/checks/types.ts";
+import type { Guarantee } from "../../../audit/checks/results/types.ts";
 import type { IdAt } from "../../../timeline/run-events.ts";
-import { withAddresses } from "../address-placeholders.ts";
-import { filledScript } from "../shell-placeholders.ts";
-import type { DependencyOptions } from "../dependency-option.ts";
+import { withAddresses } from "../addresses/address-placeholders.ts";
+import { filledScript } from "../execution/shell-placeholders.ts";
+import type { DependencyOptions } from "../addresses/dependency-option.ts";
 import { ACCEPTED_IN_FILE, ACCEPTED_IN_STDOUT, type AcceptedSpec } from "./accepted.ts";
 import type { Endpoint, EndpointKind } from "./common/endpoint.ts";
 import { type RequestStep, savedNamesOf } from "./common/request-step.ts";

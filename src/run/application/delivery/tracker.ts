@@ -2,7 +2,7 @@ import { randomInt } from "node:crypto";
 import { delay } from "../../../base/clock.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { within } from "../../../client/wait.ts";
-import type { Deliveries } from "../../../audit/checks/deliveries.ts";
+import type { Deliveries } from "../../../audit/checks/inputs/deliveries.ts";
 import {
   type Content,
   type IdFinder,
@@ -10,12 +10,12 @@ import {
   isSerial,
 } from "../../../audit/checks/evidence/id-matcher.ts";
 import { Decoder } from "../../../audit/codecs/decoder.ts";
-import type { FeedControl } from "../../../faults/application.ts";
+import type { FeedControl } from "../../../faults/model/application.ts";
 import type { InputFailure, OutputLine, RunEvent } from "../../../timeline/run-events.ts";
 import type { TimelineWriter } from "../../../timeline/writer.ts";
-import { withBrokers } from "../broker-placeholders.ts";
-import { withPlaceholder } from "../dependency-option.ts";
-import { filledScript } from "../shell-placeholders.ts";
+import { withBrokers } from "../addresses/broker-placeholders.ts";
+import { withPlaceholder } from "../addresses/dependency-option.ts";
+import { filledScript } from "../execution/shell-placeholders.ts";
 import type { AcceptedIds } from "./accepted.ts";
 import { CheckCommand, type SentInput } from "./check-command.ts";
 import type { EndpointContext } from "./common/endpoint.ts";

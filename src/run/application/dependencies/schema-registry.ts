@@ -2,15 +2,19 @@
 // the user names: an application that never calls it must be tested as if it did not exist.
 import type { Address } from "../../../base/address.ts";
 import { ClusterError } from "../../../client/errors.ts";
-import type { InstanceControl, SchemaRegistryControl } from "../../../faults/application.ts";
-import { type ActiveRule, type CallRule, SCHEMA_REGISTRY } from "../../../faults/dependency.ts";
+import type { InstanceControl, SchemaRegistryControl } from "../../../faults/model/application.ts";
+import {
+  type ActiveRule,
+  type CallRule,
+  SCHEMA_REGISTRY,
+} from "../../../faults/model/dependency.ts";
 import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
 import { DependencyRelays, type Entrance } from "../../relays/relays.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
 import type { Environment, Program, Routes } from "../processes/spec.ts";
 import { bystandersAt, checkIsReachable, openRelay, withAddress } from "./dependencies.ts";
-import { type Location, parseLocation } from "../location.ts";
+import { type Location, parseLocation } from "../addresses/location.ts";
 import type { DependencySpec } from "./spec.ts";
 
 const PLACEHOLDER = "schema-registry";

@@ -3,11 +3,11 @@ import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { LOOPBACK } from "../../../kit/targets/nodes/ports.ts";
 import type { DependencyDescription } from "../../../timeline/run-events.ts";
 import type { Dependency } from "../../relays/relays.ts";
-import { withAddresses } from "../address-placeholders.ts";
+import { withAddresses } from "../addresses/address-placeholders.ts";
 import type { DeliverySpec } from "../delivery/spec.ts";
-import { type DependencyOptions, longFormOf } from "../dependency-option.ts";
+import { type DependencyOptions, longFormOf } from "../addresses/dependency-option.ts";
 import { type ApplicationSpec, type Environment, targetsOf } from "../processes/spec.ts";
-import { type Location, parseLocation, requiresTls } from "../location.ts";
+import { type Location, parseLocation, requiresTls } from "../addresses/location.ts";
 
 const NAME = /^[A-Za-z_][\w.-]*$/;
 

@@ -15,8 +15,8 @@ import type { Saved } from "../delivery/common/saved.ts";
 import { reasonOf } from "../delivery/common/text.ts";
 import { runShell } from "../execution/shell.ts";
 import type { SetupStep } from "../options.ts";
-import { withBrokers } from "../broker-placeholders.ts";
-import { filledScript } from "../shell-placeholders.ts";
+import { withBrokers } from "../addresses/broker-placeholders.ts";
+import { filledScript } from "../execution/shell-placeholders.ts";
 import type { Environment, Routes } from "./spec.ts";
 
 const RETRY_MS = 250;

@@ -1,7 +1,7 @@
 // The application's programs: as the options describe them, and as instances that can be started.
 import { must } from "../../../base/assert.ts";
-import { brokerNumbersIn, withBrokers } from "../broker-placeholders.ts";
-import { filledArguments } from "../shell-placeholders.ts";
+import { brokerNumbersIn, withBrokers } from "../addresses/broker-placeholders.ts";
+import { filledArguments } from "../execution/shell-placeholders.ts";
 import type { ApplicationOptions, ProcessOptions, SetupStep } from "../options.ts";
 import type { Execution, ExecutionOptions } from "../execution/execution.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";

@@ -1,5 +1,5 @@
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
-import type { PlanStep } from "../../../faults/plan.ts";
+import type { PlanStep } from "../../../faults/model/plan.ts";
 import type { RunEvent, StepOutcome } from "../../../timeline/run-events.ts";
 import type { Point, Strategy } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";

@@ -1,9 +1,9 @@
 // Attributes the findings and doubts of a trial to its points. What is an error or a doubt is for the checks to decide.
-import type { Doubt, Finding } from "../../../audit/report/types.ts";
-import type { RunReport } from "../../../audit/report/reporter.ts";
-import { knownIn, errorsIn } from "../../../audit/report/verdict.ts";
-import type { ScenarioResult } from "../../../faults/types.ts";
-import { withoutSteps } from "../../../faults/plan.ts";
+import type { Doubt, Finding } from "../../../audit/report/model/types.ts";
+import type { RunReport } from "../../../audit/report/model/reporter.ts";
+import { knownIn, errorsIn } from "../../../audit/report/summary/verdict.ts";
+import type { ScenarioResult } from "../../../faults/model/types.ts";
+import { withoutSteps } from "../../../faults/model/plan.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { SearchPoint } from "./point.ts";
 import type { Attempt } from "./attempts.ts";

@@ -10,9 +10,9 @@ import {
   createDirectories,
   replaceFile,
   writeReports,
-} from "../../../audit/report/files.ts";
-import { readJsonFile } from "../config.ts";
-import { copyRun, PARTS, STATE_FILE } from "../saved-run.ts";
+} from "../../../audit/report/formats/files.ts";
+import { readJsonFile } from "../config/config.ts";
+import { copyRun, PARTS, STATE_FILE } from "../saved/saved-run.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 

@@ -2,11 +2,11 @@
 // give it. The list is a function of the state, and grows as results reveal the requests of recoveries.
 // Enumeration with reduction follows Filibuster (Meiklejohn et al., SoCC 2021).
 import { groupBy } from "../../../base/group-by.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
 import { capabilitiesFor, isApplicationFault } from "../../../faults/table.ts";
 import { outcomesOf } from "../../outcomes/catalogue.ts";
 import type { RequestTraits } from "../../outcomes/types.ts";
-import type { TriggerApi } from "../../../faults/target.ts";
+import type { TriggerApi } from "../../../faults/model/fault-target.ts";
 import {
   type Aim,
   type SearchPoint,

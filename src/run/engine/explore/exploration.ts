@@ -1,16 +1,16 @@
 import type { Clock } from "../../../base/clock.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
-import { RunViews } from "../../../audit/checks/views.ts";
-import type { ExplorationProgress, PointState } from "../../../audit/report/exploration/types.ts";
-import { describeDoubt } from "../../../audit/report/doubts.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import { RunViews } from "../../../audit/checks/trial/views.ts";
+import type { ExplorationProgress, PointState } from "../../../audit/report/model/exploration.ts";
+import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
 import {
   doubtLaterStarts,
   describeRemark,
   type Remark,
 } from "../../../audit/report/exploration/doubts.ts";
-import type { RunReport } from "../../../audit/report/reporter.ts";
-import { breakdownsIn, errorsIn } from "../../../audit/report/verdict.ts";
-import type { TrialContext, TrialResult } from "../trial.ts";
+import type { RunReport } from "../../../audit/report/model/reporter.ts";
+import { breakdownsIn, errorsIn } from "../../../audit/report/summary/verdict.ts";
+import type { TrialContext, TrialResult } from "../trial/trial.ts";
 import { FixedPlan } from "../strategies/fixed-plan.ts";
 import { type Attempt, Attempts } from "./attempts.ts";
 import { type ExploreConfig, withoutChangedFiles } from "./config.ts";
@@ -23,8 +23,8 @@ import { Search } from "./search.ts";
 import type { State } from "./state.ts";
 import { SurveyReader } from "./survey.ts";
 import { JOBS_WARNING } from "../../../audit/report/combine.ts";
-import { Scheduler, type SchedulerDependencies } from "../scheduler.ts";
-import type { PlanStep } from "../../../faults/plan.ts";
+import { Scheduler, type SchedulerDependencies } from "../jobs/scheduler.ts";
+import type { PlanStep } from "../../../faults/model/plan.ts";
 
 /** The time that a run needs besides its points, as a factor. */
 const OVERHEAD = 1.25;

@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
-import type { PointState } from "../../../audit/report/exploration/types.ts";
+import type { PointState } from "../../../audit/report/model/exploration.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { pointsOf } from "./enumeration.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import { initialState, type State } from "./state.ts";
 import { mergeTraits, type Survey } from "./survey.ts";
 import { combine, doubtMissingShards } from "../../../audit/report/combine.ts";
-import type { RunReport } from "../../../audit/report/reporter.ts";
+import type { RunReport } from "../../../audit/report/model/reporter.ts";
 
 /** If two shards have a result for one point, the state that comes first here wins. */
 const PRECEDENCE: readonly PointState[] = [

@@ -1,4 +1,4 @@
-import type { RunOptions } from "../options.ts";
+import type { RunOptions } from "../options/options.ts";
 
 /** The options of {@link explore}: those of a run that describe the application and the cluster, and these. */
 export interface ExploreOptions extends Omit<

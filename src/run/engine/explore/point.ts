@@ -1,10 +1,10 @@
 // The points of an exploration, with the properties by which it orders and shards them.
 import { createHash } from "node:crypto";
-import { TIMES } from "../../../audit/checks/times.ts";
-import type { FaultPoint, PointState } from "../../../audit/report/exploration/types.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import type { FaultPoint, PointState } from "../../../audit/report/model/exploration.ts";
 import { isApplicationFault } from "../../../faults/table.ts";
 import type { Outcome, RequestTraits } from "../../outcomes/types.ts";
-import type { PlanStep, Trigger } from "../../../faults/plan.ts";
+import type { PlanStep, Trigger } from "../../../faults/model/plan.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../../../faults/scenarios/irregular-input.ts";
 import { priorityOf } from "../../../faults/selection.ts";
 import type { Point } from "../strategies/strategy.ts";

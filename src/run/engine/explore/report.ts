@@ -6,20 +6,20 @@ import type {
   DistinctFailure,
   ExplorationDetails,
   FaultPoint,
-} from "../../../audit/report/exploration/types.ts";
+} from "../../../audit/report/model/exploration.ts";
 import { atPoints, doubtUntried } from "../../../audit/report/exploration/doubts.ts";
-import { describeDoubt } from "../../../audit/report/doubts.ts";
-import type { Doubt } from "../../../audit/report/types.ts";
-import { knownIn, titlesOf } from "../../../audit/report/verdict.ts";
-import { type Plan, PLAN_VERSION } from "../../../faults/plan.ts";
-import { replayCommandOf } from "../saved-run.ts";
+import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
+import type { Doubt } from "../../../audit/report/model/types.ts";
+import { knownIn, titlesOf } from "../../../audit/report/summary/verdict.ts";
+import { type Plan, PLAN_VERSION } from "../../../faults/model/plan.ts";
+import { replayCommandOf } from "../saved/saved-run.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { Failure, State } from "./state.ts";
 import { combine, withVerdict } from "../../../audit/report/combine.ts";
-import type { RunReport } from "../../../audit/report/reporter.ts";
-import { withRunWarnings } from "../../../audit/report/warnings.ts";
+import type { RunReport } from "../../../audit/report/model/reporter.ts";
+import { withRunWarnings } from "../../../audit/report/findings/warnings.ts";
 
 /** `directory` is that of the exploration. */
 export function reportOf(

@@ -1,5 +1,5 @@
 // The order in which an exploration tries its points.
-import { TIMES } from "../../../audit/checks/times.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";
 import type { State } from "./state.ts";

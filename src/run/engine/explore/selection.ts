@@ -1,6 +1,6 @@
 import { CATALOGUE } from "../../outcomes/catalogue.ts";
 import type { RequestTraits } from "../../outcomes/types.ts";
-import { TRIGGER_APIS, type TriggerApi } from "../../../faults/target.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../../faults/model/fault-target.ts";
 import { isSteadyApi } from "./survey.ts";
 
 // The keys of an object literal are the ones that its type lists.

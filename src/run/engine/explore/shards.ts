@@ -5,13 +5,13 @@ import { isDeepStrictEqual } from "node:util";
 import { must } from "../../../base/assert.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { doubtMissingShards } from "../../../audit/report/combine.ts";
-import { reportPathsOf, writeReports } from "../../../audit/report/files.ts";
-import type { Part, RunReport, Shard } from "../../../audit/report/reporter.ts";
-import type { Doubt } from "../../../audit/report/types.ts";
+import { reportPathsOf, writeReports } from "../../../audit/report/formats/files.ts";
+import type { Part, RunReport, Shard } from "../../../audit/report/model/reporter.ts";
+import type { Doubt } from "../../../audit/report/model/types.ts";
 import { ExplorationDirectory } from "./directory.ts";
 import { mergeExplorations } from "./merge.ts";
-import { partOf, reportOfParts } from "../parts.ts";
-import { withReportDirectory } from "../report-directory.ts";
+import { partOf, reportOfParts } from "../jobs/parts.ts";
+import { withReportDirectory } from "../saved/report-directory.ts";
 import {
   clearDirectory,
   copyRun,
@@ -20,7 +20,7 @@ import {
   readReport,
   readSavedRun,
   STATE_FILE,
-} from "../saved-run.ts";
+} from "../saved/saved-run.ts";
 
 /** Resolves with the report of the whole, which it saves in `destination`. src/index.ts documents it. */
 export async function merge(

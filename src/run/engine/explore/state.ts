@@ -1,16 +1,16 @@
 // The state of an exploration. It is plain JSON, from which the fault points, the order of the search and the
 // report all follow. It is therefore all that must be saved to resume an exploration or to merge its shards.
-import type { Doubt } from "../../../audit/report/types.ts";
+import type { Doubt } from "../../../audit/report/model/types.ts";
 import type {
   DistinctFailure,
   ExplorationDetails,
   PointState,
-} from "../../../audit/report/exploration/types.ts";
+} from "../../../audit/report/model/exploration.ts";
 import type { RequestTraits } from "../../outcomes/types.ts";
-import type { PlanStep } from "../../../faults/plan.ts";
+import type { PlanStep } from "../../../faults/model/plan.ts";
 import type { Point } from "../strategies/strategy.ts";
 import type { Survey } from "./survey.ts";
-import type { RunReport, Shard } from "../../../audit/report/reporter.ts";
+import type { RunReport, Shard } from "../../../audit/report/model/reporter.ts";
 
 /** The options that decide which points an exploration has. */
 export interface Settings {

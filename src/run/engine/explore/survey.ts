@@ -1,12 +1,12 @@
 // The requests of an application, as an exploration has observed them. A survey is plain JSON, and part of the saved state.
 import { groupBy } from "../../../base/group-by.ts";
-import { getOrCreate } from "../../../audit/checks/evidence/collections.ts";
-import { Occurrences } from "../../../audit/checks/occurrences.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
-import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
+import { getOrCreate } from "../../../audit/checks/common/collections.ts";
+import { Occurrences } from "../../../audit/checks/common/occurrences.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/processes/process-traffic.ts";
 import type { RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
-import type { Capability } from "../../../faults/faults.ts";
+import type { Capability } from "../../../faults/model/faults.ts";
 import type { RequestTraits } from "../../outcomes/types.ts";
 import { DEFAULT_OUTAGE_MS } from "../../../faults/play.ts";
 import {
@@ -20,10 +20,10 @@ import {
   timeoutOf,
   type TrafficView,
 } from "../../../faults/selection.ts";
-import { TRIGGER_APIS, type TriggerApi } from "../../../faults/target.ts";
-import type { Situation } from "../../../faults/types.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../../faults/model/fault-target.ts";
+import type { Situation } from "../../../faults/model/types.ts";
 import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
-import type { RunConfig } from "../config.ts";
+import type { RunConfig } from "../config/config.ts";
 
 /** The APIs that a client sends for as long as it works. */
 const STEADY_APIS: ReadonlySet<TriggerApi> = new Set([

@@ -1,13 +1,13 @@
 // The table of a run's options, in the sections of `holdfast run --help`. docs/internals/extending.md says how to add one.
 import { PROFILES } from "../../../server/config/profiles.ts";
-import { FINDING_KINDS, GUARANTEES } from "../../../audit/checks/types.ts";
-import type { Plan } from "../../../faults/plan.ts";
+import { FINDING_KINDS, GUARANTEES } from "../../../audit/checks/results/types.ts";
+import type { Plan } from "../../../faults/model/plan.ts";
 import { SCENARIO_SETS } from "../../../faults/selection.ts";
-import type { Scenario } from "../../../faults/types.ts";
-import type { Reporter, Shard } from "../../../audit/report/reporter.ts";
+import type { Scenario } from "../../../faults/model/types.ts";
+import type { Reporter, Shard } from "../../../audit/report/model/reporter.ts";
 import type { RunOptionDefinition } from "./definition.ts";
 import * as save from "./saving.ts";
-import type { RunOptions } from "../options.ts";
+import type { RunOptions } from "../options/options.ts";
 import type { SchemaKit } from "./schema-kit.ts";
 import * as values from "./values.ts";
 import { TARGET_KINDS } from "../../../timeline/target-traits.ts";

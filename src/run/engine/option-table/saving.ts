@@ -1,10 +1,10 @@
 // What a run saves of an option: the values of `RunOptionDefinition.save`.
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import { hasId } from "../../application/delivery/common/templates.ts";
-import { originOf } from "../../application/location.ts";
-import { longFormOf } from "../../application/dependency-option.ts";
+import { originOf } from "../../application/addresses/location.ts";
+import { longFormOf } from "../../application/addresses/dependency-option.ts";
 import type { Config } from "../../../kit/control/api/types.ts";
-import type { RunOptions } from "../options.ts";
+import type { RunOptions } from "../options/options.ts";
 
 type Withhold = (part: string) => void;
 type Value<Name extends keyof RunOptions> = NonNullable<RunOptions[Name]>;

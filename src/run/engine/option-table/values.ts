@@ -6,11 +6,11 @@ import { unknownName } from "../../../base/unknown-name.ts";
 import { messageOf } from "../../../client/errors.ts";
 import { SHELL } from "../../application/execution/process-tree.ts";
 import type { RequestStep } from "../../application/delivery/common/request-step.ts";
-import type { DependencyOptions } from "../../application/dependency-option.ts";
+import type { DependencyOptions } from "../../application/addresses/dependency-option.ts";
 import type { SetupStep } from "../../application/options.ts";
 import type { TopicOptions } from "../../../kit/control/api/types.ts";
 import type { SchemaBuilder, SchemaKit } from "./schema-kit.ts";
-import { KNOWN_PRINCIPLES } from "../../../audit/checks/principle.ts";
+import { KNOWN_PRINCIPLES } from "../../../audit/checks/verdict/principle.ts";
 import { FAULT_CLASSES, type KnownEntry } from "../../../timeline/known-entry.ts";
 
 export interface ValueType<T> {

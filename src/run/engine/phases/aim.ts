@@ -1,6 +1,6 @@
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import { SystemClock } from "../../../base/clock.ts";
-import type { Target, TargetSession } from "../../../faults/target.ts";
+import type { Target, TargetSession } from "../../../faults/model/fault-target.ts";
 import type { Monitor } from "./monitor.ts";
 
 const clock = new SystemClock();

@@ -1,8 +1,8 @@
 // The first phase: wait until the application works without faults. If it does not, nothing that a fault does to it
 // would mean anything, and `Deliveries.doubts` says why.
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
-import type { Deliveries } from "../../../audit/checks/deliveries.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
+import type { Deliveries } from "../../../audit/checks/inputs/deliveries.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
 import type { LiveState } from "./monitor.ts";
 
 /** The number of inputs from which the baseline learns how many outputs an input has. */

@@ -1,21 +1,21 @@
 // The second phase: the points of a strategy.
 import { ignore } from "../../../base/ignore.ts";
-import type { LikelyFindings } from "../../../audit/checks/likely-findings.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
-import type { PlanStep } from "../../../faults/plan.ts";
+import type { LikelyFindings } from "../../../audit/checks/trial/likely-findings.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import type { PlanStep } from "../../../faults/model/plan.ts";
 import { PlanPlayer, type PlayerDependencies } from "../../../faults/player.ts";
 import { mayRedeliver, stageOfStep } from "../../../faults/selection.ts";
 import { stepNameOf } from "../../../faults/target-limits.ts";
-import type { TargetSession } from "../../../faults/target.ts";
-import type { ScenarioResult } from "../../../faults/types.ts";
+import type { TargetSession } from "../../../faults/model/fault-target.ts";
+import type { ScenarioResult } from "../../../faults/model/types.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
-import type { RunConfig } from "../config.ts";
+import type { RunConfig } from "../config/config.ts";
 import { expectsFirstCommit, type Point, type Strategy } from "../strategies/strategy.ts";
 import type { LiveState } from "./monitor.ts";
 import type { Recovery } from "./recovery.ts";
 import { StepLog } from "./step-log.ts";
-import type { Finding } from "../../../audit/report/types.ts";
-import { failedStepsOf, type StepSpan } from "./failed-steps.ts";
+import type { Finding } from "../../../audit/report/model/types.ts";
+import { failedStepsOf, type StepSpan } from "../config/failed-steps.ts";
 
 export interface FaultPhaseDependencies extends Omit<PlayerDependencies, "scenarios"> {
   readonly timeline: EventSink;

@@ -1,10 +1,10 @@
 // The start and the end of a trial. Between them, the phases treat a service and a command alike.
 import { SystemClock, type Timer } from "../../../base/clock.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
-import { isFaultStep } from "../../../faults/plan.ts";
-import type { TargetSession } from "../../../faults/target.ts";
-import { countOf, formatSeconds } from "../../../audit/report/text.ts";
-import type { RunConfig } from "../config.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import { isFaultStep } from "../../../faults/model/plan.ts";
+import type { TargetSession } from "../../../faults/model/fault-target.ts";
+import { countOf, formatSeconds } from "../../../audit/report/text/text.ts";
+import type { RunConfig } from "../config/config.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { type BaselineDependencies, waitForBaseline } from "./baseline.ts";
 import type { FaultPhase } from "./faults.ts";

@@ -9,7 +9,10 @@ import { type RequestLogEntry, RequestLogTail } from "../../../intercept/supervi
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";
 import type { Setup } from "../../application/processes/setup.ts";
-import { type ObservedTraffic, UNKNOWN_PROCESS } from "../../../audit/checks/traffic.ts";
+import {
+  type ObservedTraffic,
+  UNKNOWN_PROCESS,
+} from "../../../audit/checks/processes/process-traffic.ts";
 import type { EventSink, TimelineWriter } from "../../../timeline/writer.ts";
 
 const TRAFFIC_POLL_MS = 50;

@@ -1,7 +1,7 @@
 import { ignore } from "../../../base/ignore.ts";
 import type { Liveness } from "../../../audit/checks/liveness/liveness.ts";
-import type { Block, WaitStatus } from "../../../audit/checks/liveness/types.ts";
-import { type HeldRequest, TRIGGER_APIS } from "../../../faults/target.ts";
+import type { Block, WaitStatus } from "../../../audit/checks/results/liveness.ts";
+import { type HeldRequest, TRIGGER_APIS } from "../../../faults/model/fault-target.ts";
 import type { WaitGoal } from "../../../timeline/run-events.ts";
 import type { LiveState } from "./monitor.ts";
 

@@ -1,5 +1,5 @@
-import { isFaultStep, type PlanStep } from "../../../faults/plan.ts";
-import type { ScenarioResult } from "../../../faults/types.ts";
+import { isFaultStep, type PlanStep } from "../../../faults/model/plan.ts";
+import type { ScenarioResult } from "../../../faults/model/types.ts";
 import type { StepOutcome } from "../../../timeline/run-events.ts";
 import type { EventSink } from "../../../timeline/writer.ts";
 import { identifiedStepsOf, type Point } from "../strategies/strategy.ts";

@@ -1,6 +1,6 @@
 // Follow the error path: if a failing output provokes a new kind of write, such as one to a retry topic, a dead letter or
 // a compensating call, the step is repeated, and that write fails too.
-import type { Write } from "../../../faults/plan.ts";
+import type { Write } from "../../../faults/model/plan.ts";
 import { type AnyScenario, isWrite } from "../../../faults/selection.ts";
 import type { RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";

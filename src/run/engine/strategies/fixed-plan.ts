@@ -1,4 +1,4 @@
-import type { PlanStep } from "../../../faults/plan.ts";
+import type { PlanStep } from "../../../faults/model/plan.ts";
 import { splitAtPauses } from "../../../faults/player.ts";
 import { stepNameOf } from "../../../faults/target-limits.ts";
 import type { Point, Strategy } from "./strategy.ts";

@@ -1,8 +1,8 @@
 import { must } from "../../../base/assert.ts";
 import { randomBelow, SeededRandom, shuffled } from "../../../base/random.ts";
-import { TIMES } from "../../../audit/checks/times.ts";
-import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
-import { type PlanStep, type ScenarioStep, withoutSteps } from "../../../faults/plan.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/processes/process-traffic.ts";
+import { type PlanStep, type ScenarioStep, withoutSteps } from "../../../faults/model/plan.ts";
 import {
   aimsOf,
   type AnyScenario,
@@ -15,10 +15,10 @@ import {
   STAGES,
   timeoutOf,
 } from "../../../faults/selection.ts";
-import { WRITES } from "../../../faults/steps.ts";
-import type { Interval } from "../../../faults/traffic-summary.ts";
+import { WRITES } from "../../../faults/steps/steps.ts";
+import type { Interval } from "../../../faults/model/traffic-summary.ts";
 import type { RunEvent } from "../../../timeline/run-events.ts";
-import type { RunConfig } from "../config.ts";
+import type { RunConfig } from "../config/config.ts";
 import { ErrorPaths } from "./error-paths.ts";
 import { withStartTimeout } from "./fixed-plan.ts";
 import {

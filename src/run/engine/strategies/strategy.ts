@@ -1,6 +1,6 @@
-import { TIMES } from "../../../audit/checks/times.ts";
-import type { ObservedTraffic } from "../../../audit/checks/traffic.ts";
-import type { PlanStep, ScenarioStep } from "../../../faults/plan.ts";
+import { TIMES } from "../../../audit/checks/common/times.ts";
+import type { ObservedTraffic } from "../../../audit/checks/processes/process-traffic.ts";
+import type { PlanStep, ScenarioStep } from "../../../faults/model/plan.ts";
 import { stepNameOf } from "../../../faults/target-limits.ts";
 import type { StepIdentity } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";

@@ -25,7 +25,7 @@ import type { HostedTopic } from "../../../replica/hosted-topic.ts";
 import type { ReplicaManager } from "../../../replica/manager.ts";
 import type { LeaderPartition } from "../../../replica/partition/leader-partition.ts";
 import { toKafkaError } from "../../../replica/partition/errors.ts";
-import type { TrafficCounters } from "../../../replica/partition/traffic.ts";
+import type { TrafficCounters } from "../../../replica/partition/traffic-counters.ts";
 import type { LogAppendResult } from "../../../storage/log/log.ts";
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
 import { isInternalTopic } from "../../../protocol/topic-names.ts";

@@ -9,7 +9,7 @@ import type { FindCoordinatorResponse } from "../../../protocol/messages/10-find
 import { coordinatorPartition } from "../../../protocol/partition-for-key.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../../protocol/topic-names.ts";
 import { handlerFor, type RequestContext, type TypedApiHandler } from "../api-handler.ts";
-import type { ApiError } from "../../controller/controller.ts";
+import type { ApiError } from "../../controller/core/controller.ts";
 import type { BrokerEndPoint } from "../../metadata/image-queries.ts";
 
 type Coordinator = FindCoordinatorResponse["coordinators"][number];

@@ -1,7 +1,7 @@
 import { must } from "../../../base/assert.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { APIS } from "../../../protocol/apis.ts";
-import { type ApiError, apiError, errorFields } from "../../controller/controller.ts";
+import { type ApiError, apiError, errorFields } from "../../controller/core/controller.ts";
 import { matchesFilter, patternKey, validateFilter } from "../../security/acl/binding.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import { type AclAdminDependencies, SECURITY_DISABLED } from "./acl-admin.ts";

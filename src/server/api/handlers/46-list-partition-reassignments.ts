@@ -1,7 +1,7 @@
 import { APIS } from "../../../protocol/apis.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
-import { apiError } from "../../controller/controller.ts";
+import { apiError } from "../../controller/core/controller.ts";
 import {
   LIST_PARTITION_REASSIGNMENTS,
   reassignmentList,

@@ -1,7 +1,7 @@
 import { APIS } from "../../../protocol/apis.ts";
 import type { DescribeClientQuotasRequest } from "../../../protocol/messages/48-describe-client-quotas.ts";
 import { QUOTA_ENTITY_TYPES } from "../../controller/client-quotas.ts";
-import { type ApiError, apiError, errorFields } from "../../controller/controller.ts";
+import { type ApiError, apiError, errorFields } from "../../controller/core/controller.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 import type { QuotaEntity } from "../../metadata/image.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";

@@ -5,7 +5,7 @@ import type {
   DescribeClusterResponse,
 } from "../../../protocol/messages/60-describe-cluster.ts";
 import { handlerFor, type TypedApiHandler } from "../api-handler.ts";
-import { type ApiError, apiError } from "../../controller/controller.ts";
+import { type ApiError, apiError } from "../../controller/core/controller.ts";
 import type { MetadataImage } from "../../metadata/image.ts";
 import {
   type ControllerChoice,

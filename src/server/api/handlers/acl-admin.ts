@@ -1,5 +1,5 @@
 import { STANDARD_AUTHORIZER } from "../../config/keys-authorizer.ts";
-import { apiError } from "../../controller/controller.ts";
+import { apiError } from "../../controller/core/controller.ts";
 import type { MetadataManager } from "../../lifecycle/metadata-manager.ts";
 
 /** The dependencies of the DescribeAcls, CreateAcls and DeleteAcls handlers. */

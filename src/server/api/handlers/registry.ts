@@ -73,7 +73,7 @@ import { addRaftVoterHandler } from "./80-add-raft-voter.ts";
 import { removeRaftVoterHandler } from "./81-remove-raft-voter.ts";
 import type { LeaderLookup } from "./leader-hints.ts";
 import { AutoTopicCreation } from "../../lifecycle/auto-topic-creation.ts";
-import { SUPPORTED_FEATURES } from "../../controller/controller.ts";
+import { SUPPORTED_FEATURES } from "../../controller/core/controller.ts";
 import {
   type ControllerChoice,
   currentLeader,

@@ -1,7 +1,7 @@
 import type { Clock } from "../../../base/clock.ts";
 import type { Logger } from "../../../base/logger.ts";
 import type { TopicConfigs } from "../../metadata/topic-configs.ts";
-import type { ActiveController } from "../active-controller.ts";
+import type { ActiveController } from "../core/active-controller.ts";
 import type { BrokerHeartbeatManager } from "./heartbeat-manager.ts";
 import { type BrokerIncarnation, fenceDeadBroker } from "./operations.ts";
 

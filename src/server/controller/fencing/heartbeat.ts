@@ -10,7 +10,7 @@ import {
   unfenceBroker,
 } from "./operations.ts";
 import type { BrokerHeartbeatManager } from "./heartbeat-manager.ts";
-import { chainOperations, type ControllerResult } from "../controller.ts";
+import { chainOperations, type ControllerResult } from "../core/controller.ts";
 import { type BrokerImage, LOST_DIRECTORY, type MetadataImage } from "../../metadata/image.ts";
 import type { TopicConfigs } from "../../metadata/topic-configs.ts";
 

@@ -3,14 +3,14 @@ import type { Uuid } from "../../../base/ids.ts";
 import { KafkaError } from "../../../protocol/errors/kafka-error.ts";
 import { encodeMetadataRecord, type METADATA_RECORDS } from "../../../protocol/metadata-records.ts";
 import type { Encodable } from "../../../protocol/codec/schema.ts";
-import { chainOperations, type ControllerResult, metadataRecord } from "../controller.ts";
+import { chainOperations, type ControllerResult, metadataRecord } from "../core/controller.ts";
 import {
   type BrokerImage,
   type MetadataImage,
   NO_LEADER,
   type PartitionImage,
 } from "../../metadata/image.ts";
-import { canLeadIn, type PartitionTarget, updatePartitions } from "../partition-change.ts";
+import { canLeadIn, type PartitionTarget, updatePartitions } from "../core/partition-change.ts";
 import { FENCE, UNFENCE } from "../../metadata/record-replay.ts";
 import { replicaDirectory } from "../../metadata/replica-directories.ts";
 import type { TopicConfigs } from "../../metadata/topic-configs.ts";

@@ -1,5 +1,5 @@
-import { FINDING_KINDS, type FindingKind } from "../../../../src/audit/checks/types.ts";
-import type { AuditReport, Finding } from "../../../../src/audit/report/types.ts";
+import { FINDING_KINDS, type FindingKind } from "../../../../src/audit/checks/results/types.ts";
+import type { AuditReport, Finding } from "../../../../src/audit/report/model/types.ts";
 import type { CheckResult } from "../../../../src/sim/runtime/check-result.ts";
 import { type Expectation, recordName } from "./expectations.ts";
 import { PAYMENTS } from "./plan.ts";

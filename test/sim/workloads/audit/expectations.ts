@@ -1,4 +1,4 @@
-import type { FindingKind } from "../../../../src/audit/checks/types.ts";
+import type { FindingKind } from "../../../../src/audit/checks/results/types.ts";
 import type { ClientTransaction } from "../../../../src/sim/clients/transaction-history.ts";
 import { type Consumption, type ConsumerOptions, MAX_FETCHED_OFFSETS } from "./consumer.ts";
 import { PAYMENTS } from "./plan.ts";

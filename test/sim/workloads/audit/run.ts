@@ -1,4 +1,4 @@
-import type { AuditReport } from "../../../../src/audit/report/types.ts";
+import type { AuditReport } from "../../../../src/audit/report/model/types.ts";
 import { auditCluster } from "../../../../src/audit/report/audit.ts";
 import { type Random, randomBelow, SeededRandom } from "../../../../src/base/random.ts";
 import { partitionsOf } from "../../../../src/sim/clients/cluster-client.ts";

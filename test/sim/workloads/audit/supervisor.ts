@@ -14,7 +14,7 @@ import type { RequestFaultHost, RequestRule } from "../../../../src/intercept/fa
 import { LedgerWriter } from "../../../../src/intercept/ledger/files.ts";
 import type { RequestLogEntry } from "../../../../src/intercept/supervised/request-log.ts";
 import type { LedgerHost } from "../../../../src/intercept/ledger/host.ts";
-import type { FaultKind } from "../../../../src/faults/faults.ts";
+import type { FaultKind } from "../../../../src/faults/model/faults.ts";
 import type { Profile } from "../../../../src/server/config/profiles.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { ClusterWorld } from "../../../../src/sim/cluster/world.ts";

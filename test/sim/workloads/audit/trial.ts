@@ -1,5 +1,5 @@
 import type { Random } from "../../../../src/base/random.ts";
-import { RunViews } from "../../../../src/audit/checks/views.ts";
+import { RunViews } from "../../../../src/audit/checks/trial/views.ts";
 import { FEED_CLIENT_ID, type WaitGoal } from "../../../../src/timeline/run-events.ts";
 import { TimelineWriter } from "../../../../src/timeline/writer.ts";
 import { APIS } from "../../../../src/protocol/apis.ts";

@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { getOrCreate } from "../../../../src/audit/checks/evidence/collections.ts";
+import { getOrCreate } from "../../../../src/audit/checks/common/collections.ts";
 import { auditCluster } from "../../../../src/audit/report/audit.ts";
-import { renderHtml } from "../../../../src/audit/report/html.ts";
-import { formatLines } from "../../../../src/audit/report/layout.ts";
-import { summaryOf } from "../../../../src/audit/report/summary.ts";
-import type { AuditReport } from "../../../../src/audit/report/types.ts";
-import { errorsIn, groupFindings } from "../../../../src/audit/report/verdict.ts";
+import { renderHtml } from "../../../../src/audit/report/html/html.ts";
+import { formatLines } from "../../../../src/audit/report/summary/layout.ts";
+import { summaryOf } from "../../../../src/audit/report/summary/summary.ts";
+import type { AuditReport } from "../../../../src/audit/report/model/types.ts";
+import { errorsIn, groupFindings } from "../../../../src/audit/report/summary/verdict.ts";
 import { RUN } from "../../../support/audit-reports.ts";
 import { expectPitfall, PITFALLS } from "../../../support/pitfalls.ts";
 import {

@@ -1,9 +1,9 @@
 // Advice must not lead into a known bug of a client. Each such bug needs a row here, so a new one forces a look at the advice.
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import type { Fix, Framework, Library } from "../../../../src/audit/checks/cause.ts";
-import { describeFix } from "../../../../src/audit/report/advice.ts";
-import { CLIENT_BUGS } from "../../../../src/audit/report/client-bug-table.ts";
+import type { Fix, Framework, Library } from "../../../../src/audit/checks/results/cause.ts";
+import { describeFix } from "../../../../src/audit/report/advice/advice.ts";
+import { CLIENT_BUGS } from "../../../../src/audit/report/advice/client-bug-table.ts";
 
 /** A client, the changes that expose it to a bug, and the words with which each of their fixes avoids it. */
 type Exposure = [Library | `${Library}/${Framework}`, Fix["changes"], RegExp];

@@ -3,12 +3,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { writeReports } from "../../../../src/audit/report/files.ts";
-import { renderHtml } from "../../../../src/audit/report/html.ts";
-import { renderJunit } from "../../../../src/audit/report/junit.ts";
-import { markup, prose } from "../../../../src/audit/report/markup.ts";
-import { formatSummary } from "../../../../src/audit/report/summary.ts";
-import { withRunWarnings } from "../../../../src/audit/report/warnings.ts";
+import { writeReports } from "../../../../src/audit/report/formats/files.ts";
+import { renderHtml } from "../../../../src/audit/report/html/html.ts";
+import { renderJunit } from "../../../../src/audit/report/formats/junit.ts";
+import { markup, prose } from "../../../../src/audit/report/text/markup.ts";
+import { formatSummary } from "../../../../src/audit/report/summary/summary.ts";
+import { withRunWarnings } from "../../../../src/audit/report/findings/warnings.ts";
 import {
   auditReport,
   DUPLICATED,

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { auditCommand } from "../../../../src/cli/cluster/audit.ts";
 import { Script } from "../../audit/checks/support/script.ts";
 
-vi.mock("../../../../src/run/engine/saved-audit.ts", () => ({
+vi.mock("../../../../src/run/engine/saved/saved-audit.ts", () => ({
   auditSavedRun() {
     const script = new Script();
     script.send(["a"]);

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { ClusterError } from "../../../../src/client/errors.ts";
-import type { ApplicationControl } from "../../../../src/faults/application.ts";
+import type { ApplicationControl } from "../../../../src/faults/model/application.ts";
 import { COMBINATIONS } from "../../../../src/faults/combinations/table.ts";
-import { SCHEMA_REGISTRY } from "../../../../src/faults/dependency.ts";
-import type { ScenarioStep } from "../../../../src/faults/plan.ts";
-import { TRIGGER_APIS, type TriggerApi } from "../../../../src/faults/target.ts";
+import { SCHEMA_REGISTRY } from "../../../../src/faults/model/dependency.ts";
+import type { ScenarioStep } from "../../../../src/faults/model/plan.ts";
+import { TRIGGER_APIS, type TriggerApi } from "../../../../src/faults/model/fault-target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { type Changes, OUTPUT, play } from "./support.ts";
 

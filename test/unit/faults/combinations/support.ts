@@ -3,10 +3,10 @@ import type {
   ApplicationControl,
   FeedControl,
   OutputView,
-} from "../../../../src/faults/application.ts";
-import type { DependencyControl } from "../../../../src/faults/dependency.ts";
-import type { ScenarioStep, Strength } from "../../../../src/faults/plan.ts";
-import type { TargetSession, TriggerApi } from "../../../../src/faults/target.ts";
+} from "../../../../src/faults/model/application.ts";
+import type { DependencyControl } from "../../../../src/faults/model/dependency.ts";
+import type { ScenarioStep, Strength } from "../../../../src/faults/model/plan.ts";
+import type { TargetSession, TriggerApi } from "../../../../src/faults/model/fault-target.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { configOf } from "../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../src/run/engine/config/config.ts";
 import { exploreConfigOf } from "../../../../src/run/engine/explore/config.ts";
 import { FAULTS } from "../../../../src/faults/combinations/faults.ts";
 import {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { TargetSession } from "../../../../src/faults/target.ts";
+import type { TargetSession } from "../../../../src/faults/model/fault-target.ts";
 import { OUTPUT } from "../combinations/support.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import type { FeedControl } from "../../../../src/faults/application.ts";
-import type { FetchSummary } from "../../../../src/faults/traffic-summary.ts";
+import type { FeedControl } from "../../../../src/faults/model/application.ts";
+import type { FetchSummary } from "../../../../src/faults/model/traffic-summary.ts";
 import { FakeTarget } from "../fake-target.ts";
 import { playStep } from "../play.ts";
 

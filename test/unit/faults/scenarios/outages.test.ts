@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
 import { SCENARIOS } from "../../../../src/faults/scenarios/table.ts";
 import { playScenario } from "../../../../src/faults/play.ts";
-import type { ScenarioAim } from "../../../../src/faults/types.ts";
+import type { ScenarioAim } from "../../../../src/faults/model/types.ts";
 import { FakeTarget } from "../fake-target.ts";
 
 /** Plays a scenario at a write, and returns the target's calls. */

@@ -6,7 +6,7 @@ import {
   type FetchTarget,
   fixedPartitions,
 } from "../../../../src/replica/fetch/delayed-fetch.ts";
-import { noTraffic } from "../../../../src/replica/partition/traffic.ts";
+import { noTraffic } from "../../../../src/replica/partition/traffic-counters.ts";
 import type { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import { TimerQueue } from "../../../../src/base/timer-queue.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";

@@ -6,8 +6,8 @@ import { type ErrorName, isRetriable } from "../../../../src/protocol/errors/kaf
 import { CATALOGUE, outcomesOf } from "../../../../src/run/outcomes/catalogue.ts";
 import type { RequestTraits } from "../../../../src/run/outcomes/types.ts";
 import { parsePlan } from "../../../../src/faults/plan-schema.ts";
-import type { TriggerApi } from "../../../../src/faults/target.ts";
-import type { Situation } from "../../../../src/faults/types.ts";
+import type { TriggerApi } from "../../../../src/faults/model/fault-target.ts";
+import type { Situation } from "../../../../src/faults/model/types.ts";
 import { outcomesPage } from "../../../support/outcomes-page.ts";
 import { COMMAND } from "../../faults/situation.ts";
 

@@ -1,15 +1,18 @@
 // The framers without sockets. test/field/relays.test.ts has PostgreSQL's real server and clients.
 import { describe, expect, test } from "vitest";
-import { HTTP } from "../../../../src/run/relays/http/framer.ts";
-import { POSTGRESQL } from "../../../../src/run/relays/postgresql/framer.ts";
-import { binaryValuesIn, encode } from "../../../../src/run/relays/postgresql/messages.ts";
-import { statementsIn } from "../../../../src/run/relays/postgresql/sql.ts";
+import { HTTP } from "../../../../src/run/relays/protocols/http/framer.ts";
+import { POSTGRESQL } from "../../../../src/run/relays/protocols/postgresql/framer.ts";
+import {
+  binaryValuesIn,
+  encode,
+} from "../../../../src/run/relays/protocols/postgresql/messages.ts";
+import { statementsIn } from "../../../../src/run/relays/protocols/postgresql/sql.ts";
 import {
   type Link,
   MAX_CALLS_IN_FLIGHT,
   type Protocol,
-} from "../../../../src/run/relays/protocol.ts";
-import { TCP } from "../../../../src/run/relays/tcp.ts";
+} from "../../../../src/run/relays/protocols/protocol.ts";
+import { TCP } from "../../../../src/run/relays/protocols/tcp.ts";
 import { fc } from "../../../support/fast-check.ts";
 
 const message = (type: string, body: string) => encode(type, body).toString("latin1");

@@ -4,7 +4,7 @@ import { alterPartition } from "../../../../src/server/controller/alter-partitio
 import { assignReplicasToDirs } from "../../../../src/server/controller/assign-replicas.ts";
 import { fenceBroker } from "../../../../src/server/controller/fencing/operations.ts";
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import {
   LOST_DIRECTORY,
   type MetadataImage,

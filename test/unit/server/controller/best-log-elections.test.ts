@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import type { Uuid } from "../../../../src/base/ids.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { TopicIdPartition, LogEnds } from "../../../../src/replica/partition/log-ends.ts";
-import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
+import type { ActiveController } from "../../../../src/server/controller/core/active-controller.ts";
 import {
   BestLogElections,
   type BestLogElectionsDependencies,
@@ -10,7 +10,7 @@ import {
 import {
   type ControllerResult,
   metadataRecord,
-} from "../../../../src/server/controller/controller.ts";
+} from "../../../../src/server/controller/core/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { PEER_ENDPOINT } from "../../../../src/server/metadata/image-queries.ts";
 import { ManualClock, settle } from "../../../support/manual-clock.ts";

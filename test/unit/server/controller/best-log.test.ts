@@ -6,7 +6,7 @@ import {
   needsBestLogElection,
   type ReportedLogEnd,
 } from "../../../../src/server/controller/best-log.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import { LOST_DIRECTORY, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import {
   balanceLeaders,
@@ -17,7 +17,7 @@ import {
   partitionChangeRecord,
   partitionRules,
   type PartitionTarget,
-} from "../../../../src/server/controller/partition-change.ts";
+} from "../../../../src/server/controller/core/partition-change.ts";
 import { alterConfigs } from "../../../../src/server/controller/alter-configs.ts";
 import { assignReplicasToDirs } from "../../../../src/server/controller/assign-replicas.ts";
 import { partitionRecord } from "../../../../src/server/controller/image-records.ts";

@@ -8,7 +8,7 @@ import {
   type RegisterBrokerCommand,
 } from "../../../../src/server/controller/broker-registration.ts";
 import { unfenceBroker } from "../../../../src/server/controller/fencing/operations.ts";
-import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
+import type { ControllerResult } from "../../../../src/server/controller/core/controller.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder } from "../../../../src/server/metadata/image-builder.ts";
 import {

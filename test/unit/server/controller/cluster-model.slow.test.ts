@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { PartitionChangeRecord } from "../../../../src/protocol/messages/metadata/topics.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { restartUuids } from "../../../support/uuids.ts";
 import { volume } from "../../../support/volume.ts";

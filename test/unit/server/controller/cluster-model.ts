@@ -26,7 +26,7 @@ import {
   registerIncarnation,
 } from "../../../../src/server/controller/broker-registration.ts";
 import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
-import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
+import type { ControllerResult } from "../../../../src/server/controller/core/controller.ts";
 import { createTopics } from "../../../../src/server/controller/create-topics.ts";
 import { electLeaders } from "../../../../src/server/controller/elect-leaders.ts";
 import {
@@ -39,7 +39,7 @@ import {
   balanceLeaders,
   electLeaderlessPartitions,
 } from "../../../../src/server/controller/leader-balance.ts";
-import { assertInvariants } from "../../../../src/server/controller/invariants.ts";
+import { assertInvariants } from "../../../../src/server/controller/core/invariants.ts";
 import { deltaBetween } from "../../../../src/server/metadata/image-builder.ts";
 import { alterPartitionReassignments } from "../../../../src/server/controller/partition-reassignments.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { errorName } from "../../../../src/protocol/errors/kafka-error.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import {
   type ElectionType,
   electLeaders,

@@ -4,7 +4,7 @@ import {
   unfenceBroker,
 } from "../../../../src/server/controller/fencing/operations.ts";
 import { registerIncarnation } from "../../../../src/server/controller/broker-registration.ts";
-import { RECOVERING } from "../../../../src/server/controller/leader-election.ts";
+import { RECOVERING } from "../../../../src/server/controller/core/leader-election.ts";
 import { type MetadataImage, NO_LEADER } from "../../../../src/server/metadata/image.ts";
 import { toLogConfig, TopicConfigs } from "../../../../src/server/metadata/topic-configs.ts";
 import {

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
-import type { ActiveController } from "../../../../src/server/controller/active-controller.ts";
+import type { ActiveController } from "../../../../src/server/controller/core/active-controller.ts";
 import { BrokerFencer } from "../../../../src/server/controller/fencing/broker-fencer.ts";
 import { BrokerHeartbeatManager } from "../../../../src/server/controller/fencing/heartbeat-manager.ts";
-import type { ControllerResult } from "../../../../src/server/controller/controller.ts";
+import type { ControllerResult } from "../../../../src/server/controller/core/controller.ts";
 import { PeriodicTasks } from "../../../../src/server/controller/periodic-tasks.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import {

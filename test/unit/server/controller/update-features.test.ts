@@ -4,7 +4,7 @@ import {
   registerBroker,
 } from "../../../../src/server/controller/broker-registration.ts";
 import { UPDATE_FEATURES } from "../../../../src/server/controller/commands.ts";
-import { SUPPORTED_FEATURES } from "../../../../src/server/controller/controller.ts";
+import { SUPPORTED_FEATURES } from "../../../../src/server/controller/core/controller.ts";
 import {
   type FeatureUpdate,
   finalizedLevels,

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import type { ErrorName } from "../../../../src/protocol/errors/kafka-error.ts";
 import { AutoTopicCreation } from "../../../../src/server/lifecycle/auto-topic-creation.ts";
-import { type ApiError, apiError } from "../../../../src/server/controller/controller.ts";
+import { type ApiError, apiError } from "../../../../src/server/controller/core/controller.ts";
 import { drained, ManualClock } from "../../../support/manual-clock.ts";
 import { RecordingLogger } from "../support/recording-logger.ts";
 import { UNRESTRICTED } from "../../../../src/server/security/acl/access.ts";

@@ -4,7 +4,7 @@ import { InvariantError } from "../../../../src/base/assert.ts";
 import { eventLoopTick } from "../../../../src/base/clock.ts";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { MailboxClosedError } from "../../../../src/base/mailbox.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { ImageBuilder, deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import { EMPTY_IMAGE, type MetadataImage } from "../../../../src/server/metadata/image.ts";
 import type { MetadataDelta } from "../../../../src/server/metadata/image-builder.ts";
 import { RecentlyFencedBrokers } from "../../../../src/server/lifecycle/recently-fenced-brokers.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import { logStateChanges } from "../../../../src/server/lifecycle/state-change-log.ts";
 import { deltaBetween } from "../../../../src/server/metadata/image-builder.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { InvariantError } from "../../../../src/base/assert.ts";
 import { ZERO_UUID } from "../../../../src/base/ids.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import { deleteTopics } from "../../../../src/server/controller/delete-topics.ts";
 import {
   configKey,

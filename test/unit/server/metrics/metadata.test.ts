@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { registerBroker } from "../../../../src/server/controller/broker-registration.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import {
   metadataMetrics,
   type MetadataMetricsParts,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RECOVERING } from "../../../../src/server/controller/leader-election.ts";
+import { RECOVERING } from "../../../../src/server/controller/core/leader-election.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { deltaFromEmpty } from "../../../../src/server/metadata/image-builder.ts";
 import {

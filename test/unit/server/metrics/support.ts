@@ -1,5 +1,5 @@
 import { TimeSlice } from "../../../../src/base/time-slice.ts";
-import { metadataRecord } from "../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../src/server/controller/core/controller.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import { MetricsText } from "../../../../src/server/metrics/text.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";

@@ -5,7 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { DiskLock } from "../../../../src/base/disk.ts";
 import { DataDirectory } from "../../../../src/kit/targets/nodes/data-directory.ts";
-import { withReportDirectory } from "../../../../src/run/engine/report-directory.ts";
+import { withReportDirectory } from "../../../../src/run/engine/saved/report-directory.ts";
 import { NodeDisk } from "../../../../src/storage/disk/node-disk.ts";
 import { asDirectoryError } from "../../../../src/storage/format/directory-error.ts";
 

@@ -1,12 +1,12 @@
 import { useEffect, useState } from "preact/hooks";
-import type { AuditReport, Finding } from "../../../../audit/report/types.ts";
-import { formatList, formatOffsets, printable } from "../../../../audit/report/text.ts";
+import type { AuditReport, Finding } from "../../../../audit/report/model/types.ts";
+import { formatList, formatOffsets, printable } from "../../../../audit/report/text/text.ts";
 import {
   type FindingGroup,
   conclusionOf,
   groupFindings,
   recordCountsOf,
-} from "../../../../audit/report/verdict.ts";
+} from "../../../../audit/report/summary/verdict.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Card } from "../../components/card.tsx";
 import { Input } from "../../components/field.tsx";

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { DISK_OPERATIONS, OPERATIONS_BY_FAULT } from "../../../../base/disk-operations.ts";
-import type { DiskFailure } from "../../../../faults/disk-faults.ts";
+import type { DiskFailure } from "../../../../faults/model/disk-faults.ts";
 import { Input, Select } from "../../components/field.tsx";
 import { control } from "../../data/client.ts";
 import { choiceOf, numberOf, optionalNumberOf, optionalTextOf } from "../../text/form.ts";

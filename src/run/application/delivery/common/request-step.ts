@@ -1,7 +1,7 @@
 // One HTTP request of `setup` or of `feed`, and the values that it saves for later templates.
 import { pointerSegments } from "@hyperjump/json-pointer";
 import { parseJson } from "../../../../audit/codecs/json.ts";
-import { filledScript } from "../../shell-placeholders.ts";
+import { filledScript } from "../../execution/shell-placeholders.ts";
 import { httpRequest } from "./http-request.ts";
 import { PLACEHOLDER } from "./templates.ts";
 

@@ -1,8 +1,8 @@
 import { type Clock, delay } from "../../../../base/clock.ts";
 import { must } from "../../../../base/assert.ts";
 import { ignore } from "../../../../base/ignore.ts";
-import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
-import type { FeedControl } from "../../../../faults/application.ts";
+import type { Deliveries } from "../../../../audit/checks/inputs/deliveries.ts";
+import type { FeedControl } from "../../../../faults/model/application.ts";
 import type { EventSink } from "../../../../timeline/writer.ts";
 import type { Feed } from "./feed.ts";
 import type { Feeder } from "./feeder.ts";

@@ -1,5 +1,5 @@
 import { type Clock, SystemClock } from "../../../../base/clock.ts";
-import { getOrCreate } from "../../../../audit/checks/evidence/collections.ts";
+import { getOrCreate } from "../../../../audit/checks/common/collections.ts";
 import type { Schema } from "../../../../timeline/run-events.ts";
 import type { RegistryClient } from "../common/registry-client.ts";
 import { type Fill, type SavedValues, withSaved } from "../common/request-step.ts";

@@ -11,7 +11,7 @@ import {
 } from "../../../../client/topic-admin.ts";
 import { writeTransaction } from "../../../../client/transaction.ts";
 import { Deadline } from "../../../../client/wait.ts";
-import type { Removal } from "../../../../faults/application.ts";
+import type { Removal } from "../../../../faults/model/application.ts";
 import { FEED_CLIENT_ID, type InputVariant } from "../../../../timeline/run-events.ts";
 import { type EndpointKind, parseTopic, TOPIC } from "../common/endpoint.ts";
 import type { Feed, FeedSpec, Receipt } from "./feed.ts";

@@ -1,6 +1,6 @@
-import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { Deliveries } from "../../../../audit/checks/inputs/deliveries.ts";
 import type { IdFinder } from "../../../../audit/checks/evidence/id-matcher.ts";
-import { OutputCounter } from "../../../../audit/checks/outputs.ts";
+import { OutputCounter } from "../../../../audit/checks/inputs/outputs.ts";
 import type { SinkGap } from "../../../../timeline/run-events.ts";
 import { beginningOf, digestOf } from "../common/text.ts";
 

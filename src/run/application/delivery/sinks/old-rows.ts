@@ -1,4 +1,4 @@
-import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { Deliveries } from "../../../../audit/checks/inputs/deliveries.ts";
 import type { Content } from "../../../../audit/checks/evidence/id-matcher.ts";
 import type { InputsIn, Visit } from "./sink.ts";
 

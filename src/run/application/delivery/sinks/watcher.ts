@@ -1,11 +1,11 @@
 import type { Clock } from "../../../../base/clock.ts";
-import type { Deliveries } from "../../../../audit/checks/deliveries.ts";
+import type { Deliveries } from "../../../../audit/checks/inputs/deliveries.ts";
 import {
   type Content,
   fieldsOf,
   type IdFinder,
 } from "../../../../audit/checks/evidence/id-matcher.ts";
-import { OutputCounter } from "../../../../audit/checks/outputs.ts";
+import { OutputCounter } from "../../../../audit/checks/inputs/outputs.ts";
 import type { SinkGap } from "../../../../timeline/run-events.ts";
 import type { EventSink } from "../../../../timeline/writer.ts";
 import { reasonOf } from "../common/text.ts";

@@ -1,12 +1,12 @@
 // Reads the results back from the text of each format, and compares them with those in report.json.
 import { expect } from "vitest";
-import { renderHtml } from "../../../../../src/audit/report/html.ts";
-import { renderJunit } from "../../../../../src/audit/report/junit.ts";
-import { renderMarkdown } from "../../../../../src/audit/report/markdown.ts";
-import type { RunReport } from "../../../../../src/audit/report/reporter.ts";
-import { terminalReporter } from "../../../../../src/audit/report/terminal.ts";
-import type { AuditReport } from "../../../../../src/audit/report/types.ts";
-import { termsOf } from "../../../../../src/audit/report/verdict.ts";
+import { renderHtml } from "../../../../../src/audit/report/html/html.ts";
+import { renderJunit } from "../../../../../src/audit/report/formats/junit.ts";
+import { renderMarkdown } from "../../../../../src/audit/report/formats/markdown.ts";
+import type { RunReport } from "../../../../../src/audit/report/model/reporter.ts";
+import { terminalReporter } from "../../../../../src/audit/report/formats/terminal.ts";
+import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
+import { termsOf } from "../../../../../src/audit/report/summary/verdict.ts";
 import { RUN } from "../../../../support/audit-reports.ts";
 
 /** How each format must show the result of a step. */

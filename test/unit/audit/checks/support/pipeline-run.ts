@@ -1,5 +1,5 @@
-import type { AuditOptions } from "../../../../../src/audit/checks/types.ts";
-import type { AuditReport } from "../../../../../src/audit/report/types.ts";
+import type { AuditOptions } from "../../../../../src/audit/checks/results/types.ts";
+import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import type {
   DescriptionEvent,
   InputVariant,

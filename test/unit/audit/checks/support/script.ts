@@ -1,8 +1,8 @@
 import type { CompressionType } from "../../../../../src/base/offload.ts";
-import type { AuditOptions } from "../../../../../src/audit/checks/types.ts";
+import type { AuditOptions } from "../../../../../src/audit/checks/results/types.ts";
 import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { auditCluster } from "../../../../../src/audit/report/audit.ts";
-import type { AuditReport } from "../../../../../src/audit/report/types.ts";
+import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import type { EventOrigin, LedgerEvent, PartitionRef } from "../../../../../src/timeline/events.ts";
 import type {
   AuditSource,
@@ -21,7 +21,7 @@ import {
   stampLogAppendTime,
 } from "../../../../../src/protocol/records/batch.ts";
 import { buildMarkerBatch } from "../../../../../src/protocol/records/marker-batch.ts";
-import type { FaultKind } from "../../../../../src/faults/faults.ts";
+import type { FaultKind } from "../../../../../src/faults/model/faults.ts";
 
 /** How a scripted Produce request differs from one that is stored and acknowledged with acks=all. */
 export interface SendOptions {

@@ -1,6 +1,6 @@
 import type { LivenessResult } from "../../../../../src/audit/checks/liveness/liveness.ts";
-import type { WaitStatus } from "../../../../../src/audit/checks/liveness/types.ts";
-import { RunViews } from "../../../../../src/audit/checks/views.ts";
+import type { WaitStatus } from "../../../../../src/audit/checks/results/liveness.ts";
+import { RunViews } from "../../../../../src/audit/checks/trial/views.ts";
 import type { ActionName } from "../../../../../src/intercept/faults/actions.ts";
 import type {
   DescriptionEvent,

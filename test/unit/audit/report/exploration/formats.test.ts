@@ -2,10 +2,10 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { writeReports } from "../../../../../src/audit/report/files.ts";
-import { renderHtml } from "../../../../../src/audit/report/html.ts";
-import { renderJunit } from "../../../../../src/audit/report/junit.ts";
-import { formatSummary } from "../../../../../src/audit/report/summary.ts";
+import { writeReports } from "../../../../../src/audit/report/formats/files.ts";
+import { renderHtml } from "../../../../../src/audit/report/html/html.ts";
+import { renderJunit } from "../../../../../src/audit/report/formats/junit.ts";
+import { formatSummary } from "../../../../../src/audit/report/summary/summary.ts";
 import { HOSTILE_SHOWN, poison, RUN } from "../../../../support/audit-reports.ts";
 import {
   FAILED_EXPLORATION,

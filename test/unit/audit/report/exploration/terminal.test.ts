@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { terminalReporter } from "../../../../../src/audit/report/terminal.ts";
-import type { ExplorationProgress } from "../../../../../src/audit/report/exploration/types.ts";
+import { terminalReporter } from "../../../../../src/audit/report/formats/terminal.ts";
+import type { ExplorationProgress } from "../../../../../src/audit/report/model/exploration.ts";
 import { FAILED_EXPLORATION, FAILURE } from "../../../../support/exploration-reports.ts";
 
 const PROGRESS: ExplorationProgress = {

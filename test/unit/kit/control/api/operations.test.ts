@@ -7,9 +7,9 @@ import {
   OPERATIONS,
   parseInput,
 } from "../../../../../src/kit/control/api/operations.ts";
-import type { ClusterFault } from "../../../../../src/faults/faults.ts";
+import type { ClusterFault } from "../../../../../src/faults/model/faults.ts";
 import { parsePlan } from "../../../../../src/faults/plan-schema.ts";
-import { PLAN_VERSION } from "../../../../../src/faults/plan.ts";
+import { PLAN_VERSION } from "../../../../../src/faults/model/plan.ts";
 
 const PAGE = "docs/reference/control-api.md";
 const GENERATED_TABLE = /(?<=with UPDATE=1\. -->\n)[^]*(?=<!-- End of the generated table)/;

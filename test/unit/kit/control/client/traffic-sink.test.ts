@@ -5,7 +5,7 @@ import type {
   TrafficCluster,
   TrafficOptions,
 } from "../../../../../src/kit/control/client/traffic.ts";
-import type { AuditReport } from "../../../../../src/audit/report/types.ts";
+import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import { toHaveNoDataLoss } from "../../../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../../../support/audit-reports.ts";
 import { failure, pageOf, silenceWarnings, start } from "./traffic-support.ts";

@@ -3,7 +3,7 @@ import { Deadline } from "../../../../../src/client/wait.ts";
 import { Admin } from "../../../../../src/kit/targets/supervisor/admin.ts";
 import { addPartitions } from "../../../../../src/kit/targets/supervisor/topic-changes.ts";
 import { MAX_NEW_PARTITIONS } from "../../../../../src/protocol/codec/limits.ts";
-import { MAX_RECORDS_PER_REQUEST } from "../../../../../src/server/controller/controller.ts";
+import { MAX_RECORDS_PER_REQUEST } from "../../../../../src/server/controller/core/controller.ts";
 
 const replicas = Array.from({ length: 20 }, (_, index) => index + 1);
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { SupervisedNode } from "../../../../../src/kit/targets/nodes/node.ts";
 import { checkTopics } from "../../../../../src/kit/targets/supervisor/topic-condition.ts";
-import type { TopicCondition } from "../../../../../src/faults/target.ts";
+import type { TopicCondition } from "../../../../../src/faults/model/fault-target.ts";
 import type { PartitionView } from "../../../../../src/server/process/parent.ts";
 
 /** Returns a snapshot in which `orders` has two partitions. The ISR of the second lacks node 2. */

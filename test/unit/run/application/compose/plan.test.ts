@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { ADOPTED_CONFIGS } from "../../../../../src/run/application/compose/kafka.ts";
 import type { Project, Service } from "../../../../../src/run/application/compose/model.ts";
 import { planOf, withKafkaAt } from "../../../../../src/run/application/compose/plan.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import { specOf } from "../../../../../src/server/config/keys.ts";
 
 type Services = Project["services"];

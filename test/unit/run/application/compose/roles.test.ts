@@ -6,7 +6,7 @@ import { configEntriesOf } from "../../../../../src/run/application/compose/conf
 import { originalOf, withCopies } from "../../../../../src/run/application/compose/copies.ts";
 import type { Project, Service } from "../../../../../src/run/application/compose/model.ts";
 import { planOf, type PlanOptions } from "../../../../../src/run/application/compose/plan.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 
 const after = (...names: string[]): Service => ({
   depends_on: Object.fromEntries(names.map((name) => [name, { condition: "service_started" }])),

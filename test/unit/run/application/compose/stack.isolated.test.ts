@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
 import { ComposeStack } from "../../../../../src/run/application/compose/stack.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
-import { Reporters } from "../../../../../src/run/engine/reporters.ts";
-import { withTrialCluster } from "../../../../../src/run/engine/trial-cluster.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
+import { Reporters } from "../../../../../src/run/engine/trial/reporters.ts";
+import { withTrialCluster } from "../../../../../src/run/engine/trial/trial-cluster.ts";
 import { freePorts } from "../../../../support/ports.ts";
 
 const engine = vi.hoisted(() => ({

@@ -6,9 +6,9 @@ import {
 } from "../../../../../src/run/application/delivery/check-command.ts";
 import { deliverySpecOf } from "../../../../../src/run/application/delivery/spec.ts";
 import { runShell } from "../../../../../src/run/application/execution/shell.ts";
-import { redactFact } from "../../../../../src/run/engine/redacted.ts";
-import { Redactor } from "../../../../../src/run/engine/secrets.ts";
-import { Aggregate } from "../../../../../src/audit/checks/aggregate.ts";
+import { redactFact } from "../../../../../src/run/engine/secrets/redacted.ts";
+import { Redactor } from "../../../../../src/run/engine/secrets/secrets.ts";
+import { Aggregate } from "../../../../../src/audit/checks/inputs/aggregate.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { withTemporaryFolder } from "../../../../support/broker-process.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { feedControlOf } from "../../../../../src/run/application/delivery/feeds/control.ts";
 import type { Feed } from "../../../../../src/run/application/delivery/feeds/feed.ts";
 import { Feeder } from "../../../../../src/run/application/delivery/feeds/feeder.ts";
-import { Deliveries } from "../../../../../src/audit/checks/deliveries.ts";
+import { Deliveries } from "../../../../../src/audit/checks/inputs/deliveries.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 

@@ -11,7 +11,7 @@ import {
   deliverySpecOf,
 } from "../../../../../src/run/application/delivery/spec.ts";
 import { Saved } from "../../../../../src/run/application/delivery/common/saved.ts";
-import { describeDoubt } from "../../../../../src/audit/report/doubts.ts";
+import { describeDoubt } from "../../../../../src/audit/report/findings/doubts.ts";
 import type { RunEvent } from "../../../../../src/timeline/run-events.ts";
 import { ManualClock } from "../../../../support/manual-clock.ts";
 import { finish, trackerOf } from "./support.ts";

@@ -8,7 +8,7 @@ import {
   DeliveryTracker,
   type DeliveryTrackerDependencies,
 } from "../../../../../src/run/application/delivery/tracker.ts";
-import { Deliveries } from "../../../../../src/audit/checks/deliveries.ts";
+import { Deliveries } from "../../../../../src/audit/checks/inputs/deliveries.ts";
 import type { RunEvent, RunFact } from "../../../../../src/timeline/run-events.ts";
 import type { EventReader } from "../../../../../src/timeline/writer.ts";
 

@@ -6,14 +6,14 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { Dependencies } from "../../../../../src/run/application/dependencies/dependencies.ts";
 import { httpRequest } from "../../../../../src/run/application/delivery/common/http-request.ts";
 import { runShell } from "../../../../../src/run/application/execution/shell.ts";
-import type { RunOptions } from "../../../../../src/run/engine/options.ts";
+import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { compressSync, loadCodec } from "../../../../../src/protocol/records/compression.ts";
 import { listening, RawClient } from "../../../../support/dependency-relay.ts";
 import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";
 import { finish, trackerOf } from "../delivery/support.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 
 async function setUp(options: RunOptions, writeStdin = (_line: string) => Promise.resolve(true)) {
   const facts: RunFact[] = [];

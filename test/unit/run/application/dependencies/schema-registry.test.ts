@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from "vitest";
 import { SchemaRegistryRelay } from "../../../../../src/run/application/dependencies/schema-registry.ts";
-import { Redactor } from "../../../../../src/run/engine/secrets.ts";
+import { Redactor } from "../../../../../src/run/engine/secrets/secrets.ts";
 import { startSchemaRegistry } from "../../../../../src/kit/targets/schema-registry/server.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import type { RunOptions } from "../../../../../src/index.ts";
 import { freePorts } from "../../../../support/ports.ts";
 import { until } from "../../../../support/until.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 
 const PROGRAM = { command: ["app", "--url={schema-registry}"], env: {} };
 

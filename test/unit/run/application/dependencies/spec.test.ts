@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import { addressText } from "../../../../../src/base/address.ts";
-import { originOf, parseLocation } from "../../../../../src/run/application/location.ts";
+import { originOf, parseLocation } from "../../../../../src/run/application/addresses/location.ts";
 import {
   dependencySpecsOf,
   describeDependency,
   withWebhooks,
 } from "../../../../../src/run/application/dependencies/spec.ts";
-import type { RunOptions } from "../../../../../src/run/engine/options.ts";
+import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import { applicationSpecOf } from "../../../../../src/run/application/processes/spec.ts";
 import { deliverySpecOf } from "../../../../../src/run/application/delivery/spec.ts";
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import type { RunOptions } from "../../../../../src/run/engine/options.ts";
+import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import { Application } from "../../../../../src/run/application/processes/application.ts";
 import { Instance } from "../../../../../src/run/application/processes/instance.ts";
 import { until } from "../../../../support/until.ts";

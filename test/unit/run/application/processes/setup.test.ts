@@ -9,11 +9,11 @@ import { deliverySpecOf } from "../../../../../src/run/application/delivery/spec
 import type { SetupStep } from "../../../../../src/run/application/options.ts";
 import type { Program } from "../../../../../src/run/application/processes/spec.ts";
 import { Setup, type SetupRun } from "../../../../../src/run/application/processes/setup.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
-import type { RunOptions } from "../../../../../src/run/engine/options.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
+import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import { Saved } from "../../../../../src/run/application/delivery/common/saved.ts";
-import { Redactor } from "../../../../../src/run/engine/secrets.ts";
-import { LIVENESS_WORDS } from "../../../../../src/audit/report/liveness.ts";
+import { Redactor } from "../../../../../src/run/engine/secrets/secrets.ts";
+import { LIVENESS_WORDS } from "../../../../../src/audit/report/findings/liveness.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 
 async function serve(listener: RequestListener): Promise<string> {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { RunReport } from "../../../../../src/audit/report/reporter.ts";
+import type { RunReport } from "../../../../../src/audit/report/model/reporter.ts";
 import { Attribution, resultOf } from "../../../../../src/run/engine/explore/attribution.ts";
 import type { Attempt } from "../../../../../src/run/engine/explore/attempts.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { conclusionOf } from "../../../../../src/audit/report/verdict.ts";
-import type { Finding } from "../../../../../src/audit/report/types.ts";
+import { conclusionOf } from "../../../../../src/audit/report/summary/verdict.ts";
+import type { Finding } from "../../../../../src/audit/report/model/types.ts";
 import { mergeStates } from "../../../../../src/run/engine/explore/merge.ts";
 import { reportOf } from "../../../../../src/run/engine/explore/report.ts";
 import { type Explored, exploreModel, type Model, nameOf } from "./support.ts";

@@ -1,19 +1,19 @@
 // A model of a pipeline and of its runs, on a scripted clock. It lets the search be tested without a cluster.
-import type { Doubt, Finding } from "../../../../../src/audit/report/types.ts";
-import type { RunReport } from "../../../../../src/audit/report/reporter.ts";
-import type { RunConfig } from "../../../../../src/run/engine/config.ts";
+import type { Doubt, Finding } from "../../../../../src/audit/report/model/types.ts";
+import type { RunReport } from "../../../../../src/audit/report/model/reporter.ts";
+import type { RunConfig } from "../../../../../src/run/engine/config/config.ts";
 import { exploreConfigOf } from "../../../../../src/run/engine/explore/config.ts";
 import { Exploration } from "../../../../../src/run/engine/explore/exploration.ts";
 import type { ExploreOptions } from "../../../../../src/run/engine/explore/options.ts";
 import { reportOf } from "../../../../../src/run/engine/explore/report.ts";
 import { initialState, type State } from "../../../../../src/run/engine/explore/state.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/timeline/run-events.ts";
-import { Reporters } from "../../../../../src/run/engine/reporters.ts";
-import type { TrialContext, TrialResult } from "../../../../../src/run/engine/trial.ts";
-import { TARGET_CAPABILITIES } from "../../../../../src/faults/faults.ts";
+import { Reporters } from "../../../../../src/run/engine/trial/reporters.ts";
+import type { TrialContext, TrialResult } from "../../../../../src/run/engine/trial/trial.ts";
+import { TARGET_CAPABILITIES } from "../../../../../src/faults/model/faults.ts";
 import { parsePlan } from "../../../../../src/faults/plan-schema.ts";
-import type { PlanStep } from "../../../../../src/faults/plan.ts";
-import { emptyReportOf } from "../../../../../src/run/engine/empty-report.ts";
+import type { PlanStep } from "../../../../../src/faults/model/plan.ts";
+import { emptyReportOf } from "../../../../../src/run/engine/jobs/empty-report.ts";
 import { auditReport } from "../../../../support/audit-reports.ts";
 
 const STEADY = ["Produce", "Fetch", "OffsetCommit", "Heartbeat"];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
 import { waitForBaseline } from "../../../../../src/run/engine/phases/baseline.ts";
 import { PipelineRun } from "../../../audit/checks/support/pipeline-run.ts";
 

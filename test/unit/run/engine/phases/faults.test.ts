@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import {
   FaultPhase,
   type FaultPhaseDependencies,

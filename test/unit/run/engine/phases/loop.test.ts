@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { LikelyFindings } from "../../../../../src/audit/checks/likely-findings.ts";
+import { LikelyFindings } from "../../../../../src/audit/checks/trial/likely-findings.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import { FaultPhase } from "../../../../../src/run/engine/phases/faults.ts";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/run/engine/strategies/fixed-plan.ts";

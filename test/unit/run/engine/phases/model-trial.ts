@@ -1,14 +1,14 @@
 // Takes a model application through the real phases and the real audit, in virtual time.
 import { ignore } from "../../../../../src/base/ignore.ts";
-import { LikelyFindings } from "../../../../../src/audit/checks/likely-findings.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
+import { LikelyFindings } from "../../../../../src/audit/checks/trial/likely-findings.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import { FaultPhase } from "../../../../../src/run/engine/phases/faults.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/run/engine/phases/phases.ts";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
 import { FixedPlan } from "../../../../../src/run/engine/strategies/fixed-plan.ts";
 import { stepNameOf } from "../../../../../src/faults/target-limits.ts";
-import type { Scenario } from "../../../../../src/faults/types.ts";
-import type { RunPhase } from "../../../../../src/audit/report/reporter.ts";
+import type { Scenario } from "../../../../../src/faults/model/types.ts";
+import type { RunPhase } from "../../../../../src/audit/report/model/reporter.ts";
 import { FakeTarget } from "../../../faults/fake-target.ts";
 import { type Design, ModelApplication, type Reaction } from "./model-application.ts";
 import { ScriptedState } from "./support.ts";

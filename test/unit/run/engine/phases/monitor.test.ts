@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { ClusterClient } from "../../../../../src/client/cluster-client.ts";
-import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
 import { Monitor } from "../../../../../src/run/engine/phases/monitor.ts";
 
 test("syncDelivery waits for a poll that began after the call and may not lag", async () => {

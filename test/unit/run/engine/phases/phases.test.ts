@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { expect, test } from "vitest";
 import { ignore } from "../../../../../src/base/ignore.ts";
-import type { RunConfig } from "../../../../../src/run/engine/config.ts";
+import type { RunConfig } from "../../../../../src/run/engine/config/config.ts";
 import { type PhaseDependencies, Phases } from "../../../../../src/run/engine/phases/phases.ts";
 
 test("an interruption stops the feed, on which a scenario may be waiting", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Recovery } from "../../../../../src/run/engine/phases/recovery.ts";
-import type { HeldRequest } from "../../../../../src/faults/target.ts";
+import type { HeldRequest } from "../../../../../src/faults/model/fault-target.ts";
 import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";
 import { ScriptedState } from "./support.ts";
 

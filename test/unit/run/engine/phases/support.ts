@@ -1,5 +1,5 @@
 import type { LiveState } from "../../../../../src/run/engine/phases/monitor.ts";
-import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
 import type { RunFact } from "../../../../../src/timeline/run-events.ts";
 import { requestFacts, type RequestOptions } from "../../../audit/checks/support/scripted-run.ts";
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { ObservedTraffic } from "../../../../../src/audit/checks/traffic.ts";
-import { configOf } from "../../../../../src/run/engine/config.ts";
-import type { RunOptions } from "../../../../../src/run/engine/options.ts";
+import { ObservedTraffic } from "../../../../../src/audit/checks/processes/process-traffic.ts";
+import { configOf } from "../../../../../src/run/engine/config/config.ts";
+import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import { Rounds, scenariosOf } from "../../../../../src/run/engine/strategies/rounds.ts";
-import type { ScenarioStep } from "../../../../../src/faults/plan.ts";
+import type { ScenarioStep } from "../../../../../src/faults/model/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../../../../../src/faults/scenarios/built-in.ts";
 import type { RunFact, StepOutcome } from "../../../../../src/timeline/run-events.ts";
 import { ScriptedRun } from "../../../audit/checks/support/scripted-run.ts";

@@ -8,7 +8,7 @@ import type {
 } from "../../../../../src/protocol/messages/03-metadata.ts";
 import { metadataHandler } from "../../../../../src/server/api/handlers/03-metadata.ts";
 import { registerBroker } from "../../../../../src/server/controller/broker-registration.ts";
-import { metadataRecord } from "../../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../../src/server/controller/core/controller.ts";
 import type { MetadataImage } from "../../../../../src/server/metadata/image.ts";
 import {
   apply,

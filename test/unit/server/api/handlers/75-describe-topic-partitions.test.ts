@@ -6,7 +6,7 @@ import type {
   DescribeTopicPartitionsResponse,
 } from "../../../../../src/protocol/messages/75-describe-topic-partitions.ts";
 import { describeTopicPartitionsHandler } from "../../../../../src/server/api/handlers/75-describe-topic-partitions.ts";
-import { metadataRecord } from "../../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../../src/server/controller/core/controller.ts";
 import { apply, clusterOf, topic, uuid, withTopics } from "../../controller/cluster-image.ts";
 import { call, FakeContext } from "./support.ts";
 

@@ -10,7 +10,7 @@ import { alterPartitionReassignmentsHandler } from "../../../../../src/server/ap
 import { listPartitionReassignmentsHandler } from "../../../../../src/server/api/handlers/46-list-partition-reassignments.ts";
 import { unregisterBrokerHandler } from "../../../../../src/server/api/handlers/64-unregister-broker.ts";
 import { updateFeaturesHandler } from "../../../../../src/server/api/handlers/57-update-features.ts";
-import { type ApiError, apiError } from "../../../../../src/server/controller/controller.ts";
+import { type ApiError, apiError } from "../../../../../src/server/controller/core/controller.ts";
 import { clusterOf, topic, withTopics } from "../../controller/cluster-image.ts";
 import { stubController, dryRunController } from "../../controller/fake-controller.ts";
 import { call, FakeContext } from "./support.ts";

@@ -2,7 +2,7 @@ import { fc } from "../../../../support/fast-check.ts";
 import { describe, expect, test } from "vitest";
 import { KafkaError } from "../../../../../src/protocol/errors/kafka-error.ts";
 import { alterConfigs } from "../../../../../src/server/controller/alter-configs.ts";
-import { metadataRecord } from "../../../../../src/server/controller/controller.ts";
+import { metadataRecord } from "../../../../../src/server/controller/core/controller.ts";
 import {
   fenceBroker,
   fenceDeadBroker,

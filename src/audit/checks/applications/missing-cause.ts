@@ -1,0 +1,132 @@
+// Explains each missing record by what happened in the last part of the application that it reached (its `LastHop`).
+import { partitionPoint } from "../common/collections.ts";
+import { idHistoriesOf } from "../evidence/id-histories.ts";
+import type { LastHop, LastHops } from "../evidence/last-hops.ts";
+import { causeOf, type NonDelivery } from "../results/non-delivery.ts";
+import { explainTooLarge } from "../findings/failure-cause.ts";
+import type { ObservedNonDelivery } from "./last-seen.ts";
+import type { Explanation, Tally } from "../findings/findings.ts";
+import { clientFix, generalFix } from "../findings/fix.ts";
+import { fixOf } from "../findings/principles.ts";
+import { explainRepetition } from "../findings/repetition-cause.ts";
+import { explainAddedPartition } from "../brokers/skipped.ts";
+
+/** An input that has not arrived. */
+export interface MissingInput extends ObservedNonDelivery {
+  readonly hop: LastHop;
+  /**
+   * The `lost`, `abandoned` or `skipped` finding that already counts the same record. It has nothing to do with the option
+   * `known`.
+   */
+  readonly known: Tally | undefined;
+}
+
+/** Returns a function that explains a missing record. */
+export function explainerOf(
+  hops: LastHops,
+  areIdsVisible: boolean,
+): (missing: MissingInput) => Explanation {
+  const isReplaced = replacementTestOf(hops);
+  return (missing) =>
+    explainWithoutLastHop(hops, missing, areIdsVisible) ??
+    explainByItself(hops, missing) ??
+    explain(hops, isReplaced(missing) ? asReplaced(missing) : missing);
+}
+
+function isUneventful({ event, ending }: NonDelivery): boolean {
+  return ending !== "exited" && (event === "nothing" || event === "no-fault");
+}
+
+/**
+ * Returns a function that tells whether a sink has another record in the place of a missing one: a neighbour, or one of
+ * the same offset commit, has arrived more than once, although no failure, restart or redelivery has repeated it.
+ */
+function replacementTestOf(hops: LastHops): (missing: MissingInput) => boolean {
+  const { evidence, arrivals } = hops;
+  const repeated = arrivals.sinks
+    .flatMap(({ repeats, topic }) =>
+      Array.from(idHistoriesOf(evidence, arrivals, [...repeats.keys()])).flatMap(
+        ([input, history]) => {
+          const acceptedMs = arrivals.deliveries.acceptedMs[input] ?? 0;
+          const reason = explainRepetition(evidence, { input, acceptedMs }, history, topic);
+          return reason === undefined && !arrivals.deliveries.repeated.has(input) ? input : [];
+        },
+      ),
+    )
+    .sort((a, b) => a - b);
+  const commitsMs = new Set(repeated.flatMap((input) => hops.fedRecordOf(input)?.commitMs ?? []));
+  return ({ known, hop: { input, source, previous = input, next = input } }) =>
+    known?.incident.kind !== "lost" &&
+    source?.commitMs !== undefined &&
+    source.fetchesMs.length > 0 &&
+    (commitsMs.has(source.commitMs) ||
+      (repeated[partitionPoint(repeated, (each) => each < previous)] ?? Infinity) <= next);
+}
+
+/** Explains a record as replaced by a duplicate of its neighbour. That needs no fault, so any fault at that time is left out. */
+function asReplaced(missing: MissingInput): MissingInput {
+  const facts = { lastSeen: "fetched", event: "replaced", ending: "committed" } as const;
+  const clues = missing.clues.filter((clue) => "timeMs" in clue);
+  return { ...missing, facts, clues, fault: null, known: undefined };
+}
+
+/** Explains a record that was rejected as too large. An application may drop those on purpose, so they get a separate finding. */
+function explainByItself(
+  { evidence }: LastHops,
+  { hop: { write } }: MissingInput,
+): Explanation | null {
+  return write === undefined ? null : explainTooLarge(evidence, write.send);
+}
+
+function explain(hops: LastHops, missing: MissingInput): Explanation {
+  const { evidence, arrivals } = hops;
+  const { hop, known, fault, clues } = missing;
+  const { input, source, write } = hop;
+  const atBrokers = known?.incident.explanation ?? explainLateStart(hops, missing);
+  if (atBrokers !== undefined && !("ending" in atBrokers.cause)) return atBrokers;
+  const hasFewerOutputs =
+    isUneventful(missing.facts) &&
+    arrivals.deliveries.expectedSinks.some((sink) => sink.finalCount(input) > 0);
+  const facts: NonDelivery = {
+    ...missing.facts,
+    retries: atBrokers && "retries" in atBrokers.cause ? atBrokers.cause.retries : undefined,
+    hasFewerOutputs,
+  };
+  const fix = fixOf(evidence, facts, {
+    consumer: source?.clientId,
+    progress: source?.progress,
+    producer: write?.send.clientId,
+    fault,
+  });
+  return { fault, cause: causeOf(facts), fix, proof: { input, clues } };
+}
+
+/** Explains a record that a consumer skipped by starting at the log end. `findSkipped` misses that if the group has not committed. */
+function explainLateStart(
+  { evidence }: LastHops,
+  { hop: { source } }: MissingInput,
+): Explanation | undefined {
+  if (source?.fetchesMs.length !== 0) return undefined;
+  const member = evidence.consumers.memberThatJumpedPast(source.log, source.offset);
+  if (member === undefined) return undefined;
+  const added = explainAddedPartition(evidence, source.log, member);
+  if (added !== undefined) return added;
+  const fix = clientFix(evidence, member.clientId, ["earliest"]);
+  return { fault: null, cause: { code: "reset-to-end", hadCommitted: false }, fix };
+}
+
+/**
+ * Explains two special cases: an input that was not accepted but is in some sink, and a run whose ids cannot be found in
+ * any request or call. Otherwise returns undefined.
+ */
+function explainWithoutLastHop(
+  { arrivals }: LastHops,
+  { hop: { input }, facts, fault, known }: MissingInput,
+  areIdsVisible: boolean,
+): Explanation | undefined {
+  // A dual write: the application rejected the input, but one of its writes took effect. Only an outbox makes them atomic.
+  if (arrivals.statusOf(input).reason === "dual-write" && known?.incident.kind !== "lost")
+    return { fault, cause: { code: "dual-write" }, fix: generalFix("use-outbox") };
+  if (areIdsVisible || facts.lastSeen !== "accepted" || !isUneventful(facts)) return undefined;
+  return { fault, cause: { code: "ids-not-visible" }, fix: generalFix() };
+}

@@ -1,0 +1,152 @@
+import type { FaultKind } from "../../../faults/model/faults.ts";
+import {
+  type Commit,
+  commitPast,
+  firstPositionOf,
+  type GroupProgress,
+  vanishedWithin,
+} from "../evidence/consumers.ts";
+import type { Evidence } from "../evidence/evidence.ts";
+import type { LogIndex } from "../evidence/log-index.ts";
+import type { GroupCommits } from "../findings/check.ts";
+import type { Explanation, Findings } from "../findings/findings.ts";
+import { clientFix, consumerOf, generalFix } from "../findings/fix.ts";
+import { explainLoss } from "./loss-cause.ts";
+import type { OffsetRange } from "../results/types.ts";
+
+/** The faults after which a consumer looks up its position again. */
+const REPOSITIONING_FAULTS: readonly FaultKind[] = [
+  "application-crash",
+  "application-restart",
+  "application-freeze",
+  "rebalance",
+  "expire-member",
+  "expire-transaction",
+  "move-coordinator",
+  "kill",
+  "power-off",
+];
+
+/** Reports the records that a group has committed past although none of its members fetched them. */
+export function findSkipped(
+  evidence: Evidence,
+  { progress, passed }: GroupCommits,
+  findings: Findings,
+): void {
+  // If the ledger is incomplete, it may lack the fetch of a record that seems skipped, so report nothing.
+  if (evidence.source.hasMissingEvents) return;
+  const { log, group, fetched, clientId } = progress;
+  // Records that are older than this cluster may have been consumed before it started.
+  const firstAcknowledged = evidence.firstAcknowledgedOffsets.get(log) ?? Infinity;
+  const first = Math.max(firstAcknowledged, log.retainedFrom());
+  const start = firstDueOffsetOf(evidence, progress);
+  const spans = [
+    { severity: "warning", first, last: start - 1 },
+    { severity: "error", first: Math.max(first, start), last: Infinity },
+  ] as const;
+  for (const span of spans) {
+    for (const gap of passed.within(span).flatMap((range) => fetched.missingFrom(range))) {
+      const skipped = log.readableAborts
+        .missingFrom(gap)
+        .flatMap((range) => log.select("committed", range));
+      const commit = skipped[0] === undefined ? undefined : commitPast(progress, skipped[0].first);
+      if (commit === undefined) continue;
+      const tally = findings.tally({
+        kind: "skipped",
+        severity: span.severity,
+        log,
+        clientId,
+        group,
+        explanation: explain(evidence, progress, gap, skipped, commit),
+      });
+      tally.addStored(skipped, commit.timeMs);
+    }
+  }
+}
+
+/** Returns the offset from which on the group had to read. A new group may leave out the records below it. */
+function firstDueOffsetOf(evidence: Evidence, progress: GroupProgress): number {
+  return wasAddedAfter(evidence, progress.log, progress.joinedMs) ? 0 : firstPositionOf(progress);
+}
+
+/** Explains why a group without a commit began at the end of a partition, if that was added after the group had joined. */
+export function explainAddedPartition(
+  evidence: Evidence,
+  log: LogIndex,
+  { joinedMs, clientId }: Pick<GroupProgress, "joinedMs" | "clientId">,
+): Explanation | undefined {
+  if (!wasAddedAfter(evidence, log, joinedMs)) return undefined;
+  const { cluster } = evidence;
+  const addedMs = cluster.statesOf(log)[0]?.timeMs ?? Infinity;
+  const addedPartition = `${log.topic}-${log.partition}`;
+  return {
+    fault: cluster.lastFault(["add-partitions"], joinedMs, addedMs),
+    cause: { code: "reset-to-end", hadCommitted: false, addedPartition },
+    fix: clientFix(evidence, clientId, ["earliest"]),
+  };
+}
+
+/**
+ * Whether a partition was added to its topic after `timeMs`. If the metadata is only polled, the topic must have been seen
+ * by then, or all its partitions would look new.
+ */
+function wasAddedAfter({ cluster, source }: Evidence, log: LogIndex, timeMs: number): boolean {
+  if (timeMs >= (cluster.statesOf(log)[0]?.timeMs ?? -Infinity)) return false;
+  return (
+    !cluster.isSampled ||
+    source.partitionStates.some((state) => state.topicId === log.topicId && state.timeMs <= timeMs)
+  );
+}
+
+/** Explains the records `skipped`. The `gap` around them may also hold transaction markers, which never count as fetched. */
+function explain(
+  evidence: Evidence,
+  progress: GroupProgress,
+  gap: OffsetRange,
+  skipped: readonly OffsetRange[],
+  commit: Commit,
+): Explanation {
+  const { log, readers } = progress;
+  const replaced = vanishedWithin(readers, skipped);
+  const lost = replaced && { nodeId: replaced.nodeId, timeMs: replaced.endMs };
+  const loss = lost && explainLoss(evidence, { log, offset: gap.first, acks: -1, ...lost });
+  // After a truncation, `commit` can be that of the truncated records, and so precede the reset.
+  const mayBeReset = (timeMs: number): boolean =>
+    lost === undefined ? timeMs <= commit.timeMs : timeMs > lost.timeMs;
+  const lastSkipped = skipped.at(-1)?.last ?? gap.last;
+  const [, lookupMs] =
+    readers
+      .flatMap(({ latestLookups }) => [...latestLookups])
+      .find(
+        ([endOffset, timeMs]) =>
+          endOffset > lastSkipped && endOffset <= gap.last + 1 && mayBeReset(timeMs),
+      ) ?? [];
+  if (lookupMs !== undefined) {
+    const reset = explainReset(evidence, progress, gap, lookupMs);
+    return { ...reset, fault: loss?.fault ?? reset.fault };
+  }
+  if (loss !== undefined) return { ...loss, cause: { code: "offsets-reused" } };
+  return { fault: null, cause: { code: "sought-past" }, fix: generalFix() };
+}
+
+/** Explains a `gap` that ends at the log end offset that the group's client looked up at `lookupMs`. */
+function explainReset(
+  evidence: Evidence,
+  progress: GroupProgress,
+  gap: OffsetRange,
+  lookupMs: number,
+): Explanation {
+  const { log, commits } = progress;
+  const previous = commits.findLast(({ timeMs }) => timeMs < lookupMs);
+  const clientId = consumerOf(progress);
+  const added = explainAddedPartition(evidence, log, { joinedMs: progress.joinedMs, clientId });
+  if (previous === undefined && added !== undefined) return added;
+  const hasStartedEarlier = firstDueOffsetOf(evidence, progress) <= gap.first;
+  return {
+    fault: hasStartedEarlier
+      ? evidence.cluster.lastFault(REPOSITIONING_FAULTS, previous?.timeMs ?? 0, lookupMs)
+      : null,
+    cause: { code: "reset-to-end", hadCommitted: previous !== undefined },
+    fix: clientFix(evidence, clientId, ["earliest"]),
+  };
+}

@@ -1,0 +1,280 @@
+import type { TrafficView, Writer } from "../../../faults/selection.ts";
+import type { FetchSummary, Interval } from "../../../faults/model/traffic-summary.ts";
+import type { TopicFilter } from "../../../faults/model/types.ts";
+import type { RequestLogEntry } from "../../../intercept/supervised/request-log.ts";
+import type { GroupLagEvent, RunEvent } from "../../../timeline/run-events.ts";
+import { Calls } from "./calls.ts";
+import { getOrCreate } from "../common/collections.ts";
+import { Occurrences } from "../common/occurrences.ts";
+import { Programs } from "./programs.ts";
+import { WorkClock } from "../common/work-clock.ts";
+
+/** The process name for a request whose connection closed before the run could find out which process owned it. */
+export const UNKNOWN_PROCESS = "the application";
+
+/** The APIs by which a consumer is a member of its group. */
+export const MEMBER_APIS: ReadonlySet<string> = new Set([
+  "JoinGroup",
+  "Heartbeat",
+  "ConsumerGroupHeartbeat",
+]);
+const COMMIT_APIS: ReadonlySet<string> = new Set(["OffsetCommit", "TxnOffsetCommit"]);
+
+/** The requests of one instance of the application, across its restarts. */
+export interface ProcessTraffic {
+  readonly name: string;
+  /** The Produce requests that have succeeded, by their arrival. */
+  readonly writes: Occurrences;
+  readonly fetches: Occurrences;
+  lastWrite: RequestLogEntry | null;
+  lastRequest: RequestLogEntry;
+  /** For each API whose last response had an error: that request, and how many have failed in a row. */
+  readonly failures: Map<string, { readonly request: RequestLogEntry; readonly count: number }>;
+  /** Its first Fetch request since it was restarted or has joined its group again, or Infinity if it has sent none. */
+  assignedMs: number;
+}
+
+/** The requests of one consumer group. */
+export interface GroupTraffic {
+  readonly name: string;
+  readonly apis: Set<string>;
+  /** The topics whose offsets it has looked up or committed. */
+  readonly topics: Set<string>;
+  readonly processes: Set<ProcessTraffic>;
+  readonly firstMs: number;
+}
+
+/** Learns from a timeline which processes use which APIs, topics and groups. */
+export class ObservedTraffic implements TrafficView {
+  readonly processes = new Map<string, ProcessTraffic>();
+  readonly groups = new Map<string, GroupTraffic>();
+  /** The first Fetch request for each topic. */
+  readonly firstFetchesMs = new Map<string, number>();
+  /** A summary of the Fetch requests for each topic. */
+  readonly fetches = new Map<string, FetchSummary>();
+  /** The configs of the written topics, as far as they have been read. */
+  readonly topicConfigs = new Map<string, Parameters<TopicFilter>[0]>();
+  /** Whether a service has exited by itself with an error. */
+  hasCrashed = false;
+  /** The longest session or transaction timeout that a client has announced. */
+  maxTimeoutMs = 0;
+  /** The shortest session timeout and poll interval that any group member has announced, or 0. */
+  readonly memberTimeouts = { sessionMs: 0, pollIntervalMs: 0 };
+  /** The last measurement of each group. Only groups that have committed have one. */
+  readonly lags = new Map<string, GroupLagEvent>();
+  /** The last request that got a response, by its API and transactional id. */
+  readonly #lastInTransaction = new Map<string, RequestLogEntry>();
+  #isService = false;
+  readonly #clock = new WorkClock();
+  readonly #calls = new Calls(this.#clock);
+  readonly #programs = new Programs();
+  readonly #apis = new Map<string, Occurrences>();
+  /** The number of writes by topic, for those with acks=all and those without. */
+  readonly #writtenTopics = new Map<boolean, Map<string, number>>();
+
+  get programs(): TrafficView["programs"] {
+    return this.#programs.running;
+  }
+
+  get calls(): TrafficView["calls"] {
+    return this.#calls.byEndpoint;
+  }
+
+  /** Whether the application has fetched or has written successfully. */
+  get isActive(): boolean {
+    return [...this.processes.values()].some(
+      ({ writes, fetches }) => writes.count + fetches.count > 0,
+    );
+  }
+
+  get writtenTopics(): Set<string> {
+    return new Set([...this.#writtenTopics.values()].flatMap((counts) => [...counts.keys()]));
+  }
+
+  /** The groups that have members, and could still commit for the first time. */
+  get uncommittedGroups(): GroupTraffic[] {
+    return [...this.groups.values()].filter(
+      (group) => hasAny(group, MEMBER_APIS) && !hasAny(group, COMMIT_APIS),
+    );
+  }
+
+  get committingGroups(): GroupTraffic[] {
+    return [...this.groups.values()].filter((group) => hasAny(group, COMMIT_APIS));
+  }
+
+  /** If nothing was ever fetched, the groups for which a client has only looked up the coordinator. */
+  get unusedGroups(): GroupTraffic[] {
+    if (this.#apis.has("Fetch")) return [];
+    return [...this.groups.values()].filter(
+      ({ apis }) => apis.size === 1 && apis.has("FindCoordinator"),
+    );
+  }
+
+  read(event: RunEvent): void {
+    this.#clock.read(event);
+    this.#calls.read(event);
+    this.#programs.read(event);
+    if (event.kind === "request") this.#addRequest(event.request, event.process);
+    else if (event.kind === "topic-config") this.topicConfigs.set(event.topic, event.config);
+    else if (event.kind === "run-begin") this.#isService = event.isService;
+    else if (event.kind === "crash") this.hasCrashed = true;
+    else if (event.kind === "process-start") {
+      const process = this.processes.get(event.process);
+      if (process !== undefined) process.assignedMs = Infinity;
+      process?.failures.clear();
+    } else if (event.kind === "write-held") {
+      this.#addOccurrence("Produce", event.timeMs);
+      this.#addWriter(event);
+    } else if (event.kind === "group-lag") {
+      this.lags.set(event.group, event);
+    }
+  }
+
+  intervalOf(apis: readonly string[]): Interval | null {
+    const seen = apis.flatMap((api) => this.#apis.get(api) ?? this.#announcementOf(api) ?? []);
+    if (seen.length === 0) return null;
+    return {
+      lastMs: Math.max(...seen.map(({ lastMs }) => lastMs)),
+      // An API that was seen only once may recur slowly, like a commit every 30 seconds. Use the time until that request as
+      // its gap.
+      maxGapMs: Math.min(
+        ...seen.map((each) => (each.count > 1 ? each.maxGapMs : each.firstMs - this.#firstMs)),
+      ),
+      isSteady: seen.some(({ isSteady }) => isSteady),
+    };
+  }
+
+  /** The last request of an API that named a transactional id and got a response. */
+  lastInTransaction(api: string, transactionalId: string): RequestLogEntry | undefined {
+    return this.#lastInTransaction.get(`${api} ${transactionalId}`);
+  }
+
+  writers(filter?: TopicFilter): Writer[] {
+    const isWanted = ([topic]: readonly [string, number]): boolean => {
+      const config = this.topicConfigs.get(topic);
+      return filter === undefined || (config !== undefined && filter(config));
+    };
+    return [...this.#writtenTopics].flatMap(([isAcksAll, counts]) => {
+      const [busiest] = [...counts].filter(isWanted).sort(([, a], [, b]) => b - a);
+      return busiest === undefined ? [] : { isAcksAll, topic: busiest[0] };
+    });
+  }
+
+  get #firstMs(): number {
+    return Math.min(...Array.from(this.#apis.values(), ({ firstMs }) => firstMs));
+  }
+
+  /**
+   * Returns the requests which show that an API is about to be used. The first heartbeat of a service follows its SyncGroup
+   * request by some seconds, and the steps of a run must not depend on whether the baseline has lasted that long.
+   */
+  #announcementOf(api: string): Occurrences | undefined {
+    return api === "Heartbeat" && this.#isService ? this.#apis.get("SyncGroup") : undefined;
+  }
+
+  #addRequest(request: RequestLogEntry, processName: string): void {
+    const process = this.processes.get(processName) ?? {
+      name: processName,
+      writes: new Occurrences(),
+      fetches: new Occurrences(),
+      lastWrite: null,
+      lastRequest: request,
+      failures: new Map(),
+      assignedMs: -Infinity,
+    };
+    this.processes.set(processName, process);
+    // The logs of the nodes are read one after another, so a request may be older than the last one.
+    if (request.timestampMs >= process.lastRequest.timestampMs) process.lastRequest = request;
+    noteResponse(request, process);
+    if (losesAssignment(request)) process.assignedMs = Infinity;
+    if (request.api === "Produce") this.#addWrite(request, process);
+    if (request.errors === null) this.#addArrival(request, process);
+    else
+      for (const id of request.transactionalIds)
+        this.#lastInTransaction.set(`${request.api} ${id}`, request);
+  }
+
+  #addWrite(request: RequestLogEntry, process: ProcessTraffic): void {
+    const { timestampMs, errors, sender, fault } = request;
+    if (timestampMs >= (process.lastWrite?.timestampMs ?? 0)) process.lastWrite = request;
+    if (sender.acks === 0 ? fault === null : errors?.length === 0) process.writes.add(timestampMs);
+    if (errors === null)
+      for (const { topic } of request.topics)
+        this.#addWriter({ isAcksAll: sender.acks === -1, topic });
+  }
+
+  #addWriter({ isAcksAll, topic }: Writer): void {
+    const counts = this.#writtenTopics.get(isAcksAll) ?? new Map<string, number>();
+    this.#writtenTopics.set(isAcksAll, counts.set(topic, (counts.get(topic) ?? 0) + 1));
+  }
+
+  #addFetch(topic: string, sender: RequestLogEntry["sender"]): void {
+    const { maxBytes = 0, isReadCommitted = true } = this.fetches.get(topic) ?? {};
+    this.fetches.set(topic, {
+      maxBytes: Math.max(maxBytes, sender.fetchBytes ?? 0),
+      isReadCommitted: isReadCommitted && sender.isReadCommitted === true,
+    });
+  }
+
+  #addOccurrence(api: string, timeMs: number): void {
+    const occurrences = this.#apis.get(api) ?? new Occurrences();
+    this.#apis.set(api, occurrences);
+    occurrences.add(timeMs, this.#clock.at(timeMs));
+  }
+
+  #addArrival(
+    { api, timestampMs, topics, groups, sender }: RequestLogEntry,
+    process: ProcessTraffic,
+  ): void {
+    this.#addOccurrence(api, timestampMs);
+    if (api !== "Produce") this.maxTimeoutMs = Math.max(this.maxTimeoutMs, sender.timeoutMs);
+    if (sender.pollIntervalMs !== undefined) {
+      const known = this.memberTimeouts;
+      known.sessionMs = Math.min(known.sessionMs || Infinity, sender.timeoutMs);
+      known.pollIntervalMs = Math.min(known.pollIntervalMs || Infinity, sender.pollIntervalMs);
+    }
+    if (api === "Fetch") {
+      process.fetches.add(timestampMs);
+      process.assignedMs = Math.min(process.assignedMs, timestampMs);
+      for (const { topic } of topics) {
+        getOrCreate(this.firstFetchesMs, topic, () => timestampMs);
+        this.#addFetch(topic, sender);
+      }
+    }
+    for (const name of groups) {
+      const group = this.groups.get(name) ?? {
+        name,
+        apis: new Set(),
+        topics: new Set(),
+        processes: new Set(),
+        firstMs: timestampMs,
+      };
+      this.groups.set(name, group);
+      group.apis.add(api);
+      group.processes.add(process);
+      for (const { topic } of topics) group.topics.add(topic);
+    }
+  }
+}
+
+function noteResponse(request: RequestLogEntry, { failures }: ProcessTraffic): void {
+  const { api, errors } = request;
+  if (errors === null) return;
+  if (errors.length === 0) failures.delete(api);
+  else failures.set(api, { request, count: (failures.get(api)?.count ?? 0) + 1 });
+}
+
+/**
+ * Whether a request shows that a member needs a new assignment: JoinGroup or, in the consumer protocol (KIP-848), a fenced
+ * heartbeat.
+ */
+export function losesAssignment({ api, errors }: RequestLogEntry): boolean {
+  if (api !== "ConsumerGroupHeartbeat") return api === "JoinGroup";
+  return (errors ?? []).some(
+    (each) => each === "UNKNOWN_MEMBER_ID" || each === "FENCED_MEMBER_EPOCH",
+  );
+}
+
+function hasAny({ apis }: GroupTraffic, wanted: ReadonlySet<string>): boolean {
+  return [...apis].some((api) => wanted.has(api));
+}

@@ -1,0 +1,173 @@
+import type { EarlyCommit, OutputView } from "../../../faults/model/application.ts";
+import type { GroupLagEvent, RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
+import type { Deliveries } from "../inputs/deliveries.ts";
+import { TIMES } from "../common/times.ts";
+import type { ObservedTraffic } from "../processes/process-traffic.ts";
+
+/** The number of recent pauses between commits from which their interval is estimated. */
+const GAP_COUNT = 15;
+
+/** The inputs of one partition that a commit has passed, and whose output has not arrived. */
+interface Passed {
+  readonly partition: number;
+  readonly timeMs: number;
+  inputs: readonly number[];
+}
+
+/**
+ * Finds the commits that are ahead of the sinks. Such a commit is no finding, because the application may have a
+ * durable buffer. It shows when a kill would lose input if it has none (Pillai et al., OSDI 2014).
+ */
+export class EarlyCommits implements OutputView {
+  hasCommittedEarly = false;
+  clearedMs = -Infinity;
+  readonly #deliveries: Deliveries;
+  readonly #traffic: ObservedTraffic;
+  /** The inputs that no commit has passed yet. */
+  #uncommitted: number[] = [];
+  #passed: Passed[] = [];
+  /** By sink, when its last two reads ended. Reads do not overlap, so the second began after the first. */
+  readonly #readsMs = new Map<string, readonly [number, number]>();
+  /** By connection, when it last carried a commit. */
+  readonly #commitsMs = new Map<number, number>();
+  /** By partition of the input, the connection that last carried its commit. */
+  readonly #committers = new Map<number, number>();
+  #gapsMs: number[] = [];
+  #firstCommitMs = Infinity;
+  #stepBeginMs = -Infinity;
+  #nowMs = 0;
+
+  /** `deliveries` and `traffic` must read each event before this does. */
+  constructor(deliveries: Deliveries, traffic: ObservedTraffic) {
+    this.#deliveries = deliveries;
+    this.#traffic = traffic;
+  }
+
+  get topics(): string[] {
+    return this.#deliveries.expectedSinks.flatMap(({ topic }) => topic ?? []);
+  }
+
+  get hasCallsWithInput(): boolean {
+    return [...this.#traffic.calls.values()].some(({ operations }) =>
+      operations.some(({ carriesInput }) => carriesInput),
+    );
+  }
+
+  /**
+   * The median time between commits, since faults delay some. Before the second commit, the time from the first fetch to
+   * the first commit, or 0 if that is too short to tell.
+   */
+  get commitIntervalMs(): number {
+    const medianMs = this.#gapsMs.toSorted((a, b) => a - b)[this.#gapsMs.length >> 1];
+    const firstMs = this.#firstCommitMs - Math.min(...this.#traffic.firstFetchesMs.values());
+    return medianMs ?? (firstMs >= TIMES.minFirstCommitGapMs && firstMs < Infinity ? firstMs : 0);
+  }
+
+  get isLearningInterval(): boolean {
+    const { uncommittedGroups, committingGroups } = this.#traffic;
+    // Wait only a limited time after a group's first request, because a group that stores its offsets elsewhere never
+    // commits.
+    const hasGroup = [...uncommittedGroups, ...committingGroups].some(
+      ({ firstMs }) => this.#nowMs < firstMs + TIMES.maxFirstCommitMs,
+    );
+    const hasTopicFeed = (this.#deliveries.source?.topic ?? null) !== null;
+    return hasGroup && hasTopicFeed && this.#gapsMs.length === 0 && this.commitIntervalMs === 0;
+  }
+
+  get watchedMs(): number {
+    return Math.max(0, this.#checkedMs() - this.#firstCommitMs);
+  }
+
+  /**
+   * A commit of the current step that is ahead of its output, or null. Older commits are ignored: an earlier fault may have
+   * lost their input for good, so they would look early forever.
+   */
+  get earlyCommit(): EarlyCommit | null {
+    const topic = this.#deliveries.source?.topic ?? null;
+    const passed = this.#passed.find(
+      (each) => each.timeMs >= this.#stepBeginMs && this.#isConfirmed(each),
+    );
+    if (topic === null || passed === undefined) return null;
+    const { partition, inputs } = passed;
+    const offset = this.#deliveries.offsets[inputs[0] ?? 0] ?? 0;
+    return { topic, partition, offset, clientPort: this.#committers.get(partition) ?? null };
+  }
+
+  carriesCommits(clientPort: number): boolean {
+    return this.#commitsMs.has(clientPort);
+  }
+
+  read(event: RunEvent): void {
+    this.#nowMs = event.timeMs;
+    if (event.kind === "input") this.#uncommitted.push(this.#deliveries.ids.length - 1);
+    else if (event.kind === "step-begin") this.#stepBeginMs = event.timeMs;
+    else if (event.kind === "request") this.#readRequest(event);
+    else if (event.kind === "group-lag") this.#readOffsets(event.timeMs);
+    else if (event.kind === "sink-read" && event.error === null)
+      this.#readSink(event.sink, event.timeMs);
+    const { lags } = this.#traffic;
+    if (lags.size > 0 && this.#passed.every(({ timeMs }) => timeMs < this.#stepBeginMs))
+      this.clearedMs = Math.min(...Array.from(lags.values(), ({ startMs }) => startMs));
+  }
+
+  #readRequest({ request: { api, errors, topics, sender, timestampMs } }: RequestEvent): void {
+    if (errors !== null || (api !== "OffsetCommit" && api !== "TxnOffsetCommit")) return;
+    const lastMs = this.#commitsMs.get(sender.port);
+    if (lastMs !== undefined)
+      this.#gapsMs = [...this.#gapsMs, timestampMs - lastMs].slice(-GAP_COUNT);
+    this.#commitsMs.set(sender.port, timestampMs);
+    this.#firstCommitMs = Math.min(this.#firstCommitMs, timestampMs);
+    const input = topics.find(({ topic }) => topic === this.#deliveries.source?.topic);
+    for (const partition of input?.partitions ?? []) this.#committers.set(partition, sender.port);
+  }
+
+  #readOffsets(timeMs: number): void {
+    const { partitions, offsets } = this.#deliveries;
+    for (const [partition, committed] of this.#committedOffsets()) {
+      const isPassed = (input: number): boolean =>
+        partitions[input] === partition && (offsets[input] ?? Infinity) < committed;
+      const inputs = this.#uncommitted.filter(
+        (input) => isPassed(input) && this.#deliveries.isPending(input),
+      );
+      this.#uncommitted = this.#uncommitted.filter((input) => !isPassed(input));
+      if (inputs.length > 0) this.#passed.push({ partition, timeMs, inputs });
+    }
+  }
+
+  /**
+   * Returns the offset that all groups have reached, by partition of the input. Returns none for an application that
+   * reads its own writes: the first stage of a pipeline rightly commits before the last one has its output.
+   */
+  #committedOffsets(): Map<number, number> {
+    const { lags, writtenTopics } = this.#traffic;
+    const all = [...lags.values()].flatMap(({ offsets }: GroupLagEvent) => offsets);
+    const committed = new Map<number, number>();
+    if (all.some(({ topic }) => writtenTopics.has(topic))) return committed;
+    for (const { topic, partition, offset } of all) {
+      if (topic === this.#deliveries.source?.topic)
+        committed.set(partition, Math.min(offset, committed.get(partition) ?? Infinity));
+    }
+    return committed;
+  }
+
+  #readSink(sink: string, timeMs: number): void {
+    for (const passed of this.#passed) {
+      const pending = passed.inputs.filter((input) => this.#deliveries.isPending(input));
+      this.hasCommittedEarly ||= pending.length < passed.inputs.length && this.#isConfirmed(passed);
+      passed.inputs = pending;
+    }
+    this.#passed = this.#passed.filter(({ inputs }) => inputs.length > 0);
+    this.#readsMs.set(sink, [this.#readsMs.get(sink)?.[1] ?? -Infinity, timeMs]);
+  }
+
+  /** The view of a sink lags, so only a read that began after the commit shows that the output is missing. */
+  #isConfirmed({ timeMs }: Passed): boolean {
+    return this.#checkedMs() >= timeMs + TIMES.outputVisibilityMs;
+  }
+
+  /** Returns a time after which each sink has been read. */
+  #checkedMs(): number {
+    const { sinks } = this.#deliveries;
+    return Math.min(...sinks.map(({ name }) => this.#readsMs.get(name)?.[0] ?? -Infinity));
+  }
+}

@@ -1,0 +1,63 @@
+// Formats the assumptions of a pass. The pytest and JUnit packages match the start and the end of each line.
+import type { CodedAssumption } from "../../checks/results/types.ts";
+import { agree, formatList, list } from "../text/text.ts";
+import type { Assumption } from "../model/types.ts";
+
+/** How each entry point selects the profile that assumes nothing. */
+export const KAFKA_PROFILE = {
+  flag: "--profile kafka",
+  command: "cluster up --profile kafka",
+  option: 'profile: "kafka"',
+} as const;
+
+const CONFIGS = {
+  "min-isr": { ours: "min.insync.replicas=2", kafkas: "1" },
+  fsync: { ours: "fsync of every write", kafkas: "none" },
+} as const;
+const BEHAVIORS = {
+  "flush-interval":
+    "fsync at the flush interval, instead of every write. Kafka checks that interval only once per log.flush.scheduler.interval.ms, by default never, and not in a broker's first 30 seconds",
+  failover: "Holdfast's safer failover. With acks=0 or 1, Kafka can lose records that survive here",
+  "concurrent-transactions":
+    "a transaction waits for the previous one. Kafka returns CONCURRENT_TRANSACTIONS, which not every client retries",
+} as const;
+const MAX_LISTED_TOPICS = 3;
+
+/**
+ * Returns one line for all configs, and one for each other assumption. `remedy` is one of `KAFKA_PROFILE`. An
+ * assumption without topics is about the whole cluster.
+ */
+export function describeAssumptions(all: readonly CodedAssumption[], remedy: string): string[] {
+  const behaviors = all.flatMap(({ code, topics }) =>
+    isConfig(code) ? [] : `Assumed${forTopics(topics)}: ${BEHAVIORS[code]}`,
+  );
+  return [...describeConfigs(all), ...behaviors].map((text) => `${text}: try ${remedy}.`);
+}
+
+/** Adds the message to an assumption. */
+export function describeAssumption(assumption: CodedAssumption, remedy: string): Assumption {
+  return { ...assumption, message: describeAssumptions([assumption], remedy).join(" ") };
+}
+
+function describeConfigs(all: readonly CodedAssumption[]): string[] {
+  const configs = all.flatMap(({ code, topics }) =>
+    isConfig(code) ? { where: forTopics(topics), ...CONFIGS[code] } : [],
+  );
+  const [first] = configs;
+  if (first === undefined) return [];
+  const assumed = configs.every(({ where }) => where === first.where)
+    ? `${first.where}: ${configs.map(({ ours }) => ours).join(", ")}`
+    : configs.map(({ where, ours }) => `${where}: ${ours}`).join(";");
+  const defaults = list(configs.map(({ kafkas }) => kafkas));
+  return [
+    `Assumed${assumed}. Kafka's ${agree(configs.length, "default is", "defaults are")} ${defaults}`,
+  ];
+}
+
+function isConfig(code: CodedAssumption["code"]): code is keyof typeof CONFIGS {
+  return code in CONFIGS;
+}
+
+function forTopics(topics: readonly string[]): string {
+  return topics.length === 0 ? "" : ` for ${formatList(topics, MAX_LISTED_TOPICS)}`;
+}

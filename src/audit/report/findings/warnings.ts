@@ -1,0 +1,104 @@
+import { describeFlushMs } from "../../../base/flush-config.ts";
+import { FULL_POLL_RECORDS } from "../../checks/trial/processing-rate.ts";
+import { TIMES } from "../../checks/common/times.ts";
+import type { CodedWarning } from "../../checks/results/warning.ts";
+import { describeFix } from "../advice/advice.ts";
+import {
+  acksConfig,
+  agree,
+  formatSeconds,
+  list,
+  quote,
+  records,
+  wordsOf,
+  type WordsByCode,
+} from "../text/text.ts";
+import type { AuditReport, Warning } from "../model/types.ts";
+import { formatEntry } from "./known.ts";
+
+/** The words for each warning. A code without them does not compile. */
+const WORDS: WordsByCode<CodedWarning, string> = {
+  // The pytest and JUnit packages match the start and the end of this message.
+  "acks-below-all": ({ acks }) =>
+    `With ${list(acks.map(acksConfig))}, Kafka can lose unreplicated records when a leader fails, whether or not any were lost here.`,
+  "no-idempotence": () => "Without idempotence, a retry can store a record twice or out of order.",
+  "single-replica": () =>
+    "With replication factor 1, the loss of one disk loses all records of a partition.",
+  "min-isr-1": () =>
+    "With min.insync.replicas=1, a leader whose followers have fallen behind acknowledges records alone, even with acks=all.",
+  "no-fsync": () =>
+    "Records are acknowledged before they are fsynced, so a power loss of all nodes loses the most recent ones. " +
+    "That is Kafka's default, and no change to the application prevents it.",
+  "unclean-election": () =>
+    "With unclean.leader.election.enable=true, an out-of-sync replica can become the leader and discard acknowledged records.",
+  "kafkajs-skips-partition": ({ topics }) =>
+    `kafkajs may have dropped records for ${list(topics)} that the audit cannot see. ` +
+    "It can resolve a send() to several partitions without the one whose leader has changed, on Apache Kafka too " +
+    "(https://github.com/tulios/kafkajs/issues/1303). " +
+    "This warning stays after the fix, so compare the records that you have sent with those in the topic, which cluster.readTopic() returns.",
+  redelivery: ({ count, fix }) =>
+    `${records(count)} ${agree(count, "was", "were")} delivered again, as is normal after a rebalance, restart or lost response.` +
+    (fix === null ? " The sinks show no duplicate." : ""),
+  "slow-poll": ({ group, pollMs, pollIntervalMs }) =>
+    `At the speed measured under a backlog, a poll of ${FULL_POLL_RECORDS} records would take ${formatSeconds(pollMs)}, ` +
+    `but group ${quote(group)} has a max.poll.interval.ms of ${formatSeconds(pollIntervalMs)}. ` +
+    "A consumer that takes so many at once is removed from its group, and may process the same records forever. " +
+    "Unless it already takes fewer at once (max.poll.records in Java), lower that number or raise the interval.",
+  "commits-stalled": ({ group, partitions }) =>
+    partitions.length > 0
+      ? `Group ${quote(group)} stopped committing ${list(partitions)} until the end of the run, while output kept arriving. ` +
+        "After a crash, it processes everything since its last commit again. " +
+        "Check that its commits do not wait for an offset that has no record, such as a transaction marker, or for a record that has failed."
+      : `Group ${quote(group)} committed nothing for more than ${formatSeconds(TIMES.commitStallMs)} without faults, while output kept arriving. ` +
+        "After a crash, it processes everything since its last commit again. Commit at an interval, not only when idle or at shutdown.",
+  "unsupported-request": ({ api, version, isTooOld }) =>
+    `The broker rejected ${api} v${version} and closed the connection: ` +
+    (isTooOld
+      ? "Kafka 4.0 has removed that version (KIP-896), so upgrade the client library or raise its protocol version."
+      : "Holdfast does not support that request, so lower the client's protocol version or turn off the feature that sends it."),
+  "unmatched-known": ({ number, entry }) =>
+    `Entry ${number} of "known" matched no finding (${formatEntry(entry)}). Remove it if its bug is fixed.`,
+  "committed-without-output": ({ count }) =>
+    `${records(count)} from the end of the input ${agree(count, "was", "were")} committed but had no output, and ${agree(count, "is", "are")} lost ` +
+    "unless the application has durable state, such as an open window of Kafka Streams. " +
+    "If it keeps its batch in memory, commit only after the output is written.",
+  "idle-during-faults": () =>
+    "No fault met any traffic: the application was idle during each of them.",
+  "equal-records": ({ topics }) =>
+    `The application sent records with equal key, value and headers to ${list(topics)}. ` +
+    "The audit cannot tell them from retries, so it checks them only for loss. Add a unique id to each record to have them checked fully.",
+  "commit-maybe-lost": ({ group }) =>
+    `A fault may have destroyed the last offset commit of group ${quote(group)} for a partition, ` +
+    "so the audit does not report skipped records there. Let the group commit again before the audit.",
+  "topic-deleted": ({ topics }) =>
+    `The audit cannot check the records that were sent to ${list(topics)} before the topic was deleted. Audit before you delete a topic.`,
+  "records-removed": ({ topics }) =>
+    `The audit cannot check the records that retention, compaction or DeleteRecords has removed from ${list(topics)}.`,
+  "configs-unreadable": ({ topics }) =>
+    `The proxy could not read the configs of ${list(topics)}, so the warnings leave them out.`,
+  "flush-ms-ignored": ({ topics, flush }) =>
+    `For ${list(topics)}, ${describeFlushMs(flush)}.` +
+    (flush.flushMessages === 1
+      ? " To test the interval, start the cluster with log.flush.interval.ms, and set neither flush.messages nor log.flush.interval.messages."
+      : ""),
+};
+
+/** Puts a warning into words. */
+export function describeWarning(warning: CodedWarning): Warning {
+  const count = "count" in warning && { count: warning.count };
+  const words = { code: warning.code, message: wordsOf(WORDS, warning), ...count };
+  if (!("fix" in warning)) return words;
+  const { topics, clientIds, fix } = warning;
+  return { ...words, topics, clientIds, ...(fix && { fix: describeFix(fix) }) };
+}
+
+/** Adds to a warning about the run how often it was given. */
+export function withCount(sentence: string, count: number): string {
+  return count === 1 ? sentence : `${sentence} This happened ${count} times.`;
+}
+
+/** Adds warnings about the run itself, such as a restart of a process, to those of its checks. */
+export function withRunWarnings(report: AuditReport, messages: readonly string[]): AuditReport {
+  const added = messages.map((message) => ({ code: "run", message }) as const);
+  return { ...report, warnings: [...added, ...report.warnings] };
+}
