@@ -4,7 +4,7 @@ import type { Traffic, TrafficEvidence } from "../kit/control/client/traffic.ts"
 import type { AuditReport } from "../audit/report/model/types.ts";
 import { describeAssumptions, KAFKA_PROFILE } from "../audit/report/findings/assumptions.ts";
 import { formatSummary } from "../audit/report/summary/summary.ts";
-import { printableLines } from "../audit/report/text/text.ts";
+import { printableLines } from "../audit/report/text/printable.ts";
 import { groupFindings } from "../audit/report/summary/verdict.ts";
 import { describeFailure } from "./traffic-failure.ts";
 

@@ -3,7 +3,7 @@ import type { TrafficEvidence } from "../kit/control/client/traffic.ts";
 import type { FindingKind } from "../audit/checks/results/types.ts";
 import { distinctOf } from "../kit/control/client/id-tally.ts";
 import { formatLines, type Line, paragraph } from "../audit/report/summary/layout.ts";
-import { agree, formatCount } from "../audit/report/text/text.ts";
+import { agree, formatCount } from "../audit/report/text/grammar.ts";
 import type { Finding } from "../audit/report/model/types.ts";
 import { groupFindings } from "../audit/report/summary/verdict.ts";
 

@@ -9,7 +9,7 @@ import { ASSUMPTION_CODES, type AuditTotals } from "../checks/results/types.ts";
 import { type Results, verdictOf } from "../checks/verdict/verdict.ts";
 import { describeAssumption, KAFKA_PROFILE } from "./findings/assumptions.ts";
 import type { Shard } from "./model/reporter.ts";
-import { formatList } from "./text/text.ts";
+import { formatList } from "./text/grammar.ts";
 import type { Assumption, AuditReport, Doubt, Warning } from "./model/types.ts";
 import { describeWarning } from "./findings/warnings.ts";
 

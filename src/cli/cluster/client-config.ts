@@ -2,7 +2,7 @@ import { Argument, type Command } from "commander";
 import { environmentOf, propertiesText } from "../../kit/control/api/client-config.ts";
 import type { Connection } from "../../kit/control/client/connection.ts";
 import { withFilePaths } from "../../kit/targets/security/files.ts";
-import { shellQuoted } from "../../audit/report/text/text.ts";
+import { shellQuoted } from "../../audit/report/text/command.ts";
 import type { Result } from "../common/output.ts";
 
 const FORMATS = ["java", "librdkafka", "env"] as const;

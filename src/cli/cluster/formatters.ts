@@ -6,7 +6,7 @@ import type {
   OutputOf,
 } from "../../kit/control/api/operations.ts";
 import type { FaultInfo, PartitionStatus } from "../../kit/control/api/types.ts";
-import { printable } from "../../audit/report/text/text.ts";
+import { printable } from "../../audit/report/text/printable.ts";
 import { sections, table } from "../common/output.ts";
 import { faultsTable, linksTable, requestsTable, statusText } from "./tables.ts";
 

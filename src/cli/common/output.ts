@@ -1,4 +1,4 @@
-import { printable, printableLines } from "../../audit/report/text/text.ts";
+import { printable, printableLines } from "../../audit/report/text/printable.ts";
 
 /** Work that finishes within this time shows no progress. */
 const QUIET_MS = 1_000;

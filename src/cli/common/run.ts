@@ -1,6 +1,6 @@
 import { type Command, CommanderError, Help } from "commander";
 import { type ClusterErrorBody, errorBodyOf } from "../../client/errors.ts";
-import { printableLines } from "../../audit/report/text/text.ts";
+import { printableLines } from "../../audit/report/text/printable.ts";
 import { EXIT_CODES, exitCodeOf } from "./exit-codes.ts";
 import { printDiagnostic, printResult } from "./output.ts";
 

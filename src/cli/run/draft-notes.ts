@@ -2,7 +2,7 @@
 import { addressText, parseAddress } from "../../base/address.ts";
 import type { Observation, Store } from "../../run/engine/init/observation.ts";
 import { FAILURE } from "../../run/engine/init/output-search.ts";
-import { formatList } from "../../audit/report/text/text.ts";
+import { formatList } from "../../audit/report/text/grammar.ts";
 import { type Attempt, hasInput, hasOutput, KAFKA_PORT } from "./guesses.ts";
 import { nameOf } from "./server-guesses.ts";
 

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Document, isCollection, isMap, isNode, isSeq } from "yaml";
 import { SHELL } from "../../run/application/execution/process-tree.ts";
 import type { RunOptions } from "../../run/engine/options/options.ts";
-import { printable } from "../../audit/report/text/text.ts";
+import { printable } from "../../audit/report/text/printable.ts";
 import { KEYS, UNFILLED } from "./run-file.ts";
 import { parseYaml } from "./yaml.ts";
 

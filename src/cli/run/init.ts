@@ -9,7 +9,7 @@ import { HIDDEN, Redactor } from "../../run/engine/secrets/secrets.ts";
 import { holdfastCommand } from "../../audit/report/text/command.ts";
 import type { Reporter } from "../../audit/report/model/reporter.ts";
 import { OutputTail } from "../../audit/report/formats/terminal.ts";
-import { printable } from "../../audit/report/text/text.ts";
+import { printable } from "../../audit/report/text/printable.ts";
 import { isInUse, LOOPBACK } from "../../kit/targets/nodes/ports.ts";
 import { EXIT_CODES } from "../common/exit-codes.ts";
 import { print, printDiagnostic, withProgress } from "../common/output.ts";

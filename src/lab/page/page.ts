@@ -4,7 +4,8 @@ import { type CellReport, hasLoss, type LabReport } from "../matrix/results.ts";
 import { timelineOf } from "./timeline.ts";
 import { type Markup, markup } from "../../audit/report/text/markup.ts";
 import { renderPage } from "../../audit/report/html/page.ts";
-import { countOf, formatCount, formatSeconds } from "../../audit/report/text/text.ts";
+import { countOf, formatCount } from "../../audit/report/text/grammar.ts";
+import { formatSeconds } from "../../audit/report/text/values.ts";
 
 /** Up to this many cells are all shown. With more, a cell's panel opens when it is selected. */
 const MAX_OPEN_CELLS = 12;

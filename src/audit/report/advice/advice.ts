@@ -1,7 +1,7 @@
 import type { Library, Fix, Framework } from "../../checks/results/cause.ts";
 import type { Principle } from "../../checks/verdict/principle.ts";
 import { GENERAL_RULES, PRECAUTIONS, recipeOf } from "./advice-table.ts";
-import { list } from "../text/text.ts";
+import { list } from "../text/grammar.ts";
 import type { Advice } from "../model/types.ts";
 
 /** The location from which a framework takes the configs for the clients that it creates. */

@@ -8,7 +8,8 @@ import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
 import { describeNonDelivery } from "./non-delivery-text.ts";
 import { describeRepetition } from "./repetition-text.ts";
-import { acksConfig, formatList, list, quote, wordsOf, type WordsByCode } from "../text/text.ts";
+import { acksConfig, quote } from "../text/values.ts";
+import { formatList, list, type WordsByCode, wordsOf } from "../text/grammar.ts";
 
 const MAX_SUSPECTS = 5;
 const NOT_SAMPLED =

@@ -4,7 +4,8 @@ import type { NonDelivery } from "../../checks/results/non-delivery.ts";
 import type { Stall } from "../../checks/results/liveness.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
 import { describeError } from "./errors.ts";
-import { list, quote } from "../text/text.ts";
+import { list } from "../text/grammar.ts";
+import { quote } from "../text/values.ts";
 
 type Words<Key extends keyof NonDelivery> = Readonly<
   Record<Extract<NonDelivery[Key], string>, (facts: NonDelivery) => string>

@@ -1,6 +1,6 @@
 // The words for the doubts, warnings and notes of an exploration as a whole.
 import type { Coded } from "../../checks/results/cause.ts";
-import { countOf, formatList, wordsOf, type WordsByCode } from "../text/text.ts";
+import { countOf, formatList, type WordsByCode, wordsOf } from "../text/grammar.ts";
 import type { Doubt } from "../model/types.ts";
 import type { ExplorationDetails } from "../model/exploration.ts";
 

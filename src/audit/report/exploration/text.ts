@@ -1,6 +1,6 @@
 // The words for the points, the failures and the progress of an exploration.
 import type { Verdict } from "../../checks/results/types.ts";
-import { countOf, formatCount } from "../text/text.ts";
+import { countOf, formatCount } from "../text/grammar.ts";
 import {
   type DistinctFailure,
   type ExplorationDetails,

@@ -1,5 +1,6 @@
 import type { AggregateDoubt, CheckResult } from "../../checks/inputs/aggregate.ts";
-import { printable, type WordsByCode } from "../text/text.ts";
+import { printable } from "../text/printable.ts";
+import type { WordsByCode } from "../text/grammar.ts";
 import type { Doubt } from "../model/types.ts";
 
 const PROBLEMS: Readonly<Record<AggregateDoubt["problem"], string>> = {

@@ -1,6 +1,6 @@
 // Formats the assumptions of a pass. The pytest and JUnit packages match the start and the end of each line.
 import type { CodedAssumption } from "../../checks/results/types.ts";
-import { agree, formatList, list } from "../text/text.ts";
+import { agree, formatList, list } from "../text/grammar.ts";
 import type { Assumption } from "../model/types.ts";
 
 /** How each entry point selects the profile that assumes nothing. */

@@ -5,7 +5,7 @@ import type { Doubt } from "../model/types.ts";
 import type { SinkGap } from "../../../timeline/run-events.ts";
 import type { IrregularVariant } from "../../../timeline/variants.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
-import { agree, countOf, formatCount, list, records, type WordsByCode } from "../text/text.ts";
+import { agree, countOf, formatCount, list, records, type WordsByCode } from "../text/grammar.ts";
 
 const SLOW_START = "If the application needs longer to start, raise --start-timeout.";
 

@@ -4,7 +4,7 @@ import { AGGREGATE_WORDS } from "./aggregate.ts";
 import type { Doubt } from "../model/types.ts";
 import { DELIVERY_WORDS } from "./delivery.ts";
 import { LIVENESS_WORDS } from "./liveness.ts";
-import { agree, formatList, list, records, wordsOf, type WordsByCode } from "../text/text.ts";
+import { agree, formatList, list, records, type WordsByCode, wordsOf } from "../text/grammar.ts";
 
 const SUPPLY_INPUT =
   "Supply steady input with --feed, run a short command again and again with --repeat, or choose other faults with --faults.";

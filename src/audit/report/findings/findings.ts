@@ -10,7 +10,8 @@ import { describeCheck } from "./aggregate.ts";
 import { describeCause } from "../causes/causes.ts";
 import type { ClientBug } from "../advice/client-bug-table.ts";
 import { describeClientBug } from "../advice/client-bugs.ts";
-import { agree, countOf, list, partitionName, quote, records } from "../text/text.ts";
+import { agree, countOf, list, records } from "../text/grammar.ts";
+import { partitionName, quote } from "../text/values.ts";
 import type { Finding, Trace } from "../model/types.ts";
 
 interface KindWords {

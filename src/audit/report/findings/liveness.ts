@@ -6,7 +6,8 @@ import type {
   LivenessDoubt,
 } from "../../checks/results/liveness.ts";
 import type { Doubt } from "../model/types.ts";
-import { formatSeconds, type WordsByCode } from "../text/text.ts";
+import { formatSeconds } from "../text/values.ts";
+import type { WordsByCode } from "../text/grammar.ts";
 
 const RAISE_START_TIMEOUT = "If it needs longer to start, raise --start-timeout.";
 const USE_LASTING_CREDENTIALS =

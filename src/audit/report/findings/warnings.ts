@@ -3,16 +3,8 @@ import { FULL_POLL_RECORDS } from "../../checks/trial/processing-rate.ts";
 import { TIMES } from "../../checks/common/times.ts";
 import type { CodedWarning } from "../../checks/results/warning.ts";
 import { describeFix } from "../advice/advice.ts";
-import {
-  acksConfig,
-  agree,
-  formatSeconds,
-  list,
-  quote,
-  records,
-  wordsOf,
-  type WordsByCode,
-} from "../text/text.ts";
+import { acksConfig, formatSeconds, quote } from "../text/values.ts";
+import { agree, list, records, type WordsByCode, wordsOf } from "../text/grammar.ts";
 import type { AuditReport, Warning } from "../model/types.ts";
 import { formatEntry } from "./known.ts";
 

@@ -1,6 +1,7 @@
 // The workflow commands with which GitHub shows a finding next to the application's own line.
 import type { Report } from "../model/reporter.ts";
-import { formatQuote, printable } from "../text/text.ts";
+import { formatQuote } from "../text/values.ts";
+import { printable } from "../text/printable.ts";
 import { groupsOf } from "../summary/verdict.ts";
 
 export interface Repository {

@@ -2,7 +2,7 @@ import { FINDING_KINDS, type FindingKind } from "../../checks/results/types.ts";
 import type { Report } from "../model/reporter.ts";
 import { titleOfStep } from "../summary/steps.ts";
 import { formatDoubt, formatGroup, formatSummary } from "../summary/summary.ts";
-import { escapeMarkup } from "../text/text.ts";
+import { escapeMarkup } from "../text/markup.ts";
 import type { Step } from "../model/types.ts";
 import {
   knownIn,

@@ -1,7 +1,8 @@
 import type { Report } from "../model/reporter.ts";
 import { formatSummary } from "../summary/summary.ts";
 import { labeledReplaysOf } from "../summary/target-text.ts";
-import { escapeMarkup, printable } from "../text/text.ts";
+import { escapeMarkup } from "../text/markup.ts";
+import { printable } from "../text/printable.ts";
 
 /** GitHub drops a job summary above 1 MiB, and a character takes up to five bytes once it is escaped. */
 const MAX_SUMMARY_LENGTH = 100_000;

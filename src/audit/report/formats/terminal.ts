@@ -20,7 +20,8 @@ import {
 } from "../summary/steps.ts";
 import { summaryOf } from "../summary/summary.ts";
 import { labeledReplaysOf } from "../summary/target-text.ts";
-import { countOf, formatCount, formatList, formatSeconds } from "../text/text.ts";
+import { countOf, formatCount, formatList } from "../text/grammar.ts";
+import { formatSeconds } from "../text/values.ts";
 import type { Finding, Step, Warning } from "../model/types.ts";
 import {
   describeShrinking,

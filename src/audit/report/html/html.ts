@@ -9,18 +9,15 @@ import { describeDetails } from "../summary/scope.ts";
 import { MATRIX_STYLES, renderStateMatrix } from "./state-matrix.ts";
 import { describeStepTotals } from "../summary/steps.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "../summary/target-text.ts";
+import { countOf, formatCount, formatCounts, formatList } from "../text/grammar.ts";
 import {
-  countOf,
   describeFault,
-  formatCount,
-  formatCounts,
-  formatList,
   formatOffsets,
   formatQuote,
   formatSeconds,
   formatStepTime,
-  printable,
-} from "../text/text.ts";
+} from "../text/values.ts";
+import { printable } from "../text/printable.ts";
 import { renderTimeline } from "./timeline.ts";
 import {
   type Conclusion,

@@ -3,7 +3,8 @@ import type { FaultEvent, PartitionChange, Timeline } from "../../checks/results
 import type { Finding } from "../model/types.ts";
 import { renderChart } from "./chart.ts";
 import { type Content, type Markup, markup } from "../text/markup.ts";
-import { countOf, formatOffsets, formatSeconds, partitionName } from "../text/text.ts";
+import { countOf } from "../text/grammar.ts";
+import { formatOffsets, formatSeconds, partitionName } from "../text/values.ts";
 
 /** Each node has one row per partition, so a timeline shows only the most relevant ones. */
 const MAX_PARTITIONS = 6;

@@ -1,6 +1,7 @@
 // Lays out a summary as text: for a file or a test's failure message, or for a terminal or its log.
 import type { Conclusion } from "./verdict.ts";
-import { countOf, printable } from "../text/text.ts";
+import { countOf } from "../text/grammar.ts";
+import { printable } from "../text/printable.ts";
 
 /** The max width of the text. Only a word or a command that is longer than a line exceeds it. */
 export const SCREEN = { columns: 120 } as const;

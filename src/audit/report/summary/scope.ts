@@ -10,14 +10,8 @@ import { isDependencyFault } from "../../../faults/model/plan.ts";
 import { BUILT_IN_SCENARIOS } from "../../../faults/scenarios/built-in.ts";
 import { describeAvoidedBugs } from "../advice/client-bugs.ts";
 import { passLimitsOf } from "./target-text.ts";
-import {
-  countOf,
-  formatCounts,
-  formatList,
-  formatSeconds,
-  list,
-  withoutZeros,
-} from "../text/text.ts";
+import { countOf, formatCounts, formatList, list, withoutZeros } from "../text/grammar.ts";
+import { formatSeconds } from "../text/values.ts";
 import type { Report } from "../model/reporter.ts";
 
 /** The default ports of SQL Server, Oracle, MySQL, PostgreSQL, Redis, Cassandra, Elasticsearch and MongoDB. */

@@ -6,7 +6,8 @@ import type { StateName } from "../../../faults/combinations/states.ts";
 import { IRREGULAR_INPUT_SCENARIOS } from "../../../faults/scenarios/irregular-input.ts";
 import type { SCENARIOS } from "../../../faults/scenarios/table.ts";
 import { type Line, wrap } from "./layout.ts";
-import { formatSeconds, records } from "../text/text.ts";
+import { formatSeconds } from "../text/values.ts";
+import { records } from "../text/grammar.ts";
 import type { AuditReport, Step } from "../model/types.ts";
 import { titlesOf } from "./verdict.ts";
 

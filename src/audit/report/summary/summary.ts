@@ -16,17 +16,14 @@ import type { Report } from "../model/reporter.ts";
 import { describeDetails } from "./scope.ts";
 import { describeStepTotals } from "./steps.ts";
 import { describeTarget, labeledReplaysOf, unsupportedHeadingOf } from "./target-text.ts";
+import { countOf, formatCount, formatCounts, formatList } from "../text/grammar.ts";
 import {
-  countOf,
   describeFault,
-  formatCount,
-  formatCounts,
-  formatList,
   formatQuote,
   formatSeconds,
   formatStepTime,
   partitionName,
-} from "../text/text.ts";
+} from "../text/values.ts";
 import type { Doubt, Finding, Quote, TraceStep, Warning } from "../model/types.ts";
 import {
   conclusionOf,

@@ -14,7 +14,7 @@ import { titleWordsOf } from "../findings/findings.ts";
 import type { Part, Report } from "../model/reporter.ts";
 import { describeScope } from "./scope.ts";
 import { describeReproduction } from "./target-text.ts";
-import { countOf, formatList, withoutZeros } from "../text/text.ts";
+import { countOf, formatList, withoutZeros } from "../text/grammar.ts";
 import { limitsOf } from "../exploration/text.ts";
 import type { DistinctFailure } from "../model/exploration.ts";
 

@@ -1,4 +1,4 @@
-import { escapeMarkup } from "./text.ts";
+import { printable } from "./printable.ts";
 
 /** HTML that is safe to insert into a page. Create it with {@link markup}. */
 export interface Markup {
@@ -35,4 +35,9 @@ export function card(content: Content): Markup {
 
 export function section(heading: string, cards: readonly Markup[]): Content {
   return cards.length > 0 && markup`<section><h2>${heading}</h2>\n${cards}</section>`;
+}
+
+/** Makes text safe as the content of an HTML or XML element, or as a quoted attribute value. */
+export function escapeMarkup(text: string): string {
+  return printable(text).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
 }

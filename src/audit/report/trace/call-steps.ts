@@ -1,6 +1,6 @@
 import { type Call, endOf, hasFailed, isDelayed } from "../../checks/processes/calls.ts";
 import { describeError } from "../causes/errors.ts";
-import { formatSeconds } from "../text/text.ts";
+import { formatSeconds } from "../text/values.ts";
 import type { TraceStep } from "../model/types.ts";
 
 /** The number of an id's first calls that a trace shows. It also shows the first that got a fault, and the last. */

@@ -6,7 +6,7 @@ import type { Copy } from "../../checks/evidence/histories.ts";
 import type { Clue, Explanation } from "../../checks/findings/findings.ts";
 import type { IrregularInput } from "../../checks/inputs/irregular-inputs.ts";
 import { IRREGULAR_INPUTS } from "../../../faults/scenarios/irregular-input.ts";
-import { quote } from "../text/text.ts";
+import { quote } from "../text/values.ts";
 import type { TraceStep } from "../model/types.ts";
 import { stepOfCall, stepsOfCalls } from "./call-steps.ts";
 import { nameOf } from "./ledger-steps.ts";

@@ -1,7 +1,7 @@
 import { TIMES } from "../../checks/common/times.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
 import type { TraceStep } from "../model/types.ts";
-import { acksConfig, formatSeconds, quote } from "../text/text.ts";
+import { acksConfig, formatSeconds, quote } from "../text/values.ts";
 import { type ClusterHistory } from "../../checks/evidence/cluster-history.ts";
 import { getOrCreate } from "../../checks/common/collections.ts";
 import type { Evidence } from "../../checks/evidence/evidence.ts";

@@ -1,4 +1,5 @@
-import { formatList, printable } from "../../../audit/report/text/text.ts";
+import { formatList } from "../../../audit/report/text/grammar.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
 import type { GroupSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";

@@ -1,4 +1,4 @@
-import { partitionName } from "../../../audit/report/text/text.ts";
+import { partitionName } from "../../../audit/report/text/values.ts";
 import type { ConsoleInput } from "../../api/operations.ts";
 import type { PartitionSummary, Rated } from "../../api/types.ts";
 import { useList } from "../data/use-list.ts";

@@ -1,4 +1,5 @@
-import { partitionName, printable } from "../../../audit/report/text/text.ts";
+import { partitionName } from "../../../audit/report/text/values.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
 import type { GroupDetails, GroupMember, PartitionLag, Rated } from "../../api/types.ts";
 import { Card } from "../components/card.tsx";
 import { Chart } from "../components/chart.tsx";

@@ -1,4 +1,4 @@
-import { printable } from "../../../audit/report/text/text.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
 import type { OpenTransaction, Rated } from "../../api/types.ts";
 import { Badge } from "../components/badge.tsx";
 import { Page } from "../components/page.tsx";

@@ -1,4 +1,5 @@
-import { formatCount, formatOffsets } from "../../../audit/report/text/text.ts";
+import { formatCount } from "../../../audit/report/text/grammar.ts";
+import { formatOffsets } from "../../../audit/report/text/values.ts";
 import type { TopicPartitions } from "../../api/types.ts";
 
 /** The text in place of a value that is unknown or does not apply. */

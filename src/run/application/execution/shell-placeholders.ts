@@ -1,5 +1,5 @@
 // Replaces placeholders in shell commands. A value such as `1|a$b` reaches the shell in a variable, so it never runs as code.
-import { shellQuoted } from "../../../audit/report/text/text.ts";
+import { shellQuoted } from "../../../audit/report/text/command.ts";
 
 /** Replaces the placeholders in a plain text. */
 type Fill = (text: string) => string;

@@ -1,6 +1,6 @@
 import { sleep } from "../../../client/wait.ts";
 import { withoutNodeWarnings } from "../../../audit/checks/processes/node-warnings.ts";
-import { printable } from "../../../audit/report/text/text.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
 import type { Stream } from "./execution.ts";
 import { exitOf } from "./exit.ts";
 import { addOwnClient } from "./own-clients.ts";

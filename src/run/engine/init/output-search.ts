@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { fedIdsIn } from "../../../audit/checks/evidence/fed-ids.ts";
-import { shellQuoted } from "../../../audit/report/text/text.ts";
+import { shellQuoted } from "../../../audit/report/text/command.ts";
 
 /** The usual words for a record that could not be processed, in the name of a topic or file, or in an output. */
 export const FAILURE =

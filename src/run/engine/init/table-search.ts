@@ -4,7 +4,7 @@ import type { DependencySpec } from "../../application/dependencies/spec.ts";
 import { SHELL } from "../../application/execution/process-tree.ts";
 import { runShell } from "../../application/execution/shell.ts";
 import type { ApplicationSpec, Environment, Routes } from "../../application/processes/spec.ts";
-import { shellQuoted } from "../../../audit/report/text/text.ts";
+import { shellQuoted } from "../../../audit/report/text/command.ts";
 import { FAILURE } from "./output-search.ts";
 
 /** The variables of psql's login, and the usual ends of the names that an application has for them. */

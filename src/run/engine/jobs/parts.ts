@@ -7,7 +7,7 @@ import { isAboutWholeRun } from "../../../audit/checks/findings/doubt.ts";
 import { combine, JOBS_WARNING, withVerdict } from "../../../audit/report/combine.ts";
 import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
 import type { Part, RunDetails, RunReport, Shard } from "../../../audit/report/model/reporter.ts";
-import { formatList } from "../../../audit/report/text/text.ts";
+import { formatList } from "../../../audit/report/text/grammar.ts";
 import type { AuditReport, Doubt } from "../../../audit/report/model/types.ts";
 import { errorsIn } from "../../../audit/report/summary/verdict.ts";
 import { withRunWarnings } from "../../../audit/report/findings/warnings.ts";

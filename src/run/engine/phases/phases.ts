@@ -2,7 +2,7 @@ import { SystemClock } from "../../../base/clock.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { errorBodyOf } from "../../../client/errors.ts";
 import type { RunPhase } from "../../../audit/report/model/reporter.ts";
-import { formatSeconds } from "../../../audit/report/text/text.ts";
+import { formatSeconds } from "../../../audit/report/text/values.ts";
 import type { RunConfig } from "../config/config.ts";
 import type { DeliveryTracker } from "../../application/delivery/tracker.ts";
 import type { Application } from "../../application/processes/application.ts";

@@ -27,7 +27,6 @@ import { PRIVATE_DIRECTORY_MODE } from "../../../base/disk.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { parse } from "../../../client/validate.ts";
-import { holdfastCommand } from "../../../audit/report/text/command.ts";
 import {
   checkReportsAreOwn,
   createDirectories,
@@ -35,7 +34,8 @@ import {
   writeReports,
 } from "../../../audit/report/formats/files.ts";
 import type { RunReport } from "../../../audit/report/model/reporter.ts";
-import { printable, shellQuoted } from "../../../audit/report/text/text.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
+import { holdfastCommand, shellQuoted } from "../../../audit/report/text/command.ts";
 import { parsePlan } from "../../../faults/plan-schema.ts";
 import type { Plan } from "../../../faults/model/plan.ts";
 import { stepNameOf } from "../../../faults/target-limits.ts";

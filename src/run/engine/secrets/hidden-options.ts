@@ -1,6 +1,6 @@
 // Replaces the secrets in a run's saved options with `[hidden:VARIABLE]`, and puts them back for a replay.
 import { ClusterError } from "../../../client/errors.ts";
-import { printable } from "../../../audit/report/text/text.ts";
+import { printable } from "../../../audit/report/text/printable.ts";
 import type { Environment } from "../../application/processes/spec.ts";
 import { HIDDEN, isSecretName, type Redact } from "./secrets.ts";
 

@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeSync } from "node:fs";
 import { PRIVATE_FILE_MODE } from "../../../base/disk.ts";
-import { formatStepTime } from "../../../audit/report/text/text.ts";
+import { formatStepTime } from "../../../audit/report/text/values.ts";
 import { isTimeOrigin, type OutputLine, type RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
 import type { Redact } from "../secrets/secrets.ts";

@@ -1,7 +1,7 @@
 // The early warning about a consumer with auto.offset.reset=latest, which the step that adds a partition will fail.
 import { findStartAtEnd } from "../../../audit/checks/trial/starts-at-end.ts";
 import { describeFix } from "../../../audit/report/advice/advice.ts";
-import { quote } from "../../../audit/report/text/text.ts";
+import { quote } from "../../../audit/report/text/values.ts";
 import { timelineDirectoryOf } from "../../../timeline/files.ts";
 import { TimelineReader } from "../../../timeline/reader.ts";
 import type { TrialCluster } from "./trial-cluster.ts";

@@ -2,7 +2,7 @@
 // only be slow to start, and no hint has an effect on the verdict. A doubt that the baseline has raised is shown early too.
 import type { RunViews } from "../../../audit/checks/trial/views.ts";
 import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
-import { formatList } from "../../../audit/report/text/text.ts";
+import { formatList } from "../../../audit/report/text/grammar.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import type { EventReader } from "../../../timeline/writer.ts";
 

@@ -1,5 +1,5 @@
 import type { FaultInfo, LinkFault } from "../../../../kit/control/api/types.ts";
-import { countOf } from "../../../../audit/report/text/text.ts";
+import { countOf } from "../../../../audit/report/text/grammar.ts";
 import type { ActiveFaults } from "../../../api/types.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Card } from "../../components/card.tsx";

@@ -1,6 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import type { AuditReport, Finding } from "../../../../audit/report/model/types.ts";
-import { formatList, formatOffsets, printable } from "../../../../audit/report/text/text.ts";
+import { formatList } from "../../../../audit/report/text/grammar.ts";
+import { formatOffsets } from "../../../../audit/report/text/values.ts";
+import { printable } from "../../../../audit/report/text/printable.ts";
 import {
   type FindingGroup,
   conclusionOf,

@@ -1,5 +1,5 @@
 import type { LoggedRequest } from "../../../../kit/control/api/types.ts";
-import { printable } from "../../../../audit/report/text/text.ts";
+import { printable } from "../../../../audit/report/text/printable.ts";
 import { Badge } from "../../components/badge.tsx";
 import { Dialog, DialogButton } from "../../components/dialog.tsx";
 import { Loaded } from "../../components/loaded.tsx";

@@ -1,5 +1,6 @@
 // What the offsets of a partition's replicas mean for a power loss, and which of them to draw.
-import { countOf, formatOffsets } from "../../../../audit/report/text/text.ts";
+import { countOf } from "../../../../audit/report/text/grammar.ts";
+import { formatOffsets } from "../../../../audit/report/text/values.ts";
 import type { ReplicaLog, ReplicaOffsets } from "../../../api/types.ts";
 
 /** The offsets from `start` up to, but not including, `end`. */

@@ -1,4 +1,4 @@
-import { partitionName } from "../../../../audit/report/text/text.ts";
+import { partitionName } from "../../../../audit/report/text/values.ts";
 import type { PartitionDetails, Rated } from "../../../api/types.ts";
 import { Loaded } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";

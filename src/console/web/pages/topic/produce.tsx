@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { ClusterError, messageOf } from "../../../../client/errors.ts";
-import { partitionName } from "../../../../audit/report/text/text.ts";
+import { partitionName } from "../../../../audit/report/text/values.ts";
 import { isInternalTopic } from "../../../../protocol/topic-names.ts";
 import { DialogButton, FormDialog } from "../../components/dialog.tsx";
 import { Input, Select, TextArea } from "../../components/field.tsx";

@@ -1,7 +1,9 @@
 // Keys, values and headers come from producers. They are rendered as text nodes only, and `printable`
 // makes the characters visible that could reorder the text around them.
 import { useState } from "preact/hooks";
-import { countOf, partitionName, printable } from "../../../../audit/report/text/text.ts";
+import { countOf } from "../../../../audit/report/text/grammar.ts";
+import { partitionName } from "../../../../audit/report/text/values.ts";
+import { printable } from "../../../../audit/report/text/printable.ts";
 import type { Payload, TopicRecord } from "../../../api/records.ts";
 import { ActionButton } from "../../components/action-button.tsx";
 import { Badge, type Tone } from "../../components/badge.tsx";

@@ -1,5 +1,5 @@
 import { useMemo } from "preact/hooks";
-import { countOf } from "../../../../audit/report/text/text.ts";
+import { countOf } from "../../../../audit/report/text/grammar.ts";
 import type { RecordPage } from "../../../api/records.ts";
 import { ReadError } from "../../components/loaded.tsx";
 import { Notice } from "../../components/notice.tsx";

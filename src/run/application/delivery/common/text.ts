@@ -1,6 +1,6 @@
 import { messageOf } from "../../../../client/errors.ts";
 import { type Content, fieldsOf } from "../../../../audit/checks/evidence/id-matcher.ts";
-import { printable } from "../../../../audit/report/text/text.ts";
+import { printable } from "../../../../audit/report/text/printable.ts";
 
 /** Max size of a response, or of a command's output. */
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
