@@ -4,7 +4,7 @@ import { homedir, hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { format } from "oxfmt";
 import { auditCluster } from "../../src/audit/report/audit.ts";
-import { openSavedEvidence } from "../../src/run/engine/saved/saved-run.ts";
+import { openSavedEvidence } from "../../src/run/engine/saved/saved-audit.ts";
 import { FIXTURE_DIRECTORY, outcomeOf, pack, unpack } from "./fixture.ts";
 
 const MAX_BYTES = 1_000_000;

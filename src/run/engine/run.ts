@@ -8,7 +8,7 @@ import { configOf, configOfJob, requestedStepsOf, type RunConfig } from "./confi
 import type { RunOptions } from "./options/options.ts";
 import { type Replay, withoutUnsupportedSteps } from "./saved/replay.ts";
 import { reportDirectoryOf, withReportDirectory } from "./saved/report-directory.ts";
-import { clearDirectory } from "./saved/saved-run.ts";
+import { clearDirectory } from "./saved/run-directory.ts";
 import { FixedPlan } from "./strategies/fixed-plan.ts";
 import { Rounds } from "./strategies/rounds.ts";
 import type { Strategy } from "./strategies/strategy.ts";

@@ -11,7 +11,7 @@ import { observe, type WriterAck } from "./observe.ts";
 import { clusterOf, type Experiment, planOf } from "./plan.ts";
 import type { Reporter } from "../../../src/audit/report/model/reporter.ts";
 import { run } from "../../../src/run/engine/run.ts";
-import { openSavedEvidence } from "../../../src/run/engine/saved/saved-run.ts";
+import { openSavedEvidence } from "../../../src/run/engine/saved/saved-audit.ts";
 import type { WriterJob } from "./writer.ts";
 
 const clock = new SystemClock();

@@ -13,3 +13,8 @@ export function holdfastCommand(env = process.env): string {
 export function shellQuoted(word: string): string {
   return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
+
+/** Returns the shell command line that repeats a saved run. */
+export function replayCommandOf(directory: string): string {
+  return `${holdfastCommand()} replay ${shellQuoted(directory)}`;
+}

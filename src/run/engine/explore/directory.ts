@@ -12,7 +12,7 @@ import {
   writeReports,
 } from "../../../audit/report/formats/files.ts";
 import { readJsonFile } from "../config/config.ts";
-import { copyRun, PARTS, STATE_FILE } from "../saved/saved-run.ts";
+import { copyRun, PARTS, STATE_FILE } from "../saved/run-directory.ts";
 import { failurePathOf, reportOf } from "./report.ts";
 import type { State } from "./state.ts";
 

@@ -12,7 +12,7 @@ import { describeDoubt } from "../../../audit/report/findings/doubts.ts";
 import type { Doubt } from "../../../audit/report/model/types.ts";
 import { knownIn, titlesOf } from "../../../audit/report/summary/verdict.ts";
 import { type Plan, PLAN_VERSION } from "../../../faults/model/plan.ts";
-import { replayCommandOf } from "../saved/saved-run.ts";
+import { replayCommandOf } from "../../../audit/report/text/command.ts";
 import type { Point } from "../strategies/strategy.ts";
 import { pointsOf } from "./enumeration.ts";
 import { isInShard, type SearchPoint, stateOf } from "./point.ts";

@@ -18,9 +18,9 @@ import {
   partPathOf,
   partsIn,
   readReport,
-  readSavedRun,
   STATE_FILE,
-} from "../saved/saved-run.ts";
+} from "../saved/run-directory.ts";
+import { readSavedRun } from "../saved/saved-run.ts";
 
 /** Resolves with the report of the whole, which it saves in `destination`. src/index.ts documents it. */
 export async function merge(

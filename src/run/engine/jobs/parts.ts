@@ -13,7 +13,7 @@ import { errorsIn } from "../../../audit/report/summary/verdict.ts";
 import { withRunWarnings } from "../../../audit/report/findings/warnings.ts";
 import type { RunConfig, Schedule } from "../config/config.ts";
 import { emptyReportOf } from "./empty-report.ts";
-import { partPathOf } from "../saved/saved-run.ts";
+import { partPathOf } from "../saved/run-directory.ts";
 import { Scheduler, type SchedulerDependencies } from "./scheduler.ts";
 import { Rounds, scenariosOf } from "../strategies/rounds.ts";
 import { failedPlanOfParts } from "../config/failed-steps.ts";

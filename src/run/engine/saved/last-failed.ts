@@ -4,7 +4,7 @@ import type { Verdict } from "../../../audit/checks/results/types.ts";
 import { reportPathsOf } from "../../../audit/report/formats/files.ts";
 import { checkOptions } from "../config/config.ts";
 import type { RunOptions } from "../options/options.ts";
-import { readReport } from "./saved-run.ts";
+import { readReport } from "./run-directory.ts";
 
 const WITHOUT_FAILED_STEP: Readonly<Record<Verdict, string>> = {
   passed: "has passed",

@@ -1,7 +1,10 @@
+import { existsSync } from "node:fs";
 import type { AuditOptions } from "../../../audit/checks/results/types.ts";
 import { auditCluster } from "../../../audit/report/audit.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
-import { openSavedEvidence } from "./saved-run.ts";
+import { openTimeline, type SavedTimeline } from "../../../timeline/saved.ts";
+import { filesOf, rejectSeveralRuns } from "./run-directory.ts";
+import { readRunFile } from "./saved-options.ts";
 
 /**
  * Reaches the verdict of a saved run again. The given options add to those of the run's own audit, so they cannot make
@@ -12,4 +15,16 @@ export async function auditSavedRun(directory: string, given: AuditOptions): Pro
   const failOn = [...(request?.failOn ?? []), ...(given.failOn ?? [])];
   const guarantee = [...(request?.guarantee ?? []), ...(given.guarantee ?? [])];
   return await auditCluster(source, { failOn, guarantee });
+}
+
+/**
+ * Opens the timeline of a run as the input of `auditCluster`, with the request of the run's own audit. Throws
+ * INVALID_ARGUMENT if it was not saved, is damaged or is of a newer version.
+ */
+export function openSavedEvidence(directory: string): SavedTimeline<AuditOptions> {
+  rejectSeveralRuns(directory);
+  const { run, evidence } = filesOf(directory);
+  // This checks the version. A run that was killed has evidence, but no run.json.
+  if (existsSync(run)) readRunFile(run);
+  return openTimeline(evidence);
 }

@@ -12,7 +12,7 @@ import { withFilePaths } from "../../../kit/targets/security/files.ts";
 import { requestedStepsOf, type RunConfig } from "../config/config.ts";
 import { checkPorts } from "../config/ports.ts";
 import type { Reporters } from "./reporters.ts";
-import { RunDirectory } from "../saved/saved-run.ts";
+import { RunDirectory } from "../saved/run-directory.ts";
 
 /** The cluster of a trial, and what else exists before the application starts. */
 export interface TrialCluster {

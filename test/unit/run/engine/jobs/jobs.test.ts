@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { configOf, configOfJob } from "../../../../../src/run/engine/config/config.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
-import { readSavedRun, RunDirectory } from "../../../../../src/run/engine/saved/saved-run.ts";
+import { readSavedRun } from "../../../../../src/run/engine/saved/saved-run.ts";
+import { RunDirectory } from "../../../../../src/run/engine/saved/run-directory.ts";
 import { temporaryFolder } from "../../../../e2e/run/support.ts";
 
 const PIPELINE = { command: ["app"], feed: "topic:orders", expect: ["topic:invoices"] };

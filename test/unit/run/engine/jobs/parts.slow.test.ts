@@ -8,12 +8,9 @@ import { merge } from "../../../../../src/run/engine/explore/shards.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
 import { playParts, split } from "../../../../../src/run/engine/jobs/parts.ts";
 import { Reporters } from "../../../../../src/run/engine/trial/reporters.ts";
-import {
-  clearDirectory,
-  openSavedEvidence,
-  readSavedRun,
-  RunDirectory,
-} from "../../../../../src/run/engine/saved/saved-run.ts";
+import { clearDirectory, RunDirectory } from "../../../../../src/run/engine/saved/run-directory.ts";
+import { openSavedEvidence } from "../../../../../src/run/engine/saved/saved-audit.ts";
+import { readSavedRun } from "../../../../../src/run/engine/saved/saved-run.ts";
 import type { SchedulerDependencies } from "../../../../../src/run/engine/jobs/scheduler.ts";
 import { reportersOf } from "../../../../../src/run/engine/trial/trial.ts";
 import { stepNameOf } from "../../../../../src/faults/target-limits.ts";

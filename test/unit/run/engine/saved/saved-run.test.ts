@@ -5,11 +5,9 @@ import { writeReports } from "../../../../../src/audit/report/formats/files.ts";
 import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import { withSecrets } from "../../../../../src/run/engine/secrets/hidden-options.ts";
 import type { RunOptions } from "../../../../../src/run/engine/options/options.ts";
-import {
-  openSavedEvidence,
-  readSavedRun,
-  RunDirectory,
-} from "../../../../../src/run/engine/saved/saved-run.ts";
+import { openSavedEvidence } from "../../../../../src/run/engine/saved/saved-audit.ts";
+import { readSavedRun } from "../../../../../src/run/engine/saved/saved-run.ts";
+import { RunDirectory } from "../../../../../src/run/engine/saved/run-directory.ts";
 import { auditReport, DUPLICATED, LOST } from "../../../../support/audit-reports.ts";
 import { Script } from "../../../audit/checks/support/script.ts";
 import { emptyDirectory, record } from "../../../timeline/support.ts";

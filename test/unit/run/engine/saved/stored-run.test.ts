@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { configOf } from "../../../../../src/run/engine/config/config.ts";
 import { auditSavedRun } from "../../../../../src/run/engine/saved/saved-audit.ts";
-import { readReport, readSavedRun } from "../../../../../src/run/engine/saved/saved-run.ts";
+import { readReport } from "../../../../../src/run/engine/saved/run-directory.ts";
+import { readSavedRun } from "../../../../../src/run/engine/saved/saved-run.ts";
 import { unpack } from "../../../../stored/archive.ts";
 import { emptyDirectory } from "../../../timeline/support.ts";
 
