@@ -26,7 +26,8 @@ import { redacting, redactReport } from "../secrets/redacted.ts";
 import { StartHints } from "./start-hints.ts";
 import type { Strategy } from "../strategies/strategy.ts";
 import { type TrialCluster, withTrialCluster } from "./trial-cluster.ts";
-import { Announcer, partsOf, type TrialParts } from "./trial-parts.ts";
+import { Announcer } from "./announcer.ts";
+import { partsOf, type TrialParts } from "./trial-parts.ts";
 import { unsupportedRequestsIn } from "./unsupported-requests.ts";
 
 const clock = new SystemClock();

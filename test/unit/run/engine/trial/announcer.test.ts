@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Reporters } from "../../../../../src/run/engine/trial/reporters.ts";
-import { Announcer } from "../../../../../src/run/engine/trial/trial-parts.ts";
+import { Announcer } from "../../../../../src/run/engine/trial/announcer.ts";
 
 test("a run's repeated warning is reported once, with its count", () => {
   const announcer = new Announcer({ append: () => undefined }, new Reporters([]));
