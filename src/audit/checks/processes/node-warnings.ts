@@ -12,3 +12,9 @@ const WARNING = new RegExp(`${HEADER.source}(?:${UP_TO_HINT.source}|${KNOWN_LINE
 export function withoutNodeWarnings(output: string): string {
   return output.replaceAll(WARNING, "");
 }
+
+/** Returns the streams of a command as a message quotes them: with Node's warnings only if there is nothing else. */
+export function quotableOutputOf(stdout: string, stderr = ""): { stdout: string; stderr: string } {
+  const own = { stdout: withoutNodeWarnings(stdout), stderr: withoutNodeWarnings(stderr) };
+  return (own.stdout + own.stderr).trim() === "" ? { stdout, stderr } : own;
+}

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as z from "zod";
-import { withoutNodeWarnings } from "../../../audit/checks/processes/node-warnings.ts";
+import { quotableOutputOf } from "../../../audit/checks/processes/node-warnings.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import { ProcessExecution } from "../execution/process-execution.ts";
@@ -92,10 +92,9 @@ export async function inspect(ids: readonly string[]): Promise<ContainerInfo[]> 
 
 /** Returns the end of a program's output as one line. It has Node's warnings only if there is nothing else. */
 export function lastLinesOf(output: string): string {
-  const lines = (withoutNodeWarnings(output).trim() || output)
-    .split("\n")
-    .map((line) => line.trim());
-  return lines
+  return quotableOutputOf(output)
+    .stdout.split("\n")
+    .map((line) => line.trim())
     .filter((line) => line !== "" && !PROGRESS_LINE.test(line))
     .slice(-MAX_ERROR_LINE_COUNT)
     .join("; ");

@@ -1,7 +1,6 @@
 import { sleep } from "../../../client/wait.ts";
-import { withoutNodeWarnings } from "../../../audit/checks/processes/node-warnings.ts";
+import { quotableOutputOf } from "../../../audit/checks/processes/node-warnings.ts";
 import { printable } from "../../../audit/report/text/printable.ts";
-import type { Stream } from "./execution.ts";
 import { exitOf } from "./exit.ts";
 import { addOwnClient } from "./own-clients.ts";
 import { ProcessExecution, type ProcessExecutionOptions } from "./process-execution.ts";
@@ -58,8 +57,9 @@ export async function runShell(
   ended.abort();
   execution.requestStop("SIGKILL");
   await execution.close(0);
-  const { stdout } = output;
-  const ends = quotableEndsOf(output);
+  const { stdout, stderr } = output;
+  const endOf = (text: string): string => tailOf(text, MAX_SEARCHED_LENGTH);
+  const ends = quotableOutputOf(endOf(stdout), endOf(stderr));
   const isFlood = stdout.length > MAX_STDOUT_LENGTH;
   const code = typeof outcome === "number" && !isFlood ? outcome : null;
   const result = { stdout, tail: `${tailOf(ends.stdout)}\n${tailOf(ends.stderr)}`, code };
@@ -72,13 +72,6 @@ export async function runShell(
   if (code === 0) return { ...result, status, failure: null };
   const quote = quoteOf(ends.stderr) || (isStdoutSecret === true ? "" : quoteOf(ends.stdout));
   return { ...result, status, failure: quote === "" ? status : `${status} (${printable(quote)})` };
-}
-
-function quotableEndsOf(output: Record<Stream, string>): Record<Stream, string> {
-  const stdout = tailOf(output.stdout, MAX_SEARCHED_LENGTH);
-  const stderr = tailOf(output.stderr, MAX_SEARCHED_LENGTH);
-  const own = { stdout: withoutNodeWarnings(stdout), stderr: withoutNodeWarnings(stderr) };
-  return (own.stdout + own.stderr).trim() === "" ? { stdout, stderr } : own;
 }
 
 function quoteOf(text: string): string {

@@ -6,7 +6,7 @@ import { describeTopic } from "../../../client/live-topic.ts";
 import { Deadline, sleep } from "../../../client/wait.ts";
 import { SUPERVISOR_CLIENT_ID } from "../../../intercept/call.ts";
 import { type DeliverySpec, hasOwnIds } from "../../application/delivery/spec.ts";
-import { withoutNodeWarnings } from "../../../audit/checks/processes/node-warnings.ts";
+import { kindOf } from "../../../audit/checks/processes/messages.ts";
 import { DependencyUse } from "../../../audit/checks/applications/dependency-use.ts";
 import { fedIdsIn } from "../../../audit/checks/evidence/fed-ids.ts";
 import { TIMES } from "../../../audit/checks/common/times.ts";
@@ -237,10 +237,10 @@ class Observer implements EventReader {
     };
   }
 
-  #readLine(text: string, stream: string): void {
+  #readLine(text: string, stream: "stdout" | "stderr"): void {
     if (stream === "stdout" && fedIdsIn(text).length > 0) this.#stdout.push(text);
-    if (this.#views.traffic.isActive && reportsFailure(withoutNodeWarnings(text)))
-      this.#failureLineCount += 1;
+    const isFailure = reportsFailure(text) && kindOf({ text, stream }) !== "node-warning";
+    if (isFailure && this.#views.traffic.isActive) this.#failureLineCount += 1;
     const port = LOCAL_BROKER.exec(text)?.[1];
     if (port !== undefined) this.#loggedBrokerPort ??= Number(port);
   }
