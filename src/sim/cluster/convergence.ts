@@ -1,22 +1,8 @@
-import { type Random, randomBelow } from "../../base/random.ts";
 import { LeaderPartition } from "../../replica/partition/leader-partition.ts";
 import type { ClusterWorld, PartitionRef } from "./world.ts";
 
 /** Time the cluster has to recover fully after the last fault. */
 export const CONVERGENCE_MS = 60_000;
-
-/**
- * Starts all nodes at random times. Resolves when the quorum has a leader and every node has
- * started.
- */
-export async function formCluster(world: ClusterWorld, random: Random): Promise<void> {
-  const { nodes, clock, result } = world;
-  for (const node of nodes) {
-    clock.schedule("io", randomBelow(random, 3_000), () => world.start(node));
-  }
-  await until(world, isFormed, "the cluster to form");
-  result.logEvent("the cluster has formed");
-}
 
 /**
  * Whether all nodes agree on the quorum leader and have committed its whole log, and all brokers
@@ -35,26 +21,6 @@ export function isQuorumConverged({ leader, nodes, brokers, reference }: Cluster
     reference.endOffset === end &&
     brokers.every(({ id }) => reference.image.brokers.get(id)?.isFenced === false)
   );
-}
-
-/**
- * Checks that a metadata batch with a given offset and epoch has the same bytes on every node's
- * disk (invariant `log-matching`).
- */
-export function compareDurableLogs({ nodes, result }: ClusterWorld): void {
-  const checksums = new Map<string, number>();
-  for (const node of nodes) {
-    for (const { baseOffset, leaderEpoch, checksum } of node.durableLog.batches()) {
-      const position = `${baseOffset}/${leaderEpoch}`;
-      const known = checksums.get(position) ?? checksum;
-      result.check(
-        "log-matching",
-        known === checksum,
-        () => `Metadata batch ${position} (offset/epoch) has different bytes on node ${node.id}`,
-      );
-      checksums.set(position, known);
-    }
-  }
 }
 
 /** Polls the condition. Returns whether it came true within `timeoutMs`. */
@@ -100,10 +66,6 @@ function describeCluster({ nodes, reference }: ClusterWorld): string {
     ...lines,
     `committed metadata end offset: ${reference.endOffset}, brokers ${brokers.join(", ")}`,
   ].join("\n");
-}
-
-function isFormed({ leader, nodes }: ClusterWorld): boolean {
-  return leader !== null && nodes.every(({ process }) => process?.isStarted === true);
 }
 
 /**

@@ -97,17 +97,6 @@ export const CLUSTER_ID = "SG9sZGZhc3Qtc2ltLTAwMQ";
 export const PEER_PORT = 9093;
 const FIRST_CLIENT_PORT = 19_000;
 
-/** The plan's topics that keep all their records. */
-export function permanentTopics({ topics }: ClusterPlan): readonly PlannedTopic[] {
-  return topics.filter(({ hasCleanup }) => hasCleanup !== true);
-}
-
-/** The min.insync.replicas that a topic starts with. It never gets lower in the plan's topics. */
-export function plannedMinIsr({ topics, config }: ClusterPlan, topic: string): number {
-  const key = "min.insync.replicas";
-  return Number(topics.find(({ name }) => name === topic)?.config[key] ?? config[key] ?? 1);
-}
-
 /** Resolves the configuration of one node of the plan. */
 export function nodeOptionsOf(plan: ClusterPlan, node: PlannedNode): ClusterNodeOptions {
   const clientPort = FIRST_CLIENT_PORT + node.nodeId;

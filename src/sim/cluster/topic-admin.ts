@@ -11,7 +11,6 @@ import {
   ClusterClient,
   pick,
 } from "../clients/cluster-client.ts";
-import type { Fault } from "./faults.ts";
 import type { PlannedTopic } from "./plan.ts";
 import type { ClusterWorld, PartitionRef } from "./world.ts";
 
@@ -36,7 +35,7 @@ export class TopicAdmin {
   }
 
   /** Administrative operations that the fault schedule can mix in with the faults. */
-  get changes(): Readonly<Record<string, Fault>> {
+  get changes(): Readonly<Record<string, () => Promise<void>>> {
     return {
       "preferred election": () => this.#elect(null),
       reassignment: () => this.#reassignAny(),

@@ -3,9 +3,10 @@ import { must } from "../../../src/base/assert.ts";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { LogManager } from "../../../src/storage/manager/log-manager.ts";
 import { ReplicaManager } from "../../../src/replica/manager.ts";
-import { formCluster, isInSync, until } from "../../../src/sim/cluster/convergence.ts";
+import { isInSync, until } from "../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../src/sim/cluster/drive.ts";
 import { TopicAdmin } from "../../../src/sim/cluster/topic-admin.ts";
+import { formCluster } from "../../sim/cluster/formation.ts";
 import {
   expectEverywhere,
   leaderOf,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
-import { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
+import { FaultSchedule } from "../../sim/cluster/faults.ts";
 import { checkIdleClusterStaysUnfenced, type ShortFault } from "../../sim/cluster/idle-cluster.ts";
 import { collectFindings, runScript, threeNodes } from "./support/three-nodes.ts";
 

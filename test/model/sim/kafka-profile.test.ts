@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/base/random.ts";
 import { failureHandlingOf, type Profile, PROFILES } from "../../../src/server/config/profiles.ts";
 import { until } from "../../../src/sim/cluster/convergence.ts";
-import { DISK_FULL } from "../../../src/sim/cluster/faults.ts";
+import { DISK_FULL } from "../../../src/sim/cluster/disk-rules.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 import { leaderOf, logOf, offsetsOn, write } from "./support/three-brokers.ts";
 import { PARTITION, runScript, threeNodes } from "./support/three-nodes.ts";

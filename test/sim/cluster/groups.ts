@@ -6,8 +6,8 @@ import { GroupHistory } from "../clients/group-history.ts";
 import { fetchCommitted, type GroupWorld } from "../clients/group-requests.ts";
 import { type MemberOptions, SimMember } from "../clients/member.ts";
 import { SimGroupAdmin } from "../clients/group-admin.ts";
-import { permanentTopics } from "../../../src/sim/cluster/plan.ts";
 import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
+import { permanentTopics } from "./planned-topics.ts";
 
 /** The only partition of the offsets topic. */
 export const OFFSETS = { topic: "__consumer_offsets", partitionIndex: 0 };

@@ -1,6 +1,6 @@
 import { isQuorumConverged, until, waitFor } from "../../../src/sim/cluster/convergence.ts";
-import type { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { FaultSchedule } from "./faults.ts";
 
 /** A fault of one node that heals by itself before a broker session expires. */
 export interface ShortFault {

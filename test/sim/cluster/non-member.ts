@@ -4,9 +4,9 @@ import type { Message } from "../../../src/raft/core/messages.ts";
 import { RAFT_SERVICE } from "../../../src/raft/transport/peer-transport.ts";
 import { encodeRaftMessage } from "../../../src/raft/transport/raft-codec.ts";
 import { encodeHello } from "../../../src/rpc/hello.ts";
-import type { FaultSchedule } from "../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
 import { CLUSTER_ID, PEER_PORT } from "../../../src/sim/cluster/plan.ts";
+import type { FaultSchedule } from "./faults.ts";
 
 // A process that knows the cluster id and reaches the controller port, but is neither a voter nor a
 // registered broker (rule `members-only-elections`).

@@ -1,5 +1,5 @@
 import { type Random, randomBelow } from "../../../src/base/random.ts";
-import type { FaultOptions } from "../../../src/sim/cluster/faults.ts";
+import type { FaultOptions } from "./faults.ts";
 
 /** The faults of a run, and the names that it draws from. */
 export type FaultMix = Required<Pick<FaultOptions, "faults" | "mix">>;

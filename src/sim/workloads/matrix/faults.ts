@@ -3,7 +3,7 @@ import { batchSizeBytes, completeBatchesBytes } from "../../../protocol/records/
 import type { NewFaultRule } from "../../../storage/disk/fault-rules.ts";
 import type { CellFault, CellFaultKind } from "../../../lab/matrix/cells.ts";
 import type { Profile } from "../../../server/config/profiles.ts";
-import { FSYNC_FAILS, DISK_FULL } from "../../cluster/faults.ts";
+import { DISK_FULL, FSYNC_FAILS } from "../../cluster/disk-rules.ts";
 import type { ClusterNode } from "../../cluster/node.ts";
 import { TopicAdmin } from "../../cluster/topic-admin.ts";
 import type { ClusterWorld } from "../../cluster/world.ts";

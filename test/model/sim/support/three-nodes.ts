@@ -5,11 +5,12 @@ import { InlineOffload } from "../../../../src/server/process/offload.ts";
 import { ClusterClient } from "../../../../src/sim/clients/cluster-client.ts";
 import type { Rule } from "../../../../src/sim/runtime/check-result.ts";
 import { Trace } from "../../../../src/sim/runtime/trace.ts";
-import { formCluster, isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
+import { isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
 import { driveWorld } from "../../../../src/sim/cluster/drive.ts";
 import { type ClusterPlan, DEFAULT_PLAN } from "../../../../src/sim/cluster/plan.ts";
 import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import { ClusterWorld, type PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import { formCluster } from "../../../sim/cluster/formation.ts";
 import { planOf } from "../../../sim/workloads/data/plan.ts";
 import { ReplicaChecks } from "../../../sim/workloads/data/replica-checks.ts";
 

@@ -1,6 +1,7 @@
-import type { Fault, FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
-import { type ClusterPlan, plannedMinIsr } from "../../../../src/sim/cluster/plan.ts";
+import type { ClusterPlan } from "../../../../src/sim/cluster/plan.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
+import { plannedMinIsr } from "../../cluster/planned-topics.ts";
 import { strikeLeader } from "./leader-faults.ts";
 import { delayRules, slowMetadataDisk } from "./transition-faults.ts";
 

@@ -1,9 +1,9 @@
 import { offsetFileName } from "../../../../src/storage/format/file-names.ts";
 import { waitFor } from "../../../../src/sim/cluster/convergence.ts";
-import type { Fault, FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import type { PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import { recoveryPointOf, whileDown } from "./lost-files.ts";
 import type { ReplicaChecks } from "./replica-checks.ts";
 import { storedLog } from "./stored-log.ts";

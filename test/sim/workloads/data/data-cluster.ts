@@ -4,10 +4,11 @@ import {
   type ProducerWorld,
   SimProducer,
 } from "../../../../src/sim/clients/producer.ts";
-import { formCluster, isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
+import { isInSync, until } from "../../../../src/sim/cluster/convergence.ts";
+import { formCluster } from "../../cluster/formation.ts";
 import { GroupClients } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
-import { permanentTopics } from "../../../../src/sim/cluster/plan.ts";
+import { permanentTopics } from "../../cluster/planned-topics.ts";
 import { addFaults, drawFaultMix, type FaultMix } from "../../cluster/swarm.ts";
 import { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import { Triggers } from "../../cluster/triggers.ts";

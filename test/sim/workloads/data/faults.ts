@@ -1,10 +1,6 @@
+import { DISK_FULL } from "../../../../src/sim/cluster/disk-rules.ts";
 import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
-import {
-  DISK_FULL,
-  type Fault,
-  FAULTS,
-  type FaultSchedule,
-} from "../../../../src/sim/cluster/faults.ts";
+import { type Fault, FAULTS, type FaultSchedule } from "../../cluster/faults.ts";
 import { sendAsNonMember } from "../../cluster/non-member.ts";
 import { type ClusterPlan, SECOND_DIRECTORY } from "../../../../src/sim/cluster/plan.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";

@@ -2,9 +2,9 @@ import { buildBatch } from "../../../../src/protocol/records/batch-builder.ts";
 import { LeaderPartition } from "../../../../src/replica/partition/leader-partition.ts";
 import { CREDIT_BYTES } from "../../../../src/replica/stream/replication-messages.ts";
 import { isPartitionInSync, until, waitFor } from "../../../../src/sim/cluster/convergence.ts";
-import type { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import type { ClusterWorld, PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { FaultSchedule } from "../../cluster/faults.ts";
 import { delayRules } from "./transition-faults.ts";
 
 const LARGE = { topic: "large", partitionIndex: 0 };

@@ -1,8 +1,8 @@
 import type { TopicPartition } from "../../../../src/sim/clients/cluster-client.ts";
-import type { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
 import type { PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { FaultSchedule } from "../../cluster/faults.ts";
 import { delayRules, slowMetadataDisk } from "./transition-faults.ts";
 
 /** Injects a short random fault into a partition's leader. `step` names what was just committed. */

@@ -1,12 +1,13 @@
 import { type Disk, isNotFound } from "../../../../src/base/disk.ts";
+import { DISK_FULL } from "../../../../src/sim/cluster/disk-rules.ts";
 import {
   EPOCH_CHECKPOINT,
   offsetFileName,
   parentDirectory,
 } from "../../../../src/storage/format/file-names.ts";
-import { DISK_FULL, type Fault, type FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import type { LossChecks } from "./loss-checks.ts";
 import { SELECTORS } from "./lost-files.ts";
 import { type StoredLog, storedLog } from "./stored-log.ts";

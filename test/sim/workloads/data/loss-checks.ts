@@ -6,8 +6,8 @@ import type { PartitionImage } from "../../../../src/server/metadata/image.ts";
 import { partitionDirectoryName } from "../../../../src/storage/format/file-names.ts";
 import { isMissingRange } from "../../../../src/storage/segment/corruption.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
-import { plannedMinIsr } from "../../../../src/sim/cluster/plan.ts";
 import type { ClusterWorld, PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import { plannedMinIsr } from "../../cluster/planned-topics.ts";
 import type { PartitionTracker } from "./partition-tracker.ts";
 import { soundEndOffset, storedLog } from "./stored-log.ts";
 

@@ -12,10 +12,10 @@ import {
 } from "../../../../src/storage/format/file-names.ts";
 import { waitFor } from "../../../../src/sim/cluster/convergence.ts";
 import { journalPaths, replayedSegments } from "../../../../src/sim/cluster/durable-journal.ts";
-import type { Fault, FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import { SECOND_DIRECTORY } from "../../../../src/sim/cluster/plan.ts";
 import type { ClusterWorld, PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import type { Loss, LossChecks } from "./loss-checks.ts";
 import { logDirectoriesOf, type StoredLog, storedLog } from "./stored-log.ts";
 

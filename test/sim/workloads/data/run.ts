@@ -11,7 +11,7 @@ import {
   driveWorld,
   type SeedOptions,
 } from "../../../../src/sim/cluster/drive.ts";
-import { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import { checkMajorityServes } from "../../cluster/firewall.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import { checkNonMemberIsIgnored } from "../../cluster/non-member.ts";

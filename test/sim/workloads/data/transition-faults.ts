@@ -2,11 +2,11 @@ import { LeaderPartition } from "../../../../src/replica/partition/leader-partit
 import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
 import { partitionsOf } from "../../../../src/sim/clients/cluster-client.ts";
 import type { ProducerOptions } from "../../../../src/sim/clients/producer.ts";
-import type { Fault, FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import { type GroupClients, OFFSETS } from "../../cluster/groups.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
-import { permanentTopics } from "../../../../src/sim/cluster/plan.ts";
 import type { TopicAdmin } from "../../../../src/sim/cluster/topic-admin.ts";
+import { permanentTopics } from "../../cluster/planned-topics.ts";
 import type { Triggers } from "../../cluster/triggers.ts";
 import type { PartitionRef } from "../../../../src/sim/cluster/world.ts";
 import type { IsrExpansion, TransitionChecks } from "./transition-checks.ts";

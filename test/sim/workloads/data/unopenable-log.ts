@@ -8,9 +8,9 @@ import {
   until,
   waitFor,
 } from "../../../../src/sim/cluster/convergence.ts";
-import type { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import type { ClusterWorld, PartitionRef } from "../../../../src/sim/cluster/world.ts";
+import type { FaultSchedule } from "../../cluster/faults.ts";
 
 const MAX_SHUTDOWN_MS = 5_000;
 

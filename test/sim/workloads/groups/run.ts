@@ -16,8 +16,8 @@ import {
   type SeedOptions,
   type WorldRunResult,
 } from "../../../../src/sim/cluster/drive.ts";
-import { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterWorld } from "../../../../src/sim/cluster/world.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import type { CommittedLog } from "../data/committed-log.ts";
 import { DataCluster } from "../data/data-cluster.ts";
 import { runApplication } from "./application.ts";

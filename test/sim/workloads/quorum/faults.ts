@@ -1,11 +1,6 @@
 import type { NewFaultRule } from "../../../../src/storage/disk/fault-rules.ts";
-import {
-  type Fault,
-  FAULTS,
-  type FaultOptions,
-  type FaultSchedule,
-} from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
+import { type Fault, FAULTS, type FaultOptions, type FaultSchedule } from "../../cluster/faults.ts";
 import type { Triggers } from "../../cluster/triggers.ts";
 import {
   corruptFile,

@@ -3,8 +3,8 @@ import { FORMATION_FILE } from "../../../../src/raft/bootstrap/formation-state.t
 import { QUORUM_STATE_FILE } from "../../../../src/raft/log/quorum-state.ts";
 import { parentDirectory } from "../../../../src/storage/format/file-names.ts";
 import { openUnlessMissing } from "../../../../src/storage/format/log-files.ts";
-import type { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
+import type { FaultSchedule } from "../../cluster/faults.ts";
 
 /**
  * Removes or corrupts metadata files of a controller. `disk` is its durable storage if it is powered

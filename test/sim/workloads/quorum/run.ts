@@ -1,9 +1,7 @@
 import { type Random, randomBelow, SeededRandom } from "../../../../src/base/random.ts";
 import type { MetadataImage } from "../../../../src/server/metadata/image.ts";
 import {
-  compareDurableLogs,
   CONVERGENCE_MS,
-  formCluster,
   isQuorumConverged,
   until,
 } from "../../../../src/sim/cluster/convergence.ts";
@@ -13,8 +11,9 @@ import {
   driveWorld,
   type SeedOptions,
 } from "../../../../src/sim/cluster/drive.ts";
-import { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import { checkMajorityServes } from "../../cluster/firewall.ts";
+import { formCluster } from "../../cluster/formation.ts";
 import { checkIdleClusterStaysUnfenced, drawShortFault } from "../../cluster/idle-cluster.ts";
 import type { ClusterNode } from "../../../../src/sim/cluster/node.ts";
 import {
@@ -285,4 +284,24 @@ function topicText(name: string | null, topicId: string, partitionCount: number)
 
 function idsText(ids: readonly number[]): string {
   return ids.toSorted((a, b) => a - b).join(" ");
+}
+
+/**
+ * Checks that a metadata batch with a given offset and epoch has the same bytes on every node's
+ * disk (invariant `log-matching`).
+ */
+function compareDurableLogs({ nodes, result }: ClusterWorld): void {
+  const checksums = new Map<string, number>();
+  for (const node of nodes) {
+    for (const { baseOffset, leaderEpoch, checksum } of node.durableLog.batches()) {
+      const position = `${baseOffset}/${leaderEpoch}`;
+      const known = checksums.get(position) ?? checksum;
+      result.check(
+        "log-matching",
+        known === checksum,
+        () => `Metadata batch ${position} (offset/epoch) has different bytes on node ${node.id}`,
+      );
+      checksums.set(position, known);
+    }
+  }
 }

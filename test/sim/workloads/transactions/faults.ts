@@ -1,4 +1,4 @@
-import type { Fault, FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
+import type { Fault, FaultSchedule } from "../../cluster/faults.ts";
 import { strikeLeader } from "../data/leader-faults.ts";
 import type { TransitionTools } from "../data/transition-faults.ts";
 import type { TransactionChecks, TransactionStep } from "./checks.ts";

@@ -23,8 +23,8 @@ import {
   type SeedOptions,
   type WorldRunResult,
 } from "../../../../src/sim/cluster/drive.ts";
-import { FaultSchedule } from "../../../../src/sim/cluster/faults.ts";
 import type { ClusterWorld } from "../../../../src/sim/cluster/world.ts";
+import { FaultSchedule } from "../../cluster/faults.ts";
 import { DataCluster } from "../data/data-cluster.ts";
 import { checkFinalLogs } from "../data/final-logs.ts";
 import { TransactionChecks } from "./checks.ts";

@@ -1,10 +1,11 @@
-import { must } from "../../base/assert.ts";
-import { type Random, randomBelow, shuffled } from "../../base/random.ts";
-import type { NewFaultRule } from "../../storage/disk/fault-rules.ts";
-import type { FirewallRule } from "../runtime/rpc.ts";
-import { waitFor } from "./convergence.ts";
-import type { ClusterNode } from "./node.ts";
-import type { ClusterWorld } from "./world.ts";
+import { must } from "../../../src/base/assert.ts";
+import { type Random, randomBelow, shuffled } from "../../../src/base/random.ts";
+import type { NewFaultRule } from "../../../src/storage/disk/fault-rules.ts";
+import type { FirewallRule } from "../../../src/sim/runtime/rpc.ts";
+import { waitFor } from "../../../src/sim/cluster/convergence.ts";
+import { DISK_FULL, FSYNC_FAILS } from "../../../src/sim/cluster/disk-rules.ts";
+import type { ClusterNode } from "../../../src/sim/cluster/node.ts";
+import type { ClusterWorld } from "../../../src/sim/cluster/world.ts";
 
 /** Injects one fault. Resolves when the fault has been undone. */
 export type Fault = (schedule: FaultSchedule) => Promise<void>;
@@ -41,19 +42,6 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   "bit flip": (schedule) => schedule.flipBit(schedule.anyNode()),
   "clock jump": (schedule) => schedule.jumpClock(schedule.anyNode()),
 };
-
-/** Disk fault rules for a full disk: creating and writing files fail with ENOSPC. */
-export const DISK_FULL: readonly NewFaultRule[] = [
-  {
-    operations: ["create", "writev"],
-    times: Infinity,
-    fault: { kind: "error", code: "ENOSPC" },
-  },
-];
-/** Disk fault rules for a failing disk: every fsync fails with EIO. */
-export const FSYNC_FAILS: readonly NewFaultRule[] = [
-  { operations: ["datasync"], times: Infinity, fault: { kind: "error", code: "EIO" } },
-];
 
 export interface FaultOptions {
   /** The faults to choose from, by name. */
