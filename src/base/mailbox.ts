@@ -41,7 +41,7 @@ export class Mailbox {
   }
 }
 
-function startNow<T>(task: () => T | Promise<T>): Promise<T> {
+export function startNow<T>(task: () => T | Promise<T>): Promise<T> {
   return new Promise((resolve) => {
     resolve(task());
   });

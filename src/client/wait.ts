@@ -1,5 +1,5 @@
 import { type Clock, delay, SystemClock } from "../base/clock.ts";
-import { ClusterError } from "./errors.ts";
+import { ClusterError, messageOf } from "./errors.ts";
 
 export const DEFAULT_TIMEOUT_MS = 30_000;
 /** The pause between attempts grows with the time waited, so short waits are quick and long ones cheap. */
@@ -133,7 +133,7 @@ export async function firstSuccess<T>(
     return await Promise.any([preferred, ...others]);
   } catch (error) {
     const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
-    const reasons = errors.map((each) => (each instanceof Error ? each.message : String(each)));
+    const reasons = errors.map(messageOf);
     throw new ClusterError("CLOSED", ["Cannot reach a broker.", ...reasons.slice(0, 3)].join(" "));
   }
 }

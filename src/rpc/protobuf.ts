@@ -6,6 +6,7 @@ import protobuf, {
 } from "protobufjs/light.js";
 import { assert } from "../base/assert.ts";
 import { type Uuid, UUID_BYTES, uuidFromBytes } from "../base/ids.ts";
+import { uvarintBytes } from "../protocol/codec/uvarint.ts";
 
 // The runtime of the `*.generated.ts` files. protobufjs compiles an encoder and a decoder from each
 // schema. This file adds the size and range checks that protobufjs does not have.
@@ -102,7 +103,7 @@ function layoutOf(type: Type, known = new Map<Type, Layout>()): Layout {
     const isMessage = resolvedType instanceof protobuf.Type;
     const field = {
       name,
-      tagBytes: varintSizeOf(id * 8),
+      tagBytes: uvarintBytes(id * 8),
       isRepeated: repeated,
       isVarint: VARINT_TYPES.has(typeName),
       isUint64: typeName === "uint64",
@@ -172,7 +173,7 @@ function measureRepeated(field: Field, values: readonly unknown[], lengths: numb
   const isPacked = field.isVarint && values.length > 0;
   return (
     sizeBytes +
-    (isPacked ? field.tagBytes + varintSizeOf(sizeBytes) : field.tagBytes * values.length)
+    (isPacked ? field.tagBytes + uvarintBytes(sizeBytes) : field.tagBytes * values.length)
   );
 }
 
@@ -181,7 +182,7 @@ function measureValue(field: Field, value: unknown, lengths: number[]): number {
   if (typeof value === "number") {
     const max = field.isUint64 ? Number.MAX_SAFE_INTEGER : MAX_UINT32;
     assert(Number.isInteger(value) && value >= 0 && value <= max, "an integer fits its field");
-    return varintSizeOf(value);
+    return uvarintBytes(value);
   }
   let length: number;
   if (field.embedded === null) {
@@ -191,13 +192,7 @@ function measureValue(field: Field, value: unknown, lengths: number[]): number {
     length = measure(field.embedded, value as Record<string, unknown>, lengths);
     lengths[index] = length;
   }
-  return varintSizeOf(length) + length;
-}
-
-function varintSizeOf(value: number): number {
-  let sizeBytes = 1;
-  for (let limit = 0x80; value >= limit; limit *= 0x80) sizeBytes += 1;
-  return sizeBytes;
+  return uvarintBytes(length) + length;
 }
 
 function decode(layout: Layout, bytes: Buffer): unknown {

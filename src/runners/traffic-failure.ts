@@ -5,7 +5,7 @@ import { distinctOf } from "../kit/control/client/id-tally.ts";
 import { formatLines, type Line, paragraph } from "../audit/report/summary/layout.ts";
 import { agree, formatCount } from "../audit/report/text/grammar.ts";
 import type { Finding } from "../audit/report/model/types.ts";
-import { groupFindings } from "../audit/report/summary/verdict.ts";
+import { groupFindings, totalOf } from "../audit/report/summary/verdict.ts";
 
 /** Some ids that have had the same fate. */
 interface Case {
@@ -66,7 +66,7 @@ export async function describeFailure(
 function absent(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { topic, audit } = evidence;
   const losses = findingsOf(evidence, topic, ["lost"]);
-  const count = recordCountOf(losses);
+  const count = totalOf(losses);
   if (count >= ids.length)
     return { ids, fate: `stored in topic ${topic}, and then lost`, findings: losses };
   const findings = [...losses, ...findingsOf(evidence, topic, ["abandoned"])];
@@ -85,7 +85,7 @@ function unprocessed(evidence: TrafficEvidence, ids: readonly string[]): Case {
   const { sinkName, sinkTopic, groups = [], hasParts } = consumers ?? {};
   const skips = findingsOf(evidence, topic, ["skipped"]);
   const losses = findingsOf(evidence, sinkTopic, ["lost"]);
-  if (recordCountOf(losses) >= ids.length) {
+  if (totalOf(losses) >= ids.length) {
     const fate = `consumed, and their outputs were stored in ${sinkName}, and then lost`;
     return { ids, fate, findings: losses };
   }
@@ -127,10 +127,6 @@ function findingsOf(
       kinds.includes(each.kind) &&
       each.endMs >= startMs,
   );
-}
-
-function recordCountOf(findings: readonly Finding[]): number {
-  return findings.reduce((sum, each) => sum + each.count, 0);
 }
 
 function linesOf({ ids, fate, findings, hint }: Case): Line[] {

@@ -1,4 +1,5 @@
 // The text that each cluster command prints without --json.
+import { isObject } from "../../audit/codecs/codec.ts";
 import type {
   AffectedNodes,
   InputOf,
@@ -105,10 +106,6 @@ export function defaultText(output: object): string {
 
 function isListOfObjects(value: unknown): value is object[] {
   return Array.isArray(value) && value.length > 0 && value.every(isObject);
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
 function tableOf(rows: readonly object[]): string {

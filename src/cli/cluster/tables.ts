@@ -1,5 +1,6 @@
 // The tables that the cluster commands print.
 import { firstFew } from "../../base/first-few.ts";
+import { groupBy } from "../../base/group-by.ts";
 import { kebabCase } from "../../kit/control/api/names.ts";
 import type {
   ClusterStatus,
@@ -18,7 +19,7 @@ const MAX_ROWS_PER_TOPIC = 12;
 export function statusText(status: ClusterStatus): string {
   // The metadata lists a node that is down until the active controller, if there is one, has fenced it.
   const downIds = status.nodes.filter(({ state }) => state !== "running").map(({ id }) => id);
-  const topics = [...byTopic(status.partitions)];
+  const topics = [...groupBy(status.partitions, ({ topic }) => topic)];
   const small = topics.filter(([, partitions]) => partitions.length <= MAX_ROWS_PER_TOPIC);
   const large = topics.filter(([, partitions]) => partitions.length > MAX_ROWS_PER_TOPIC);
   return sections(
@@ -123,16 +124,6 @@ function summaryText(
 function healthText(problems: readonly string[]): string {
   if (problems.length === 0) return "The cluster is healthy";
   return ["The cluster is not healthy:", ...firstFew(problems)].join("\n  ");
-}
-
-function byTopic(partitions: readonly PartitionStatus[]): Map<string, PartitionStatus[]> {
-  const topics = new Map<string, PartitionStatus[]>();
-  for (const partition of partitions) {
-    const others = topics.get(partition.topic);
-    if (others === undefined) topics.set(partition.topic, [partition]);
-    else others.push(partition);
-  }
-  return topics;
 }
 
 function ruleText(info: FaultInfo): string {

@@ -3,7 +3,7 @@ import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { SystemClock } from "../../base/clock.ts";
-import { ClusterError } from "../../client/errors.ts";
+import { ClusterError, messageOf } from "../../client/errors.ts";
 import { countText } from "../../lab/matrix/cell-text.ts";
 import { faultText, topicOf } from "../../lab/matrix/cells.ts";
 import { type Cell, faultOf, type GroupTask, selectCells } from "../../lab/matrix/grid.ts";
@@ -109,7 +109,7 @@ async function writePage(path: string, html: string, flag: "a" | "w"): Promise<v
     await createDirectories(dirname(path));
     await writeFile(path, html, { flag });
   } catch (error) {
-    const cause = error instanceof Error ? error.message : String(error);
+    const cause = messageOf(error);
     const message = `Cannot write the page (${cause}). Choose another file with --html.`;
     throw new ClusterError("INVALID_ARGUMENT", message, { cause: error });
   }

@@ -4,12 +4,8 @@ import {
   isControl,
   isTransactional,
 } from "../../protocol/records/batch.ts";
+import type { AbortedTransaction } from "../../protocol/records/fetched-batches.ts";
 import { readEndMarker } from "../../storage/format/end-marker.ts";
-
-interface AbortedTransaction {
-  readonly producerId: number;
-  readonly firstOffset: number;
-}
 
 /** Finds the aborted batches in one Fetch response, in the same way as Kafka's consumers. */
 export class AbortedFilter {

@@ -6,6 +6,7 @@ import {
   type DiskSpace,
   type OpenOptions,
 } from "../../base/disk.ts";
+import { startNow } from "../../base/mailbox.ts";
 
 interface FileNode {
   readonly kind: "file";
@@ -34,11 +35,11 @@ export class MemoryDisk implements Disk {
   readonly #locks = new Set<string>();
 
   open(path: string, options: OpenOptions = {}): Promise<DiskFile> {
-    return settle(() => this.openNow(path, options));
+    return startNow(() => this.openNow(path, options));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return settle(() => {
+    return startNow(() => {
       const source = this.#slot(from, "rename");
       const target = this.#slot(to, "rename");
       const node = source.parent.entries.get(source.name);
@@ -57,14 +58,14 @@ export class MemoryDisk implements Disk {
   }
 
   remove(path: string): Promise<void> {
-    return settle(() => {
+    return startNow(() => {
       const { parent, name } = this.#slot(path, "remove");
       if (!parent.entries.delete(name)) throw new DiskError("ENOENT", path, "remove");
     });
   }
 
   mkdir(path: string): Promise<void> {
-    return settle(() => {
+    return startNow(() => {
       let node = this.#root;
       for (const name of namesOf(path)) {
         let child = node.entries.get(name);
@@ -79,27 +80,27 @@ export class MemoryDisk implements Disk {
   }
 
   list(path: string): Promise<readonly string[]> {
-    return settle(() => [...this.#directory(namesOf(path), path, "list").entries.keys()].sort());
+    return startNow(() => [...this.#directory(namesOf(path), path, "list").entries.keys()].sort());
   }
 
   syncDir(path: string): Promise<void> {
-    return settle(() => {
+    return startNow(() => {
       this.#directory(namesOf(path), path, "syncDir");
     });
   }
 
   statfs(): Promise<DiskSpace> {
-    return settle(() => ({ totalBytes: TOTAL_BYTES, usableBytes: TOTAL_BYTES }));
+    return startNow(() => ({ totalBytes: TOTAL_BYTES, usableBytes: TOTAL_BYTES }));
   }
 
   lock(directory: string): Promise<DiskLock> {
-    return settle(() => {
+    return startNow(() => {
       this.#directory(namesOf(directory), directory, "lock");
       if (this.#locks.has(directory)) throw new DiskError("EBUSY", directory, "lock");
       this.#locks.add(directory);
       return {
         release: () =>
-          settle(() => {
+          startNow(() => {
             this.#locks.delete(directory);
           }),
       };
@@ -264,7 +265,7 @@ export class MemoryFile implements DiskFile {
   }
 
   #use<T>(operation: string, call: (node: FileNode) => T): Promise<T> {
-    return settle(() => {
+    return startNow(() => {
       if (this.#isClosed) throw new DiskError("EBADF", this.path, operation);
       return call(this.#node);
     });
@@ -277,10 +278,4 @@ function directoryNode(): DirectoryNode {
 
 function namesOf(path: string): string[] {
   return path.split("/").filter((name) => name !== "" && name !== ".");
-}
-
-function settle<T>(call: () => T): Promise<T> {
-  return new Promise((resolve) => {
-    resolve(call());
-  });
 }

@@ -37,7 +37,7 @@ type Partition = Omit<PartitionOffset, "offset">;
 type OffsetOf = (log: Log, partition: Partition) => number | null;
 
 /** Returns a partition's high watermark, or undefined to use the log's safe end offset. */
-type HighWatermarkOf = (topic: string, partitionIndex: number) => number | undefined;
+export type HighWatermarkOf = (topic: string, partitionIndex: number) => number | undefined;
 
 /**
  * The view of a log directory that its checkpoints need. The maps are keyed by partition directory

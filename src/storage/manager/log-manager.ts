@@ -4,7 +4,7 @@ import type { Uuid } from "../../base/ids.ts";
 import { TickBudget } from "../../base/time-slice.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { BackgroundTasks } from "./background-tasks.ts";
-import type { DirectoryCheckpoints } from "./directory-checkpoints.ts";
+import type { DirectoryCheckpoints, HighWatermarkOf } from "./directory-checkpoints.ts";
 import { createCleaner } from "./directory-cleaning.ts";
 import { startFlushScheduler } from "./flush-scheduler.ts";
 import { DirectoryHealth, type DirectoryLog, storageError } from "./directory-health.ts";
@@ -51,7 +51,6 @@ export type {
   PartitionId,
 } from "./options.ts";
 
-type HighWatermarkSource = (topic: string, partitionIndex: number) => number | undefined;
 type ReplicaRoleSource = (partition: Omit<StoredPartition, "topicId">) => ReplicaRole | undefined;
 
 /** Max number of logs that are opened, recovered or closed concurrently. */
@@ -102,7 +101,7 @@ export class LogManager {
   readonly #retentionChecks = new Mailbox();
   readonly #removal: LogRemoval;
   readonly #moves: LogMoves;
-  #highWatermarks: HighWatermarkSource = () => undefined;
+  #highWatermarks: HighWatermarkOf = () => undefined;
   #roleOf: ReplicaRoleSource = () => undefined;
   #onRecovered: () => void = () => undefined;
   #onCorruption: (id: PartitionId) => void = () => undefined;
@@ -356,7 +355,7 @@ export class LogManager {
    * Sets the source of the high watermarks for `replication-offset-checkpoint`. Without one, each
    * log's safe end offset is used.
    */
-  setHighWatermarkSource(source: HighWatermarkSource): void {
+  setHighWatermarkSource(source: HighWatermarkOf): void {
     this.#highWatermarks = source;
   }
 

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { messageOf } from "../../../client/errors.ts";
 import { useAction } from "../data/use-action.ts";
-import { messageOf } from "../text/format.ts";
 import { showLateResult } from "./late-results.tsx";
 import { ErrorNotice } from "./notice.tsx";
 

@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { messageOf } from "../text/format.ts";
+import { messageOf } from "../../../client/errors.ts";
 import { refresh } from "./repeat.ts";
 
 /** The state of a request that the user starts. */

@@ -1,6 +1,6 @@
 import { useEffect, useState } from "preact/hooks";
+import { messageOf } from "../../../client/errors.ts";
 import type { RecordPage, RecordQuery, TopicRecord } from "../../api/records.ts";
-import { messageOf } from "../text/format.ts";
 import { call } from "./client.ts";
 import { repeat } from "./repeat.ts";
 

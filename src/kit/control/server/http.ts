@@ -4,7 +4,7 @@ import type { Server } from "node:http";
 import { isIPv6 } from "node:net";
 import { assert, InvariantError } from "../../../base/assert.ts";
 import { createHttpServer } from "../../../base/http-server.ts";
-import { ClusterError, errorBodyOf } from "../../../client/errors.ts";
+import { ClusterError, errorBodyOf, messageOf } from "../../../client/errors.ts";
 import type { ControlOptions } from "../api/types.ts";
 import {
   checkHostIsLoopback,
@@ -268,8 +268,4 @@ async function listen(
   assert(bound !== null && typeof bound === "object", "the server is bound to a TCP port");
   const address = ["0.0.0.0", "::"].includes(bound.address) ? "127.0.0.1" : bound.address;
   return `http://${isIPv6(address) ? `[${address}]` : address}:${bound.port}`;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

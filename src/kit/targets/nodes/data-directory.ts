@@ -15,7 +15,7 @@ import { DiskError, type DiskLock } from "../../../base/disk.ts";
 import { ignore } from "../../../base/ignore.ts";
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { lockDirectory } from "../directory-lock.ts";
-import { ClusterError } from "../../../client/errors.ts";
+import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { CLUSTER_ENTRY, MANIFEST_FILE } from "./data-files.ts";
 
 const manifestSchema = z.object({
@@ -70,7 +70,7 @@ export class DataDirectory {
       const message =
         error instanceof DiskError && error.code === "EBUSY"
           ? `The data directory ${path} is in use by another cluster. Close that cluster, or choose another directory.`
-          : `Cannot use ${path} for the cluster's data (${error instanceof Error ? error.message : String(error)})`;
+          : `Cannot use ${path} for the cluster's data (${messageOf(error)})`;
       throw new ClusterError("START_FAILED", message, { cause: error });
     }
   }

@@ -1,5 +1,5 @@
 import { must } from "../../../base/assert.ts";
-import { ClusterError } from "../../../client/errors.ts";
+import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { DEFAULT_TIMEOUT_MS } from "../../../client/wait.ts";
 import { playCombination } from "../../../faults/play-combination.ts";
 import { playScenario } from "../../../faults/play.ts";
@@ -33,7 +33,7 @@ export class StartedScenarios {
     const started: StartedScenario = { ...input };
     playing.then(
       (result) => (started.result = result),
-      (error: unknown) => (started.error = error instanceof Error ? error.message : String(error)),
+      (error: unknown) => (started.error = messageOf(error)),
     );
     this.#started.push(started);
     const id = this.#results.push(playing);

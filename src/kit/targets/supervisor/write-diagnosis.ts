@@ -1,9 +1,9 @@
 // Explains why writes to a topic stall. A client that retries reports nothing, but the brokers have seen its requests.
 import { groupBy } from "../../../base/group-by.ts";
 import { namesOf, type WriteDiagnosis } from "../../../client/topic-problems.ts";
-import type { PartitionView } from "../../../server/process/parent.ts";
 import type { LoggedRequest } from "../../control/api/types.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
+import { names } from "./request-location.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 export interface WriteEvidence {
@@ -25,7 +25,7 @@ export function diagnoseWrites(
     (each) => each.topic === topic && each.leader !== null,
   );
   const isAtLeader = (request: LoggedRequest): boolean =>
-    partitions.some((each) => each.leader === request.node && writesTo(request, each));
+    partitions.some((each) => each.leader === request.node && names(request.topics, each));
   const leaders = Array.from(
     groupBy(partitions, ({ leader }) => leader),
     ([leader, led]) =>
@@ -46,7 +46,7 @@ export function diagnoseWrites(
   if (last !== undefined && isAtLeader(last) && last.errors?.length !== 0)
     return { sentences, oldLeaders: [] };
   const oldLeaders = partitions.flatMap((partition) => {
-    const { node } = requests.findLast((request) => writesTo(request, partition)) ?? {};
+    const { node } = requests.findLast((request) => names(request.topics, partition)) ?? {};
     return node === undefined || node === partition.leader ? [] : node;
   });
   return { sentences, oldLeaders: [...new Set(oldLeaders)] };
@@ -69,8 +69,4 @@ function describeResponse(requests: readonly LoggedRequest[]): string {
   const errors = requests.findLast((request) => request.errors !== null)?.errors ?? null;
   if (errors === null) return "It has sent no response.";
   return `Its last response had ${errors.length === 0 ? "no error" : `the error ${errors.join(", ")}`}.`;
-}
-
-function writesTo({ topics }: LoggedRequest, { topic, partition }: PartitionView): boolean {
-  return topics.some((each) => each.topic === topic && each.partitions.includes(partition));
 }
