@@ -1,3 +1,6 @@
+/** The outline of an IPv6 address, which tells `::1:9092` from `db:5432:5432` and from `2001:db8::1`, which has no port. */
+const IPV6 = /^(?=.*::|(?:[^:]*:){7})[\da-f:.]*(?:[\da-f]|::)(?:%.+)?$/i;
+
 /** The address of a TCP listener. */
 export interface Address {
   readonly host: string;
@@ -10,14 +13,27 @@ export function addressText({ host, port }: Address): string {
 }
 
 /**
- * Parses `HOST:PORT` or `[IPV6]:PORT`, and returns null for any other text. Like Kafka's clients, it ignores a prefix
- * such as `PLAINTEXT://`.
+ * Parses the `HOST:PORT` of a listener, and returns null for any other text. The host may be empty, and the port 0. As in
+ * Kafka, the brackets around an IPv6 address are optional.
  */
+export function parseListenAddress(text: string): Address | null {
+  const [, bracketed, bare, digits] =
+    /^(?:\[([^/[\]@\s]*)\]|([^/[\]@\s]*)):(\d+)$/.exec(text) ?? [];
+  if (bare?.includes(":") === true && !IPV6.test(bare)) return null;
+  const host = bracketed ?? bare;
+  const port = Number(digits);
+  return host === undefined || port > 65_535 ? null : { host, port };
+}
+
+/** Parses an address to connect to, which needs a host and a port above 0. Returns null for any other text. */
 export function parseAddress(text: string): Address | null {
-  const match = /^(?:\w+:\/\/)?(?:\[(.+)\]|([^:/@\s]+)):(\d+)$/.exec(text.trim());
-  const host = match?.[1] ?? match?.[2];
-  const port = Number(match?.[3]);
-  return host === undefined || port < 1 || port > 65_535 ? null : { host, port };
+  const address = parseListenAddress(withoutListenerName(text.trim()));
+  return address === null || address.host === "" || address.port === 0 ? null : address;
+}
+
+/** Removes a prefix such as `PLAINTEXT://`, which Kafka ignores in an address to connect to. */
+export function withoutListenerName(text: string): string {
+  return text.replace(/^[\w%.-]*:\/\//, "");
 }
 
 /** Whether a host name or address means the machine on which it is used. */

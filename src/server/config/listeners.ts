@@ -1,3 +1,4 @@
+import { parseListenAddress } from "../../base/address.ts";
 import { ConfigError } from "./error.ts";
 import type { BrokerValues } from "./keys.ts";
 import { LISTENER_KEYS } from "./keys-node.ts";
@@ -93,16 +94,6 @@ export function resolveListeners(
 /** Parses `listeners`, including the controller listeners. */
 export function allEndPoints(raw: RawListenerConfig): readonly EndPoint[] {
   return raw.listeners.map((text) => parse("listeners", text));
-}
-
-/**
- * Parses `host:port`, or returns null. The host may be empty, and as in Kafka the brackets around
- * an IPv6 address are optional.
- */
-export function parseHostAndPort(text: string): Omit<EndPoint, "name"> | null {
-  const [, host, digits] = /^\[?([^/[\]@\s]*)\]?:(\d{1,5})$/.exec(text) ?? [];
-  const port = Number(digits);
-  return host !== undefined && port <= 65_535 ? { host, port } : null;
 }
 
 /** Parses `advertised.listeners`. */
@@ -213,7 +204,7 @@ function parseProtocolMap(text: string): ReadonlyMap<string, SecurityProtocol> {
 function parse(key: string, text: string): EndPoint {
   const match = /^([^:/\s]+):\/\/(.*)$/.exec(text);
   const name = match?.[1];
-  const address = parseHostAndPort(match?.[2] ?? "");
+  const address = parseListenAddress(match?.[2] ?? "");
   if (name === undefined || address === null) {
     throw new ConfigError(
       `Invalid entry "${text}" in ${key}: must be NAME://host:port, for example PLAINTEXT://127.0.0.1:9092`,

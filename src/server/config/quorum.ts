@@ -1,4 +1,10 @@
-import { isLoopback } from "../../base/address.ts";
+import {
+  type Address,
+  isLoopback,
+  parseAddress,
+  parseListenAddress,
+  withoutListenerName,
+} from "../../base/address.ts";
 import { must } from "../../base/assert.ts";
 import { ConfigError } from "./error.ts";
 import { hasAuthorizer } from "./keys-authorizer.ts";
@@ -11,7 +17,6 @@ import {
   controllerEndPoints,
   type EndPoint,
   type ListenerConfig,
-  parseHostAndPort,
   rawListenerConfig,
   protocolOf,
   resolveListeners,
@@ -26,8 +31,6 @@ export interface VoterAddress {
   readonly host: string;
   readonly port: number;
 }
-
-type Address = Omit<VoterAddress, "nodeId">;
 
 /**
  * How much earlier than the broker session a leader's lease expires. The leader stops acknowledging
@@ -62,8 +65,10 @@ export function votersOf(values: BrokerValues): readonly VoterAddress[] {
     const [, id = "", hostAndPort = ""] = /^(\d{1,10})@(.*)$/.exec(text) ?? [];
     // A node never connects to itself, so its own entry may have an empty host or port 0.
     const isOwn = Number(id) === values["node.id"];
-    const address = parseAddress(hostAndPort) ?? (isOwn ? parseHostAndPort(hostAndPort) : null);
-    if (id === "" || address === null || (address.port === 0 && !isOwn)) {
+    const address = isOwn
+      ? parseListenAddress(withoutListenerName(hostAndPort))
+      : parseAddress(hostAndPort);
+    if (id === "" || address === null) {
       throw new ConfigError(
         `Invalid entry "${text}" in ${key}: must be id@host:port, for example 1@localhost:9093`,
       );
@@ -87,7 +92,7 @@ export function bootstrapOf(values: BrokerValues): readonly Address[] {
   const key = "controller.quorum.bootstrap.servers";
   return values[key].map((text) => {
     const address = parseAddress(text);
-    if (address !== null && address.port !== 0) return address;
+    if (address !== null) return address;
     throw new ConfigError(
       `Invalid entry "${text}" in ${key}: must be host:port, for example localhost:9093`,
     );
@@ -140,7 +145,7 @@ export function peerListenerOf(values: BrokerValues, hostName: string): Listener
     const port = defaultPeerPort(values, brokers);
     return { name: "PEER", host, port, advertisedHost, advertisedPort: port };
   }
-  const address = parseHostAndPort(text);
+  const address = parseListenAddress(text);
   if (address === null) {
     throw new ConfigError(
       `holdfast.peer.listener=${text}: must be host:port, for example 10.0.0.7:9094`,
@@ -242,10 +247,4 @@ function isOwnAddress(values: BrokerValues, address: Address, hostName: string):
   const isLocalHost = [hostName, ...LOOPBACK_HOSTS, ...named].includes(address.host);
   // A node without a controller listener cannot be part of a larger quorum, so any port matches.
   return isLocalHost && (own.length === 0 || own.some(({ port }) => port === address.port));
-}
-
-/** Parses the address of a controller. As in Kafka, a `NAME://` prefix is ignored. */
-function parseAddress(text: string): Address | null {
-  const address = parseHostAndPort(text.replace(/^[\w%.-]*:\/\//, ""));
-  return address?.host === "" ? null : address;
 }

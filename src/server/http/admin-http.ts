@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import type { IncomingMessage, Server } from "node:http";
+import { type Address, addressText, parseListenAddress } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { type Clock, nextPoll } from "../../base/clock.ts";
 import { ignore } from "../../base/ignore.ts";
@@ -148,13 +149,10 @@ function coalesced<T>(
   };
 }
 
-/** Parses `host:port` or `[ipv6]:port`. Returns null if the text is neither. */
-export function parseAdminAddress(
-  text: string,
-): { readonly host: string; readonly port: number } | null {
-  const [, host, port] = /^(.+):(\d{1,5})$/.exec(text) ?? [];
-  if (host === undefined || Number(port) > 65_535) return null;
-  return { host: host.replace(/^\[(.*)\]$/, "$1"), port: Number(port) };
+/** Parses `holdfast.admin.address`, or returns null. Unlike a Kafka listener, it needs a host. */
+export function parseAdminAddress(text: string): Address | null {
+  const address = parseListenAddress(text);
+  return address?.host === "" ? null : address;
 }
 
 /**
@@ -176,7 +174,7 @@ export async function openAdminPort(
   }
   try {
     const port = await admin.listen(bindAddress);
-    const url = `http://${bindAddress.host.includes(":") ? `[${bindAddress.host}]` : bindAddress.host}:${port}`;
+    const url = `http://${addressText({ host: bindAddress.host, port })}`;
     logger.info(
       { adminPort: port },
       `Admin server listening on ${url} (/livez, /readyz, /metrics)`,
