@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "./clock.ts";
-import { must } from "./assert.ts";
+import { DeadlineHeap } from "./deadline-heap.ts";
 
 interface Entry {
   readonly dueMs: number;
@@ -16,7 +16,7 @@ interface Entry {
  */
 export class TimerQueue {
   readonly #clock: Clock;
-  readonly #heap: Entry[] = [];
+  readonly #heap = new DeadlineHeap<Entry>();
   /** Number of cancelled entries still in the heap. */
   #cancelledCount = 0;
   #armed: { readonly dueMs: number; readonly timer: Timer } | null = null;
@@ -32,7 +32,7 @@ export class TimerQueue {
    * entries.
    */
   get entryCount(): number {
-    return this.#heap.length;
+    return this.#heap.size;
   }
 
   /** Runs `callback` once, at least `delayMs` from now. */
@@ -43,7 +43,7 @@ export class TimerQueue {
       callback,
       isDone: false,
     };
-    push(this.#heap, entry);
+    this.#heap.push(entry);
     this.#arm();
     return {
       cancel: () => {
@@ -58,32 +58,32 @@ export class TimerQueue {
   /** Drops all pending entries. No callback runs afterwards. */
   close(): void {
     this.#isClosed = true;
-    this.#heap.length = 0;
+    this.#heap.removeWhere(() => true);
     this.#cancelledCount = 0;
     this.#armed?.timer.cancel();
     this.#armed = null;
   }
 
   #dropCancelled(): void {
-    while (this.#heap[0]?.isDone === true) this.#pop();
+    while (this.#heap.peek()?.isDone === true) this.#pop();
     // Compact the heap. Every heartbeat reschedules a session timeout, and the cancelled entries
     // would otherwise stay until they are due.
-    if (2 * this.#cancelledCount > this.#heap.length) {
-      for (const entry of this.#heap.splice(0)) if (!entry.isDone) push(this.#heap, entry);
+    if (2 * this.#cancelledCount > this.#heap.size) {
+      this.#heap.removeWhere(({ isDone }) => isDone);
       this.#cancelledCount = 0;
     }
-    if (this.#heap.length === 0) {
+    if (this.#heap.size === 0) {
       this.#armed?.timer.cancel();
       this.#armed = null;
     }
   }
 
   #pop(): void {
-    if (pop(this.#heap).isDone) this.#cancelledCount -= 1;
+    if (this.#heap.pop()?.isDone === true) this.#cancelledCount -= 1;
   }
 
   #arm(): void {
-    const first = this.#heap[0];
+    const first = this.#heap.peek();
     if (first === undefined || this.#isClosed) return;
     if (this.#armed !== null) {
       if (this.#armed.dueMs <= first.dueMs) return;
@@ -99,8 +99,7 @@ export class TimerQueue {
   #runDue(): void {
     const nowMs = this.#clock.nowMs();
     try {
-      while (this.#heap.length > 0) {
-        const first = must(this.#heap[0], "Timer heap is empty");
+      for (let first = this.#heap.peek(); first !== undefined; first = this.#heap.peek()) {
         if (!first.isDone && first.dueMs > nowMs) break;
         this.#pop();
         if (!first.isDone) {
@@ -113,41 +112,4 @@ export class TimerQueue {
       this.#arm();
     }
   }
-}
-
-function isBefore(a: Entry, b: Entry): boolean {
-  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
-}
-
-function push(heap: Entry[], entry: Entry): void {
-  let index = heap.length;
-  heap.push(entry);
-  while (index > 0) {
-    const parentIndex = (index - 1) >> 1;
-    const parent = must(heap[parentIndex], "Timer heap entry has no parent");
-    if (!isBefore(entry, parent)) break;
-    heap[index] = parent;
-    index = parentIndex;
-  }
-  heap[index] = entry;
-}
-
-function pop(heap: Entry[]): Entry {
-  const last = must(heap.pop(), "Timer heap is empty");
-  const [first] = heap;
-  if (first === undefined) return last;
-  let index = 0;
-  for (;;) {
-    let child = 2 * index + 1;
-    if (child >= heap.length) break;
-    const right = heap[child + 1];
-    if (right !== undefined && isBefore(right, must(heap[child], "Timer heap has no left child")))
-      child += 1;
-    const smallest = must(heap[child], "Timer heap has no such child");
-    if (!isBefore(smallest, last)) break;
-    heap[index] = smallest;
-    index = child;
-  }
-  heap[index] = last;
-  return first;
 }

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../base/binary-search.ts";
 import type { Timer } from "../../base/clock.ts";
 import { must } from "../../base/assert.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
@@ -65,19 +66,9 @@ export class AckQueue {
     for (const waiter of this.#waiters.splice(0)) waiter.settle(rejection);
   }
 
-  /** Returns the number of waiters at or below `endOffset`, by binary search. */
+  /** Returns the number of waiters at or below `endOffset`. */
   #countUpTo(endOffset: number): number {
-    let low = 0;
-    let high = this.#waiters.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (
-        must(this.#waiters[middle], "the search index is within the array").endOffset <= endOffset
-      )
-        low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#waiters, (waiter) => waiter.endOffset <= endOffset);
   }
 }
 

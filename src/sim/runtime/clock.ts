@@ -1,4 +1,5 @@
 import type { Clock, Timer } from "../../base/clock.ts";
+import { DeadlineHeap } from "../../base/deadline-heap.ts";
 
 /** The phase of Node's event loop in which an event runs. Due timers run before pending I/O. */
 export type EventKind = "timer" | "io";
@@ -176,70 +177,33 @@ export class ProcessClock implements Clock {
 
 const MIN_SWEEP_COUNT = 32;
 
-/** A min-heap of events, ordered by due time and then by scheduling order. */
+/** The pending events, ordered by due time and then by scheduling order. */
 class EventQueue {
-  #heap: Event[] = [];
+  readonly #heap = new DeadlineHeap<Event>();
   /** Heap size at which cancelled events are removed. Most events are timeouts that never fire. */
   #sweepCount = MIN_SWEEP_COUNT;
 
   firstMs(): number {
     this.#dropCancelled();
-    return this.#heap[0]?.dueMs ?? Infinity;
+    return this.#heap.peek()?.dueMs ?? Infinity;
   }
 
   push(event: Event): void {
-    this.#insert(event);
-    if (this.#heap.length < this.#sweepCount) return;
-    const events = this.#heap;
-    this.#heap = [];
-    for (const each of events) if (!each.isDiscarded) this.#insert(each);
-    this.#sweepCount = Math.max(MIN_SWEEP_COUNT, 2 * this.#heap.length);
-  }
-
-  #insert(event: Event): void {
-    const heap = this.#heap;
-    let index = heap.length;
-    while (index > 0) {
-      const parentIndex = (index - 1) >> 1;
-      const parent = heap[parentIndex];
-      if (parent === undefined || !isBefore(event, parent)) break;
-      heap[index] = parent;
-      index = parentIndex;
-    }
-    heap[index] = event;
+    this.#heap.push(event);
+    if (this.#heap.size < this.#sweepCount) return;
+    this.#heap.removeWhere((each) => each.isDiscarded);
+    this.#sweepCount = Math.max(MIN_SWEEP_COUNT, 2 * this.#heap.size);
   }
 
   takeDue(nowMs: number): Event | null {
     this.#dropCancelled();
-    const first = this.#heap[0];
+    const first = this.#heap.peek();
     if (first === undefined || first.dueMs > nowMs) return null;
-    this.#pop();
+    this.#heap.pop();
     return first;
   }
 
   #dropCancelled(): void {
-    while (this.#heap[0]?.isDiscarded === true) this.#pop();
+    while (this.#heap.peek()?.isDiscarded === true) this.#heap.pop();
   }
-
-  #pop(): void {
-    const heap = this.#heap;
-    const last = heap.pop();
-    if (last === undefined || heap.length === 0) return;
-    let index = 0;
-    for (;;) {
-      const left = heap[2 * index + 1];
-      const right = heap[2 * index + 2];
-      if (left === undefined) break;
-      const isRight = right !== undefined && isBefore(right, left);
-      const child = isRight ? right : left;
-      if (!isBefore(child, last)) break;
-      heap[index] = child;
-      index = 2 * index + (isRight ? 2 : 1);
-    }
-    heap[index] = last;
-  }
-}
-
-function isBefore(a: Event, b: Event): boolean {
-  return a.dueMs < b.dueMs || (a.dueMs === b.dueMs && a.order < b.order);
 }

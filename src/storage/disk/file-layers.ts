@@ -1,4 +1,5 @@
 import { assert } from "../../base/assert.ts";
+import { partitionPoint } from "../../base/binary-search.ts";
 
 /** Page size of the emulated page cache, which is its unit of writeback. */
 export const PAGE_BYTES = 4096;
@@ -81,23 +82,11 @@ export class DirtyExtents {
 
   /** Returns the index of the first slab that starts at or after `position`. */
   #indexFrom(position: number): number {
-    return this.#search((slab) => slab.position >= position);
+    return partitionPoint(this.#slabs, (slab) => slab.position < position);
   }
 
   #indexEndingAfter(position: number): number {
-    return this.#search((slab) => endOf(slab) > position);
-  }
-
-  #search(isAtOrAfter: (slab: Slab) => boolean): number {
-    let low = 0;
-    let high = this.#slabs.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      const slab = this.#slabs[middle];
-      if (slab !== undefined && isAtOrAfter(slab)) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+    return partitionPoint(this.#slabs, (slab) => endOf(slab) <= position);
   }
 
   #clear(from: number, to: number): void {

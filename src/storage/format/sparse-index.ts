@@ -1,3 +1,4 @@
+import { bisect } from "../../base/binary-search.ts";
 import type { IndexBytes } from "./index-bytes.ts";
 
 /** Base class of the offset index and the time index: fixed-size entries in increasing order. */
@@ -22,13 +23,7 @@ export abstract class SparseIndex<Entry> {
 
   /** Binary search for the last entry whose index satisfies `isLow`. Returns null if none does. */
   protected lastWhere(isLow: (index: number) => boolean): Entry | null {
-    let low = 0;
-    let high = this.entryCount;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (isLow(middle)) low = middle + 1;
-      else high = middle;
-    }
-    return low === 0 ? null : this.entry(low - 1);
+    const count = bisect(0, this.entryCount, isLow);
+    return count === 0 ? null : this.entry(count - 1);
   }
 }

@@ -1,4 +1,5 @@
 import { assert, must } from "../../base/assert.ts";
+import { bisect } from "../../base/binary-search.ts";
 import { BufferPool } from "../../base/buffer-pool.ts";
 import { batchBaseOffset } from "../../protocol/records/batch.ts";
 import type { LogReadResult } from "./batch-reader.ts";
@@ -423,14 +424,8 @@ function readSlab(
 
 /** Counts the values in a sorted array that are at or below `limit`. */
 function countUpTo(ascending: readonly number[], limit: number): number {
-  let high = ascending.length;
+  const isWithin = (index: number): boolean => (ascending[index] ?? Infinity) <= limit;
   // Most reads are for the newest batches, so look there first.
-  const recent = Math.max(0, high - RECENT_BATCH_COUNT);
-  let low = (ascending[recent] ?? Infinity) <= limit ? recent : 0;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ascending[middle] ?? Infinity) <= limit) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  const recent = Math.max(0, ascending.length - RECENT_BATCH_COUNT);
+  return bisect(isWithin(recent) ? recent : 0, ascending.length, isWithin);
 }

@@ -1,8 +1,8 @@
 // Determines where a missing record was last seen, what happened to it there, and how its handling ended (`NonDelivery`).
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type { RecordedFault } from "../../../timeline/source.ts";
 import { nameOf } from "../processes/calls.ts";
 import type { Exit } from "../evidence/activity.ts";
-import { partitionPoint } from "../common/collections.ts";
 import type { Evidence } from "../evidence/evidence.ts";
 import type { LastHop, LastHops } from "../evidence/last-hops.ts";
 import { type NonDelivery, isFailure, type LastSeen } from "../results/non-delivery.ts";

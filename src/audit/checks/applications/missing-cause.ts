@@ -1,5 +1,5 @@
 // Explains each missing record by what happened in the last part of the application that it reached (its `LastHop`).
-import { partitionPoint } from "../common/collections.ts";
+import { partitionPoint } from "../../../base/binary-search.ts";
 import { idHistoriesOf } from "../evidence/id-histories.ts";
 import type { LastHop, LastHops } from "../evidence/last-hops.ts";
 import { causeOf, type NonDelivery } from "../results/non-delivery.ts";

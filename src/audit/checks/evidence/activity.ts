@@ -1,8 +1,9 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import { COMBINATIONS, partsOf } from "../../../faults/combinations/table.ts";
 import type { RequestEvent, RunEvent } from "../../../timeline/run-events.ts";
 import { type Call, endOf, hasFailed } from "../processes/calls.ts";
 import { UNKNOWN_PROCESS } from "../processes/process-traffic.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { Frameworks } from "./frameworks.ts";
 
 /** The end of a process, for any reason. */

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type { FaultKind } from "../../../faults/model/faults.ts";
 import type {
   AuditSource,
@@ -7,7 +8,7 @@ import type {
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
 import { TIMES } from "../common/times.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 
 /** A partition, by topic id, so that a deleted topic differs from a new one with the same name. */
 export interface PartitionId {

@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type {
   AssignmentEvent,
   DeliveredBatch,
@@ -10,7 +11,7 @@ import type {
 } from "../../../timeline/events.ts";
 import type { OffsetRange } from "../results/types.ts";
 import type { Clients } from "./clients.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { LogIndex, LogIndexes } from "./log-index.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { Transactions } from "./transactions.ts";

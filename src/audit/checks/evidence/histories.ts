@@ -1,5 +1,6 @@
+import { bisect, partitionPoint } from "../../../base/binary-search.ts";
 import { FEED_CLIENT_ID } from "../../../timeline/run-events.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { Evidence } from "./evidence.ts";
 import type { IdentifiedBatch } from "./identity.ts";
 import type { LogIndex } from "./log-index.ts";
@@ -192,14 +193,6 @@ class HistoryReader {
   }
 }
 
-/** Binary search without a callback, because it runs for every record. */
 function includes(sorted: Float64Array, value: number): boolean {
-  let low = 0;
-  let high = sorted.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((sorted[middle] ?? 0) < value) low = middle + 1;
-    else high = middle;
-  }
-  return sorted[low] === value;
+  return sorted[bisect(0, sorted.length, (index) => (sorted[index] ?? 0) < value)] === value;
 }

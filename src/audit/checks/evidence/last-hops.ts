@@ -1,8 +1,9 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import { groupBy } from "../../../base/group-by.ts";
 import { programOf } from "../../../timeline/run-events.ts";
 import type { Call } from "../processes/calls.ts";
 import type { Arrivals } from "./arrivals.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { commitPast, type GroupProgress, usualCommitGapMsOf } from "./consumers.ts";
 import type { Evidence } from "./evidence.ts";
 import { attemptBehind, type Copy } from "./histories.ts";

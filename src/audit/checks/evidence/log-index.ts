@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import {
   batchBaseOffset,
   batchLastOffset,
@@ -13,7 +14,7 @@ import type {
 } from "../../../timeline/source.ts";
 import { traitsOf } from "../../../timeline/target-traits.ts";
 import type { Deliveries } from "../inputs/deliveries.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import { identifyRecords } from "./identity.ts";
 import { OffsetSet } from "./offset-set.ts";
 import type { OffsetRange } from "../results/types.ts";

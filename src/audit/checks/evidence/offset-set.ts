@@ -1,4 +1,4 @@
-import { partitionPoint } from "../common/collections.ts";
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type { OffsetRange } from "../results/types.ts";
 
 /** A set of offsets, stored as ranges. Offsets may be added in any order and more than once. */

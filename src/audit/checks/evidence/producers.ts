@@ -1,4 +1,5 @@
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { partitionPoint } from "../../../base/binary-search.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { Send } from "./sends.ts";
 
 /** The writes of one client id to one topic. A topic that was deleted and created again counts as another. */

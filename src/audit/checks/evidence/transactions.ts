@@ -1,5 +1,6 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type { EndTransactionEvent, InitProducerIdEvent } from "../../../timeline/events.ts";
-import { getOrCreate, partitionPoint } from "../common/collections.ts";
+import { getOrCreate } from "../common/collections.ts";
 import type { Send } from "./sends.ts";
 
 /** A write within a transaction: a batch of records, or an offset commit. */

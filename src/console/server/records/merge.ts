@@ -1,3 +1,4 @@
+import { partitionPoint } from "../../../base/binary-search.ts";
 import type { Clock } from "../../../base/clock.ts";
 import { TimeSlice } from "../../../base/time-slice.ts";
 import type { TopicRecord } from "../../api/records.ts";
@@ -107,14 +108,8 @@ export class Merge {
 
   #maybeEnqueue(scan: PartitionScan): void {
     if (scan.head === undefined) return;
-    let low = 0;
-    let high = this.#ready.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (this.#precedes(scan, this.#ready[middle] ?? scan)) low = middle + 1;
-      else high = middle;
-    }
-    this.#ready.splice(low, 0, scan);
+    const index = partitionPoint(this.#ready, (other) => this.#precedes(scan, other));
+    this.#ready.splice(index, 0, scan);
   }
 
   /** Whether the head of `a` is taken before that of `b`. */

@@ -1,4 +1,5 @@
 import { must } from "../../../base/assert.ts";
+import { bisect } from "../../../base/binary-search.ts";
 import { type PartitionKey, partitionIndexOf, partitionKey } from "../shard/partition-keys.ts";
 import { type AssignableMember, type Assignor, subscribersByTopic } from "./assignor.ts";
 
@@ -98,13 +99,9 @@ function maybeBalance(shares: readonly Share[]): boolean {
 function distribute(shares: readonly Share[], count: number): void {
   const costOf = (load: number): number =>
     shares.reduce((sum, { member }) => sum + Math.max(load - member.load, 0), 0);
-  // Binary search for the highest load to which all members can be raised.
-  let level = minLoadOf(shares);
-  for (let max = level + count; level < max;) {
-    const middle = Math.ceil((level + max) / 2);
-    if (costOf(middle) <= count) level = middle;
-    else max = middle - 1;
-  }
+  const minLoad = minLoadOf(shares);
+  // The highest load to which all members can be raised.
+  const level = minLoad + bisect(0, count, (step) => costOf(minLoad + step + 1) <= count);
   const remainder = count - costOf(level);
   for (const share of shares) addQuota(share, Math.max(level - share.member.load, 0));
   // The remainder goes first to members that would otherwise have to revoke a partition.
