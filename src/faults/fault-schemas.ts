@@ -1,6 +1,5 @@
 // The schemas that the table of faults, plans and the control API share.
 import * as z from "zod";
-import { DISK_OPERATIONS } from "../base/disk-operations.ts";
 import { groupBy } from "../base/group-by.ts";
 import { input, oneOf, variants } from "../base/schema-builders.ts";
 import { unknownName } from "../base/unknown-name.ts";
@@ -10,7 +9,6 @@ import { ACTION_NAMES, type ActionName, ACTIONS, PARAMETERS } from "../intercept
 import { errorNames } from "../protocol/errors/kafka-error.ts";
 
 const count = z.int32().min(0);
-const positive = z.int32().min(1);
 const name = z.string().min(1);
 
 export const selector = z
@@ -84,42 +82,3 @@ export function requestActionWith<Shape extends z.ZodRawShape>(
 }
 
 type WithAction<Shape extends z.ZodRawShape> = RequestAction & z.output<z.ZodObject<Shape>>;
-
-const diskOperation = z.enum(DISK_OPERATIONS);
-const errno = z.string().regex(/^E[A-Z0-9]+$/, "must be an errno name such as EIO or ENOSPC");
-const code = errno.optional().describe("For error and shortWrite: the errno, such as ENOSPC");
-const bytes = z.int().min(0);
-
-export const diskRule = {
-  fault: variants(
-    "kind",
-    ["error", "delay", "shortWrite", "flipBit"],
-    [
-      input({ kind: z.literal("error").describe("The effect on a call"), code }),
-      input({ kind: z.literal("delay"), ms: count.describe("For delay: the added time") }),
-      input({
-        kind: z.literal("shortWrite"),
-        bytes: bytes.optional().describe("For shortWrite: the bytes that are written"),
-        code,
-      }),
-      input({
-        kind: z.literal("flipBit"),
-        position: bytes.optional().describe("For flipBit: the byte's position in the file"),
-        bit: count.max(7).optional().describe("For flipBit: the bit, 0 to 7"),
-      }),
-    ],
-  ),
-  operation: z
-    .union([diskOperation, z.array(diskOperation)], {
-      error: (issue) => unknownName("operation", issue.input, DISK_OPERATIONS),
-    })
-    .optional()
-    .describe("Only these file system calls; default all"),
-  path: name.optional().describe('A glob for the end of the path, such as "orders-0/*.log"'),
-  after: count.optional().describe("Matching calls that succeed first; default 0"),
-  times: positive.optional().describe("Calls that fail; default 1"),
-  sticky: z.boolean().optional().describe("Whether all further calls fail"),
-  at: oneOf("layer", ["call", "device"])
-    .optional()
-    .describe("Whether the broker's calls fail (the default), or the device below its page cache"),
-};

@@ -2,9 +2,10 @@
 // cleanup after a step and the sentences in reports follow from it. The request actions have their table in
 // src/intercept, because the brokers apply them.
 import * as z from "zod";
+import { diskRule } from "../base/disk-fault-schema.ts";
 import { ACTION_NAMES } from "../intercept/faults/actions.ts";
 import type { CallRule, DependencyProtocol } from "./model/dependency.ts";
-import { diskRule, selector } from "./fault-schemas.ts";
+import { selector } from "./fault-schemas.ts";
 import {
   type ApplicationFaultKind,
   type Capability,

@@ -5,7 +5,7 @@ import type { Logger } from "../../base/logger.ts";
 import { tuneGarbageCollection } from "../../base/scavenger.ts";
 import { KafkaError } from "../../protocol/errors/kafka-error.ts";
 import { QuorumStateError } from "../../raft/log/quorum-state.ts";
-import { FaultRuleError } from "../../storage/disk/fault-file.ts";
+import { FaultRuleError } from "../../storage/disk/fault-rules.ts";
 import { DirectoryError } from "../../storage/manager/log-manager.ts";
 import type { VolatileDisk } from "../../storage/disk/volatile-disk.ts";
 import { type Broker, createBroker } from "../broker.ts";

@@ -13,7 +13,6 @@ import { asDirectoryError } from "../../storage/format/directory-error.ts";
 import { allDirectoriesOf } from "../config/directories.ts";
 import type { BrokerConfig } from "../config/keys.ts";
 import { votersOf } from "../config/quorum.ts";
-import { DiskFaultFile } from "./disk-faults.ts";
 import { PeerFaultFile } from "./peer-faults.ts";
 import type { Supervision } from "./supervision.ts";
 import { NodeNet } from "../network/node-net.ts";
@@ -50,7 +49,7 @@ export async function nodePorts(
   const clock = supervision?.clock ?? new SystemClock();
   const random = new SystemRandom();
   const { diskFaults, peerFaults } =
-    supervision ?? loadFaultFiles(config, { clock, logger }, onFaults);
+    supervision ?? (await loadFaultFiles(config, { clock, logger }, onFaults));
   const nodeDisk = await openNodeDisk(config, { clock, random }, logger);
   const device = diskFaults?.over(nodeDisk, "device") ?? nodeDisk;
   const volatileDisk = maybeVolatile(config, { disk: device, clock, random });
@@ -84,15 +83,21 @@ async function openNodeDisk(
   return disk;
 }
 
-function loadFaultFiles(
+async function loadFaultFiles(
   config: BrokerConfig,
   dependencies: { readonly clock: SystemClock; readonly logger: Logger },
   onFaults: (faults: FileFaults) => void,
 ) {
   const { "holdfast.disk.faults": path, "holdfast.peer.faults": peerPath } = config;
   const isPageCacheEmulated = config["holdfast.disk.page.cache"] !== "os";
+  // Imported lazily, so that a broker without such a file never loads zod.
   const diskFile =
-    path === null ? null : DiskFaultFile.load(dependencies, { path, isPageCacheEmulated });
+    path === null
+      ? null
+      : (await import("./disk-fault-file.ts")).DiskFaultFile.load(dependencies, {
+          path,
+          isPageCacheEmulated,
+        });
   const peerFile = peerPath === null ? null : PeerFaultFile.load(dependencies, peerPath);
   for (const file of [diskFile, peerFile]) if (file !== null) onFaults(file);
   return { diskFaults: diskFile?.faults, peerFaults: peerFile?.faults };

@@ -1,3 +1,4 @@
+import type { FileRule } from "../../base/disk-fault-schema.ts";
 import type { LedgerOptions } from "../../intercept/ledger/host.ts";
 import type { LinkFault, NodeAddress } from "../../rpc/faulty-rpc.ts";
 import type { Broker } from "../broker.ts";
@@ -71,8 +72,8 @@ export interface NodeCalls extends InterceptorCalls {
   setLinkFaults(input: {
     readonly links: readonly (LinkFault & { readonly from: number; readonly to: number })[];
   }): null;
-  /** `rule` has the format of a rule in `holdfast.disk.faults`. */
-  addDiskFault(input: { readonly faultId: number; readonly rule: object }): null;
+  /** The supervisor has validated `rule`. */
+  addDiskFault(input: { readonly faultId: number; readonly rule: FileRule }): null;
   removeDiskFault(input: { readonly faultId: number }): null;
   /** Returns whether a client's connection from this port is open. */
   isConnected(input: { readonly clientPort: number }): boolean;

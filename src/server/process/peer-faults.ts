@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { Clock } from "../../base/clock.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { Rpc } from "../../base/rpc.ts";
-import { FaultRuleError } from "../../storage/disk/fault-file.ts";
+import { FaultRuleError } from "../../storage/disk/fault-rules.ts";
 import { FaultyRpc, type FaultyRpcOptions, type LinkFault } from "../../rpc/faulty-rpc.ts";
 
 interface Dependencies {

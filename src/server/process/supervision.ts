@@ -3,7 +3,7 @@ import type { Logger } from "../../base/logger.ts";
 import { Interception } from "../../intercept/supervised/interception.ts";
 import { type HostedPartition, replicaOf } from "../../replica/hosted-topic.ts";
 import type { NodeAddress } from "../../rpc/faulty-rpc.ts";
-import { parseFaultRule } from "../../storage/disk/fault-file.ts";
+import { withDefaults } from "../../storage/disk/fault-rules.ts";
 import type { Broker } from "../broker.ts";
 import { ConfigError } from "../config/error.ts";
 import { JOINING_QUORUM } from "../http/health.ts";
@@ -95,7 +95,7 @@ export class Supervision {
       },
       addDiskFault: ({ faultId, rule }) => {
         const name = ruleNameOf(faultId);
-        this.diskFaults.add({ ...parseFaultRule(rule, name), name }, () =>
+        this.diskFaults.add(withDefaults({ ...rule, name }), () =>
           notifyParent({ kind: "fault-hit", faultId }),
         );
         return null;

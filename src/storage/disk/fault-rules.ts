@@ -1,5 +1,14 @@
 import { resolve } from "node:path";
+import type { FileRule } from "../../base/disk-fault-schema.ts";
 import type { DiskOperation } from "../../base/disk-operations.ts";
+
+/**
+ * An invalid fault rule. The message names the rule and field, the bad value and the allowed
+ * values.
+ */
+export class FaultRuleError extends Error {
+  override readonly name = "FaultRuleError";
+}
 
 /** The failure that a rule injects into a disk call. */
 export type Fault =
@@ -61,6 +70,26 @@ export function faultRule(rule: NewFaultRule): FaultRule {
     times: 1,
     ...rule,
   };
+}
+
+/** Completes a rule that has been validated. */
+export function withDefaults({ operation = [], sticky, fault, ...given }: FileRule): FaultRule {
+  const rule = faultRule({ operations: [operation].flat(), fault: faultWithDefaults(fault) });
+  // JSON has no undefined, so no field of `given` erases a default.
+  return Object.assign(rule, given, sticky === true ? { times: Infinity } : {});
+}
+
+function faultWithDefaults(fault: FileRule["fault"]): Fault {
+  switch (fault.kind) {
+    case "error":
+      return { kind: fault.kind, code: fault.code ?? "EIO" };
+    case "delay":
+      return fault;
+    case "shortWrite":
+      return { kind: fault.kind, bytes: fault.bytes ?? 0, code: fault.code ?? "ENOSPC" };
+    case "flipBit":
+      return { kind: fault.kind, position: fault.position ?? null, bit: fault.bit ?? 0 };
+  }
 }
 
 /** Describes in one line what the rule injects, where and how often. */

@@ -1,8 +1,9 @@
 import * as z from "zod";
+import { diskRule } from "../../../base/disk-fault-schema.ts";
 import { ACTION_NAMES } from "../../../intercept/faults/actions.ts";
 import { APIS } from "../../../protocol/apis.ts";
 import { MAX_NEW_PARTITIONS } from "../../../protocol/codec/limits.ts";
-import { diskRule, requestActionWith } from "../../../faults/fault-schemas.ts";
+import { requestActionWith } from "../../../faults/fault-schemas.ts";
 import { PROFILES } from "../../../server/config/profiles.ts";
 import { input, oneOf } from "../../../base/schema-builders.ts";
 import { securityInfo, securityOptions } from "./security-schemas.ts";

@@ -1,5 +1,6 @@
 import type { DiskFaultRule } from "../../../faults/model/disk-faults.ts";
-import { FaultRuleError, parseFaultRule } from "../../../storage/disk/fault-file.ts";
+import { parseFaultRule } from "../../../storage/disk/fault-file.ts";
+import { FaultRuleError } from "../../../storage/disk/fault-rules.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { InjectedFault } from "./faults.ts";
 import type { HoldfastNode } from "../holdfast/node.ts";

@@ -2,10 +2,11 @@ import { describe, expect, test } from "vitest";
 import type { DiskFile } from "../../../../src/base/disk.ts";
 import { callSite, type DiskCall, FaultyDisk } from "../../../../src/storage/disk/faulty-disk.ts";
 import { replaceFile } from "../../../../src/storage/format/atomic-file.ts";
-import { FaultRuleError, parseFaultRules } from "../../../../src/storage/disk/fault-file.ts";
+import { parseFaultRules } from "../../../../src/storage/disk/fault-file.ts";
 import {
   describeRule,
   faultRule,
+  FaultRuleError,
   type NewFaultRule,
 } from "../../../../src/storage/disk/fault-rules.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
@@ -251,6 +252,12 @@ describe("parseFaultRules", () => {
     ],
     ['[{"fault":{"kind":"error"},"sticky":true,"times":2}]', /mutually exclusive/],
     ['[{"fault":{"kind":"error"},"after":-1}]', /after is -1, must be an integer/],
+    ['[{"fault":{"kind":"error"},"times":0}]', /times is 0, must be an integer of at least 1/],
+    ['[{"fault":{"kind":"delay","ms":3e9}}]', /ms is 3000000000, must be at most 2147483647/],
+    [
+      '[{"fault":{"kind":"error","cod":"EIO"}}]',
+      /fault: unknown option "cod"; did you mean "code"/,
+    ],
     ['[{"fault":{"kind":"error"},"at":"moon"}]', /at is "moon", must be "call" or "device"/],
     [
       '[{"fault":{"kind":"shortWrite"},"operation":"read"}]',

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { SILENT_LOGGER } from "../../../../src/base/logger.ts";
 import { MemoryDisk } from "../../../../src/sim/runtime/memory-disk.ts";
-import { DiskFaultFile } from "../../../../src/server/process/disk-faults.ts";
+import { DiskFaultFile } from "../../../../src/server/process/disk-fault-file.ts";
 import { VolatileDisk } from "../../../../src/storage/disk/volatile-disk.ts";
 import { SeededRandom } from "../../../../src/base/random.ts";
 import { ManualClock } from "../../../support/manual-clock.ts";
