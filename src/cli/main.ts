@@ -1,6 +1,6 @@
 // The entry point of bin/holdfast.
 import type { Command } from "commander";
-import { whyPlatformIsUnsupported } from "../base/platform.ts";
+import { whyPlatformIsUnsupported } from "../server/process/platform.ts";
 import { auditCommand } from "./cluster/audit.ts";
 import { clusterCommand } from "./cluster/command.ts";
 import { ignoreClosedOutput } from "./common/output.ts";

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ignore } from "../../base/ignore.ts";
 import { type Logger, SILENT_LOGGER } from "../../base/logger.ts";
-import { whyPlatformIsUnsupported } from "../../base/platform.ts";
+import { whyPlatformIsUnsupported } from "./platform.ts";
 import { type Broker, createBroker } from "../broker.ts";
 import { resolveConfigWithoutFile } from "../config/config.ts";
 import type { BrokerOptions, EmbeddedBroker } from "./embedded-types.ts";

@@ -1,4 +1,4 @@
-import { whyPlatformIsUnsupported } from "../../base/platform.ts";
+import { whyPlatformIsUnsupported } from "./platform.ts";
 import { allDirectoriesOf } from "../config/directories.ts";
 import { readCommandLine } from "./command-line.ts";
 import { main } from "./main.ts";

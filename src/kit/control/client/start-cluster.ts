@@ -1,6 +1,6 @@
 import type { BrokerAddress } from "../../../timeline/job.ts";
 import type { EvidenceDestination } from "../../../timeline/files.ts";
-import { whyPlatformIsUnsupported } from "../../../base/platform.ts";
+import { whyPlatformIsUnsupported } from "../../../server/process/platform.ts";
 import { ClusterError } from "../../../client/errors.ts";
 import type { Target } from "../../../faults/model/fault-target.ts";
 import type { NodeLogEntry, SupervisorCalls } from "../api/ipc.ts";

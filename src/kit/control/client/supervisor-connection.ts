@@ -6,7 +6,7 @@ import { type BirpcReturn, createBirpc } from "birpc";
 import type { EvidenceDestination } from "../../../timeline/files.ts";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
-import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../../base/node-options.ts";
+import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "./node-options.ts";
 import { ClusterError, type ClusterErrorBody } from "../../../client/errors.ts";
 import type { Target, TargetSession } from "../../../faults/model/fault-target.ts";
 import type { Arguments, RemoteObject, SupervisorCalls, SupervisorEvents } from "../api/ipc.ts";

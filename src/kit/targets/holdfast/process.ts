@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { must } from "../../../base/assert.ts";
 import { ignore } from "../../../base/ignore.ts";
-import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../../base/node-options.ts";
+import { inheritedNodeOptions, QUICK_START_ARGUMENTS } from "../../control/client/node-options.ts";
 import { OVERRIDES_VARIABLE } from "../../../server/config/environment.ts";
 import { isSensitiveKey } from "../../../server/config/key-support.ts";
 import {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { inheritedNodeOptions } from "../../../src/base/node-options.ts";
+import { inheritedNodeOptions } from "../../../../../src/kit/control/client/node-options.ts";
 
 test.for([
   "--require /app/.pnp.cjs",
