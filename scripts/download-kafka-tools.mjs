@@ -3,8 +3,9 @@
 import { mkdirSync, renameSync } from "node:fs";
 import { basename, join } from "node:path";
 import { DEFAULT_KAFKA_VERSION } from "../src/kit/targets/kafka/distribution.ts";
-import { downloadJars, repositoryUrlOf } from "../src/kit/targets/kafka/download.ts";
+import { downloadJars } from "../src/kit/targets/kafka/download.ts";
 import { KAFKA_JARS, KAFKA_TOOL_JARS } from "../src/kit/targets/kafka/jars.generated.ts";
+import { repositoryUrlOf } from "../src/kit/targets/kafka/maven-settings.ts";
 
 const REMEDY =
   "The image needs the jars of Kafka's tools. Check the network and HTTPS_PROXY, or pass the URL of a Maven " +

@@ -58,8 +58,9 @@ export async function openDistribution(
   const libs = join(cache, version, "libs");
   const jars = pinnedJarsOf(version);
   await ensureCacheEntry(libs, async (directory) => {
-    // The HTTP client is large, and only the first start needs it.
-    const { downloadJars, repositoryUrlOf } = await import("./download.ts");
+    // The HTTP client and the XML parser are large, and only the first start needs them.
+    const { downloadJars } = await import("./download.ts");
+    const { repositoryUrlOf } = await import("./maven-settings.ts");
     await downloadJars(jars, { url: repositoryUrlOf(environment), directory, onProgress, signal });
   });
   return { version, java, classPath: jarsIn(libs), cacheDirectory: join(cache, version) };

@@ -1,16 +1,13 @@
 import { createHash } from "node:crypto";
-import { existsSync, readFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { unescape } from "node:querystring";
-import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import { type Dispatcher, EnvHttpProxyAgent, interceptors, request } from "undici";
 import { Limiter } from "../../../base/limiter.ts";
 import { ClusterError, messageOf } from "../../../client/errors.ts";
 import { sleep } from "../../../client/wait.ts";
+import { MAVEN_CENTRAL } from "./maven-settings.ts";
 
-const MAVEN_CENTRAL = "https://repo.maven.apache.org/maven2";
 const MAX_CONCURRENT_REQUESTS = 16;
 const MAX_ATTEMPTS = 4;
 /** A request fails after this long without a byte. A slow download may take any time. */
@@ -79,45 +76,6 @@ export async function downloadJars(
     },
   );
   await downloading.finally(() => agent.destroy());
-}
-
-/** Returns the URL in HOLDFAST_MAVEN_MIRROR, or that of Maven's own mirror of Maven Central, or Maven Central's. */
-export function repositoryUrlOf(environment: NodeJS.ProcessEnv): string {
-  const { HOLDFAST_MAVEN_MIRROR: own = "", HOME: home = homedir() } = environment;
-  if (own !== "") return own;
-  const path = join(home, ".m2", "settings.xml");
-  const mirrors = existsSync(path) ? mirrorsIn(path) : [];
-  const mirror =
-    mirrors.find(({ patterns }) => patterns.includes("central")) ??
-    mirrors.find(
-      ({ patterns }) =>
-        !patterns.includes("!central") &&
-        (patterns.includes("*") || patterns.includes("external:*")),
-    );
-  return mirror?.url ?? MAVEN_CENTRAL;
-}
-
-function mirrorsIn(path: string): { url: string | undefined; patterns: string[] }[] {
-  const childrenOf = (parent: XmlElement | null | undefined, name: string): XmlElement[] =>
-    (parent?.children ?? [])
-      .filter((each) => each instanceof XmlElement)
-      .filter((each) => each.name === name);
-  try {
-    const { root } = parseXml(readFileSync(path, "utf8"), { ignoreUndefinedEntities: true });
-    return childrenOf(childrenOf(root, "mirrors")[0], "mirror").map((mirror) => ({
-      url: childrenOf(mirror, "url")[0]?.text.trim(),
-      patterns:
-        childrenOf(mirror, "mirrorOf")[0]
-          ?.text.trim()
-          .split(/\s*,\s*/) ?? [],
-    }));
-  } catch {
-    // The parser's message is left out, because it quotes the file, which may hold passwords.
-    throw new ClusterError(
-      "START_FAILED",
-      `Cannot read the Maven mirrors in ${path}. Correct the file, or set HOLDFAST_MAVEN_MIRROR.`,
-    );
-  }
 }
 
 /** Moves the credentials of a URL to a header, so that messages may quote the rest. */

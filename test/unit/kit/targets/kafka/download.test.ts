@@ -4,8 +4,8 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { downloadJars, repositoryUrlOf } from "../../../../../src/kit/targets/kafka/download.ts";
-import { startRepository, temporaryFolder, writeFileIn } from "./fixtures.ts";
+import { downloadJars } from "../../../../../src/kit/targets/kafka/download.ts";
+import { startRepository, temporaryFolder } from "./fixtures.ts";
 
 async function download(url: string): Promise<string> {
   const directory = temporaryFolder();
@@ -73,23 +73,5 @@ describe("downloadJars", () => {
       `Basic ${btoa("ann:s@cret")}`,
     ]);
     await expect(download("ann:secret@nexus")).rejects.toThrow(/^(?!.*secret).*not an http/);
-  });
-});
-
-describe("repositoryUrlOf", () => {
-  test.each([
-    [["*"], "0"],
-    [["*", "central"], "1"],
-    [["snapshots", "external:*, !other"], "1"],
-    [["*,!central"], "https://repo.maven.apache.org/maven2"],
-  ])("chooses among Maven's mirrors of %j", (patterns, url) => {
-    const HOME = temporaryFolder();
-    const mirrors = patterns.map(
-      (pattern, index) => `<mirror><mirrorOf>${pattern}</mirrorOf><url>${index}</url></mirror>`,
-    );
-    const xml = `<settings><mirrors>${mirrors.join("")}</mirrors></settings>`;
-    writeFileIn(HOME, ".m2/settings.xml", xml);
-    expect(repositoryUrlOf({ HOME })).toBe(url);
-    expect(repositoryUrlOf({ HOME, HOLDFAST_MAVEN_MIRROR: "own" })).toBe("own");
   });
 });
