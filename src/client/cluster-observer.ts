@@ -198,18 +198,13 @@ export class ClusterObserver {
 
   #fillFrom(topic: string, timeoutMs: number | undefined): Fill {
     return (read) =>
-      this.#until(`the records of topic ${topic}`, topic, timeoutMs, async (survey) => {
-        for (const { partition } of survey.partitions.slice(read.next.partition)) {
-          if (read.isFull) break;
+      this.#until(`the records of topic ${topic}`, topic, timeoutMs, (survey) =>
+        read.addEach(survey.partitions, ({ partition }) => {
           const found = survey.findLeader(partition);
-          const pending =
-            found instanceof Pending
-              ? found
-              : await read.add(this.#client, found.send, found.partition);
-          if (pending !== null) return pending;
-        }
-        return null;
-      });
+          if (found instanceof Pending) return found;
+          return read.add(this.#client, found.send, found.partition);
+        }),
+      );
   }
 
   /** Repeats `attempt`, each time with a new survey of the topic. */

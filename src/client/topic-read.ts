@@ -115,6 +115,19 @@ export class TopicRead<Item> {
     return this.#freeBytes < 0;
   }
 
+  /** Calls `addOne` for each of the topic's partitions that is still needed, until one of them has to wait. */
+  async addEach<Partition>(
+    partitions: readonly Partition[],
+    addOne: (partition: Partition) => Pending | Promise<Pending | null>,
+  ): Promise<Pending | null> {
+    for (const partition of partitions.slice(this.next.partition)) {
+      if (this.isFull) break;
+      const pending = await addOne(partition);
+      if (pending !== null) return pending;
+    }
+    return null;
+  }
+
   /**
    * Adds all records of the next partition that fit, or none, so that the logs of two leaders are never mixed.
    * `send` goes to the partition's leader, which the caller knows to be current.

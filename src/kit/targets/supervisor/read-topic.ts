@@ -1,21 +1,10 @@
 import { readGroupsOfTopic } from "../../../client/groups.ts";
-import {
-  type Fill,
-  readIdPage,
-  readRecords,
-  type TopicRead,
-  Uncommitted,
-} from "../../../client/topic-read.ts";
+import { type Fill, readIdPage, readRecords, Uncommitted } from "../../../client/topic-read.ts";
 import { Blocked, Pending } from "../../../client/wait.ts";
-import type { PartitionView } from "../../../server/process/parent.ts";
 import type { InputOf, OutputOf } from "../../control/api/operations.ts";
 import type { SupervisedNode } from "../nodes/node.ts";
 import type { Admin } from "./admin.ts";
 import { checkCanCommit } from "./high-watermark.ts";
-import type { Snapshot } from "./snapshot.ts";
-
-/** The connection to each leader, by node id. All partitions of one attempt share it. */
-type Connections = Map<number, ReturnType<Admin["connect"]>>;
 
 /** Returns a topic's committed records, as `Cluster.readTopic` documents. */
 export async function readTopic(
@@ -38,17 +27,21 @@ function fillFrom(admin: Admin, topic: string): Fill {
       // An isolated leader still serves reads after it has been replaced, without its successor's records.
       const partitions = snapshot.checkCurrent() ?? snapshot.findPartitions(topic);
       if (partitions instanceof Pending) return partitions;
-      const connections: Connections = new Map();
-      try {
-        for (const partition of partitions.slice(read.next.partition)) {
-          if (read.isFull) break;
-          const pending = await addPartition(read, { admin, snapshot, connections }, partition);
-          if (pending !== null) return pending;
-        }
-        return null;
-      } finally {
+      // All partitions of one attempt share the connection to their leader.
+      const connections = new Map<number, ReturnType<Admin["connect"]>>();
+      const adding = read.addEach(partitions, async (partition) => {
+        const leader = snapshot.findLeader(partition);
+        if (leader instanceof Pending) return leader;
+        const connection = connections.get(leader.id) ?? admin.connect(leader);
+        connections.set(leader.id, connection);
+        const pending = await read.add(connection.client, connection.send, partition);
+        if (!(pending instanceof Uncommitted)) return pending;
+        const obstacle = await checkCanCommit(admin, snapshot, partition);
+        return obstacle === null ? pending : new Blocked(`${pending.reason} ${obstacle.reason}`);
+      });
+      return adding.finally(() => {
         for (const { client } of connections.values()) client.close();
-      }
+      });
     });
 }
 
@@ -64,19 +57,4 @@ export async function readGroups(
   const groups = await readGroupsOfTopic(brokers, topic);
   for (const { client } of brokers) client.close();
   return { groups };
-}
-
-async function addPartition(
-  read: TopicRead<unknown>,
-  { admin, snapshot, connections }: { admin: Admin; snapshot: Snapshot; connections: Connections },
-  partition: PartitionView,
-): Promise<Pending | null> {
-  const leader = snapshot.findLeader(partition);
-  if (leader instanceof Pending) return leader;
-  const connection = connections.get(leader.id) ?? admin.connect(leader);
-  connections.set(leader.id, connection);
-  const pending = await read.add(connection.client, connection.send, partition);
-  if (!(pending instanceof Uncommitted)) return pending;
-  const obstacle = await checkCanCommit(admin, snapshot, partition);
-  return obstacle === null ? pending : new Blocked(`${pending.reason} ${obstacle.reason}`);
 }
