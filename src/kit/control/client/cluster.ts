@@ -32,7 +32,8 @@ import { checked, checkNoArguments, checkOptionNames } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { Fault } from "./fault.ts";
 import { ClusterNode } from "./node.ts";
-import { type SendFunction, Traffic, type TrafficCluster, type TrafficOptions } from "./traffic.ts";
+import { type SendFunction, Traffic, type TrafficOptions } from "./traffic.ts";
+import type { TrafficCluster } from "./traffic-topic.ts";
 
 /** A node, or a selector such as `2` or `"leader:orders/0"`. */
 export type NodeReference = ClusterNode | NodeSelector;

@@ -4,7 +4,8 @@ import type { ConnectionSecurity } from "../../../client/socket.ts";
 import type { PartitionId, PartitionMetadata } from "../../../client/topic-problems.ts";
 import type { ReadTopicOptions, TopicRecord, WaitOptions } from "../api/types.ts";
 import { checkCount, checkTopicName, checkWaitOptions } from "./arguments.ts";
-import { type SendFunction, Traffic, type TrafficCluster, type TrafficOptions } from "./traffic.ts";
+import { type SendFunction, Traffic, type TrafficOptions } from "./traffic.ts";
+import type { TrafficCluster } from "./traffic-topic.ts";
 
 /** The options of {@link observeCluster}. */
 export interface ObserveOptions extends ConnectionSecurity, WaitOptions {

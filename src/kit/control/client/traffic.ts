@@ -1,21 +1,14 @@
 import { setMaxListeners } from "node:events";
-import { areTimersFake, delay, nextPoll, SystemClock } from "../../../base/clock.ts";
-import { ignore } from "../../../base/ignore.ts";
-import { ClusterError, messageOf } from "../../../client/errors.ts";
-import type { TopicGroup } from "../../../client/groups.ts";
-import { newId } from "../../../client/record-ids.ts";
-import type { Position } from "../../../client/topic-read.ts";
-import type { PartitionState, WriteDiagnosis } from "../../../client/topic-problems.ts";
-import { Deadline, Pending, sleep } from "../../../client/wait.ts";
+import { SystemClock } from "../../../base/clock.ts";
+import { ClusterError } from "../../../client/errors.ts";
+import { Deadline, Pending } from "../../../client/wait.ts";
 import type { AuditReport } from "../../../audit/report/model/types.ts";
 import type { FaultInfo, WaitOptions } from "../api/types.ts";
 import { checkCount, checkOptionNames, checkTopicName, checkWaitOptions } from "./arguments.ts";
-import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
-import { ConsumerWatch } from "./consumer-watch.ts";
-import type { Fault } from "./fault.ts";
-import type { IdTally } from "./id-tally.ts";
-import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
-import { functionSink, type ReadIds, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
+import { Comparer, type Consumers } from "./comparer.ts";
+import { type Outcome, Sender } from "./sender.ts";
+import type { SinkFunction } from "./sinks.ts";
+import { type TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
 
 /**
  * Writes a record that contains `id`, the 36 characters of a UUID. That text may be anywhere in the key, the value or a
@@ -59,28 +52,6 @@ export interface TrafficResult {
 }
 
 /**
- * The calls that a traffic makes to its cluster.
- * @internal
- */
-export interface TrafficCluster {
-  /** Aborts when the cluster closes. */
-  readonly closed: AbortSignal;
-  /** The request faults and disk faults that the test has injected, oldest first. The list grows. */
-  readonly faults: readonly Pick<Fault, "info">[];
-  readonly readIds: ReadIds;
-  readonly readGroups: (topic: string) => Promise<readonly TopicGroup[]>;
-  /** Absent if the brokers keep no ledger that can be read. */
-  readonly audit?: (topics: readonly string[]) => Promise<AuditReport>;
-  /** Returns the topic's partitions in order, none if it is unknown, or null if no broker can tell. It waits for no election. */
-  readonly partitionsOf: (topic: string) => Promise<readonly PartitionState[] | null>;
-  /** Describes the writes to a topic during a wait that has failed. `start` is from before the first send. */
-  readonly diagnose: (
-    topic: string,
-    wait: { readonly durationMs: number; readonly start: readonly PartitionState[] },
-  ) => Promise<WriteDiagnosis>;
-}
-
-/**
  * What `toHaveNoDataLoss` needs to judge a traffic, and to say why it fails.
  * @internal
  */
@@ -89,25 +60,10 @@ export interface TrafficEvidence extends TrafficResult {
   /** When the traffic began, in ms since the epoch. */
   readonly startMs: number;
   /** Null unless consumers write the sink. */
-  readonly consumers: {
-    readonly sinkName: string;
-    readonly sinkTopic: string | null;
-    readonly groups: readonly string[];
-    /** Whether a send may have several records or rows, of which only some are missing. */
-    readonly hasParts: boolean;
-    readonly readTopic: () => Promise<IdTally>;
-  } | null;
+  readonly consumers: Consumers | null;
   /** Null if there is none, or it has failed. */
   readonly audit: AuditReport | null;
 }
-
-type Outcome = "in flight" | "acknowledged" | "failed";
-
-/** Ends a chain of causes that has a cycle. */
-const MAX_CAUSE_DEPTH = 5;
-/** The pause between look-ups of the topic, while the end offset of one of its partitions is unknown. */
-const LOOK_UP_INTERVAL_MS = 50;
-const GROUPS_INTERVAL_MS = 500;
 
 const clock = new SystemClock();
 
@@ -119,37 +75,14 @@ const clock = new SystemClock();
  */
 export class Traffic {
   readonly #cluster: TrafficCluster;
-  readonly #topic: string;
-  readonly #sendFunction: SendFunction;
-  readonly #sinkOption: TrafficOptions["sink"];
-  readonly #sink: Sink;
-  /** Null unless consumers write the sink. */
-  readonly #watch: ConsumerWatch | null;
+  readonly #topic: TrafficTopic;
+  readonly #sender: Sender;
+  readonly #comparer: Comparer;
   readonly #startMs = Date.now();
-  readonly #sends: Sends;
   /** The number of the cluster's faults that were injected before this traffic. */
   readonly #earlierFaultCount: number;
   /** The faults that were injected during this traffic. Null until it stops. */
   #faults: TrafficCluster["faults"] | null = null;
-  /** The outcome of each send, in the order in which the sends began. */
-  readonly #outcomes: Outcome[] = [];
-  /** The index of each id in `#outcomes`. */
-  readonly #indexes = new Map<string, number>();
-  readonly #acknowledged: string[] = [];
-  readonly #failed: TrafficResult["failed"][number][] = [];
-  /** The topic's partitions before the first send. A value that was unknown then is the first that has been read since. */
-  #start: readonly PartitionState[] | null = null;
-  #lastAckMs = -Infinity;
-  /** Whether the topic has been seen. If it is unknown later, it has been lost, and its name is not misspelled. */
-  #hasSeenTopic = false;
-  /** Resumes `#run` while it is at the max concurrency. */
-  #onSettled: (() => void) | null = null;
-  #isStopped = false;
-  /** Whether the groups are still polled. That lasts until the first `stop` ends, because a consumer may join during it. */
-  #isWatching = true;
-  #hasWarned = false;
-  /** Set if the send function cannot tell success from failure, or if fake timers have stopped the sends. */
-  #misuse: ClusterError | null = null;
 
   /** @internal */
   constructor(cluster: TrafficCluster, topic: string, send: SendFunction, options: TrafficOptions) {
@@ -172,24 +105,19 @@ export class Traffic {
       checkCount("keepSending: recordsPerSend", recordsPerSend, 1);
     if (typeof sink !== "function")
       checkTopicName("keepSending: sink, unless it is a function", sink);
-    this.#throwIfMisused();
+    const sender = (this.#sender = new Sender(send, cluster.closed));
+    sender.throwIfMisused();
     this.#cluster = cluster;
     this.#earlierFaultCount = cluster.faults.length;
-    this.#topic = topic;
-    this.#sendFunction = send;
-    this.#sinkOption = options.sink;
-    this.#sink = this.#sinkOf(sink);
-    this.#watch = sink === topic ? null : new ConsumerWatch(topic, () => cluster.readGroups(topic));
-    this.#sends = {
-      indexes: this.#indexes,
-      acknowledged: this.#acknowledged,
-      // A consumer's rows often differ only in a serial key or a time.
-      recordsPerSend: recordsPerSend ?? (sink === topic ? undefined : 1),
-    };
+    this.#topic = new TrafficTopic(cluster, topic);
+    const sends = { indexes: sender.indexes, acknowledged: sender.acknowledged, recordsPerSend };
+    this.#comparer = new Comparer(cluster, this.#topic, sends, options.sink);
     // Each traffic listens to the signal while it waits.
     setMaxListeners(0, cluster.closed);
-    void this.#watchConsumers();
-    void this.#run(concurrency, 1000 / ratePerSecond);
+    void this.#comparer.watchConsumers();
+    void this.#topic
+      .readStart(() => sender.hasEnded())
+      .then(() => sender.run(concurrency, 1000 / ratePerSecond));
   }
 
   /**
@@ -204,7 +132,7 @@ export class Traffic {
   async waitForAcks(count: number, options: WaitOptions = {}): Promise<void> {
     await this.#waitFor("waitForAcks", count, options);
     // The first send may have created the topic.
-    if (!this.#hasSeenTopic) await this.#lookUpTopic();
+    if (!this.#topic.hasBeenSeen) await this.#topic.lookUp();
   }
 
   /** Resolves when `count` sends that begin after this call have failed. Rejects with `TIMEOUT`. */
@@ -239,137 +167,38 @@ export class Traffic {
     checksDuplicates: boolean,
   ): Promise<TrafficEvidence> {
     const result = await this.#stop(options, checksDuplicates);
-    const topic = this.#topic;
-    const sinkTopic = typeof this.#sinkOption === "string" ? this.#sinkOption : null;
-    const consumers = this.#watch && {
-      sinkName: this.#sink.name,
-      sinkTopic,
-      groups: this.#watch.groups,
-      hasParts: this.#sends.recordsPerSend !== 1,
-      readTopic: () => this.#readTopic(options),
-    };
+    const topic = this.#topic.name;
+    const consumers = this.#comparer.consumersOf(options);
     // The audit only explains the result.
     const audit = this.#cluster
-      .audit?.([...new Set([topic, sinkTopic ?? topic])])
+      .audit?.([...new Set([topic, consumers?.sinkTopic ?? topic])])
       .catch(() => null);
     return { ...result, topic, startMs: this.#startMs, consumers, audit: (await audit) ?? null };
   }
 
   #stop(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
     return this.#stopAndCompare(options, checksDuplicates).finally(
-      () => (this.#isWatching = false),
+      () => (this.#comparer.isWatching = false),
     );
   }
 
   async #stopAndCompare(options: WaitOptions, checksDuplicates: boolean): Promise<TrafficResult> {
-    this.#isStopped = true;
+    const sender = this.#sender;
+    sender.isStopped = true;
     const faults = (this.#faults ??= this.#cluster.faults.slice(this.#earlierFaultCount));
-    const topic = this.#topic;
+    const topic = this.#topic.name;
     await this.#deadlineOf("stop", options).until(`the last sends to topic ${topic}`, () => {
-      this.#throwIfMisused();
-      return this.#countInFlight() === 0 ? null : new Pending(this.#describe());
+      sender.throwIfMisused();
+      return sender.countInFlight() === 0 ? null : new Pending(sender.describe());
     });
-    if (this.#acknowledged.length === 0) {
+    if (sender.acknowledged.length === 0) {
       const problem = `No send to topic ${topic} was acknowledged, so there is nothing to compare.`;
-      const message = `${problem} Call waitForAcks() before stop(). ${this.#describe()}`;
+      const message = `${problem} Call waitForAcks() before stop(). ${sender.describe()}`;
       throw new ClusterError("INVALID_STATE", message);
     }
     checkAnyHit(await Promise.all(faults.map((fault) => fault.info())));
-    const comparison = await this.#compare(options, checksDuplicates);
-    return { acknowledged: [...this.#acknowledged], failed: [...this.#failed], ...comparison };
-  }
-
-  async #watchConsumers(): Promise<void> {
-    while (this.#watch !== null && this.#isWatching && !this.#cluster.closed.aborted) {
-      // `stop` reads the groups again, and reports the errors.
-      await this.#watch.update().catch(ignore);
-      await sleep(GROUPS_INTERVAL_MS, this.#cluster.closed);
-    }
-  }
-
-  /** Begins the sends. It never rejects. */
-  async #run(concurrency: number, intervalMs: number): Promise<void> {
-    await this.#readStart();
-    let nextSendMs = 0;
-    for (;;) {
-      this.#checkTimers();
-      const waitMs = Math.max(0, nextSendMs - clock.nowMs());
-      nextSendMs = clock.nowMs() + waitMs + intervalMs;
-      // Always yield to the event loop, or a send that fails at once would starve it. A timer takes at least 1 ms.
-      await (waitMs < 1 ? nextPoll(clock) : delay(clock, waitMs));
-      if (this.#hasEnded()) return;
-      void this.#send();
-      if (this.#countInFlight() === concurrency)
-        await new Promise<void>((resolve) => (this.#onSettled = resolve));
-    }
-  }
-
-  #checkTimers(): void {
-    if (!areTimersFake()) return;
-    this.#misuse ??= new ClusterError(
-      "INVALID_STATE",
-      "keepSending: the traffic needs real timers, but fake timers are on. Call vi.useRealTimers(), " +
-        "jest.useRealTimers() or mock.timers.reset() before keepSending(), and keep real timers until stop() has resolved.",
-    );
-  }
-
-  #throwIfMisused(): void {
-    this.#checkTimers();
-    if (this.#misuse !== null) throw this.#misuse;
-  }
-
-  #hasEnded(): boolean {
-    return this.#isStopped || this.#misuse !== null || this.#cluster.closed.aborted;
-  }
-
-  /** Reads `#start`. While an end offset is unknown, it tries again in the background, so that the sends need not wait. */
-  async #readStart(): Promise<void> {
-    const partitions = await this.#lookUpTopic();
-    this.#start =
-      partitions?.map(({ leader, logEndOffset }, index) => ({
-        leader: this.#start?.[index]?.leader ?? leader,
-        logEndOffset: this.#start?.[index]?.logEndOffset ?? logEndOffset,
-      })) ?? this.#start;
-    if (this.#start?.every(({ logEndOffset }) => logEndOffset !== null) === true) return;
-    clock.after(LOOK_UP_INTERVAL_MS, () => {
-      if (!this.#hasEnded()) void this.#readStart();
-    });
-  }
-
-  /** Like `partitionsOf`, but never rejects: the waits report the errors. */
-  async #lookUpTopic(): Promise<readonly PartitionState[] | null> {
-    const partitions = await this.#cluster.partitionsOf(this.#topic).catch(() => null);
-    this.#hasSeenTopic ||= partitions !== null && partitions.length > 0;
-    return partitions;
-  }
-
-  async #send(): Promise<void> {
-    const id = newId();
-    const index = this.#outcomes.push("in flight") - 1;
-    this.#indexes.set(id, index);
-    try {
-      const result = this.#sendFunction(id) as Partial<PromiseLike<unknown>> | undefined;
-      if (typeof result?.then === "function") {
-        await (result as PromiseLike<unknown>);
-        this.#outcomes[index] = "acknowledged";
-        this.#acknowledged.push(id);
-        this.#lastAckMs = clock.nowMs();
-      } else {
-        this.#misuse = new ClusterError(
-          "INVALID_ARGUMENT",
-          "keepSending: the send function returned no promise. Return one that settles with the client's " +
-            "result, as in (id) => producer.send({ topic, messages: [{ key: id, value: id }] }).",
-        );
-      }
-    } catch (error) {
-      this.#outcomes[index] = "failed";
-      this.#failed.push({ id, error });
-    }
-    this.#onSettled?.();
-  }
-
-  #countInFlight(): number {
-    return this.#outcomes.length - this.#acknowledged.length - this.#failed.length;
+    const comparison = await this.#comparer.compare(options, checksDuplicates);
+    return { acknowledged: [...sender.acknowledged], failed: [...sender.failed], ...comparison };
   }
 
   async #waitFor(
@@ -378,20 +207,20 @@ export class Traffic {
     options: WaitOptions,
   ): Promise<void> {
     checkCount(`${method}: count`, count, 1);
-    const earlierCount = this.#outcomes.length;
+    const earlierCount = this.#sender.outcomes.length;
     const outcome = method === "waitForAcks" ? "acknowledged" : "failed";
-    const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic}`;
+    const goal = `${count} more ${outcome} ${count === 1 ? "send" : "sends"} to topic ${this.#topic.name}`;
     await this.#deadlineOf(method, options).until(goal, () => {
-      this.#throwIfMisused();
-      const later = this.#outcomes.slice(earlierCount);
+      this.#sender.throwIfMisused();
+      const later = this.#sender.outcomes.slice(earlierCount);
       const total = later.filter((each) => each === outcome).length;
       const counted = outcome === "acknowledged" ? maxAcksInARow(later) : total;
       if (counted >= count) return null;
-      if (this.#isStopped)
+      if (this.#sender.isStopped)
         throw new ClusterError("INVALID_STATE", `${method}: the traffic has been stopped`);
       const restarts = `, but at most ${counted} in a row: each send that fails or hangs restarts the count`;
       const progress = `There were ${total} during the wait${counted < total ? restarts : ""}.`;
-      return new Pending(`${progress} ${this.#describe()}`);
+      return new Pending(`${progress} ${this.#sender.describe()}`);
     });
   }
 
@@ -408,88 +237,15 @@ export class Traffic {
   /** Returns what the cluster knows about a wait that has failed after `waitedMs`. */
   async #diagnose(waitedMs: number): Promise<readonly string[]> {
     // A leader may have changed long ago, or its partition may be idle. A client that still gets acknowledgements is not stuck.
-    const isStalled = clock.nowMs() - this.#lastAckMs >= waitedMs / 2;
-    const wait = { durationMs: Math.ceil(waitedMs), start: this.#start ?? [] };
-    const { sentences, oldLeaders } = await this.#cluster.diagnose(this.#topic, wait);
+    const isStalled = clock.nowMs() - this.#sender.lastAckMs >= waitedMs / 2;
+    const wait = { durationMs: Math.ceil(waitedMs), start: this.#topic.start ?? [] };
+    const { sentences, oldLeaders } = await this.#cluster.diagnose(this.#topic.name, wait);
     if (!isStalled || oldLeaders.length === 0) return sentences;
     return [
       ...sentences,
       `The client is probably stuck on the old leader, node ${[...new Set(oldLeaders)].join(" or ")}: ` +
         'see "Any fault of the leader" in docs/testing/clusters.md.',
     ];
-  }
-
-  #sinkOf(sink: string | SinkFunction): Sink {
-    if (typeof sink === "function") return functionSink(sink, this.#cluster.closed);
-    if (sink !== this.#topic) return topicSink(this.#cluster.readIds, sink);
-    return topicSink((...args) => this.#readOwnIds(...args), sink);
-  }
-
-  /** Reads a page of the traffic's own topic. A topic that has been seen, and is unknown now, is empty. */
-  async #readOwnIds(...args: Parameters<ReadIds>): ReturnType<ReadIds> {
-    try {
-      const page = await this.#cluster.readIds(...args);
-      this.#hasSeenTopic = true;
-      return page;
-    } catch (error) {
-      const isUnknown = error instanceof ClusterError && error.code === "NOT_FOUND";
-      if (isUnknown && this.#hasSeenTopic) return { records: [], next: null };
-      throw error;
-    }
-  }
-
-  async #readTopic(options: WaitOptions): Promise<IdTally> {
-    return (await tallyOf(this.#sinkOf(this.#topic), this.#sends, options)).tally;
-  }
-
-  async #compare(options: WaitOptions, checksDuplicates: boolean): Promise<Comparison> {
-    const watch = this.#watch;
-    const isNew = (position: Position): boolean => watch !== null || this.#isNew(position);
-    if (this.#sinkOption === undefined) {
-      const comparison = await compare(this.#sink, this.#sends, options, isNew);
-      this.#warnIfLastIsLost(comparison);
-      return comparison;
-    }
-    const { timeoutMs = SINK_TIMEOUT_MS } = options;
-    return waitForSink({
-      sinkName: this.#sink.name,
-      acknowledgedCount: this.#acknowledged.length,
-      compare: (isFinal) =>
-        compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
-      readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
-      checksDuplicates,
-      timeoutMs,
-      closed: this.#cluster.closed,
-    });
-  }
-
-  /** This is no error, because a power loss can really take the end of a log, or all of it. */
-  #warnIfLastIsLost({ lost }: Comparison): void {
-    if (lost.at(-1) !== this.#acknowledged.at(-1) || this.#hasWarned) return;
-    this.#hasWarned = true;
-    const ofCount = ", in as many different records as recordsPerSend says";
-    process.stderr.write(
-      `holdfast: Topic ${this.#topic} lacks ${lost.length} of ${this.#acknowledged.length} acknowledged ids, including the last. ` +
-        `Unless a fault has destroyed them, check that they go to this topic${this.#sends.recordsPerSend === undefined ? "" : ofCount}. ` +
-        `If a service writes them later, pass { sink: "${this.#topic}" } to keepSending(), so that stop() waits for them.\n`,
-    );
-  }
-
-  /** Returns whether a record is known to have been written after the traffic began. */
-  #isNew({ partition, offset }: Position): boolean {
-    if (this.#start === null) return false;
-    // A partition that did not exist at the start has only new records.
-    const { logEndOffset } = this.#start[partition] ?? { logEndOffset: 0 };
-    return logEndOffset !== null && offset >= logEndOffset;
-  }
-
-  /** Returns the state of the sends, for the error of a wait. */
-  #describe(): string {
-    const counts = `${this.#acknowledged.length} acknowledged, ${this.#failed.length} failed, ${this.#countInFlight()} in flight`;
-    const last = this.#failed.at(-1);
-    if (last === undefined) return `Sends so far: ${counts}.`;
-    const error = describeError(last.error).replace(/\.$/, "");
-    return `Sends so far: ${counts}. The last failed send had the id "${last.id}", and the error: ${error}.`;
   }
 }
 
@@ -512,13 +268,4 @@ function maxAcksInARow(outcomes: readonly Outcome[]): number {
     max = Math.max(max, current);
   }
   return max;
-}
-
-/** Returns an error's message and those of its causes. Some clients wrap the broker's error in a general one. */
-function describeError(error: unknown, depth = 0): string {
-  if (!(error instanceof Error) || depth === MAX_CAUSE_DEPTH) return messageOf(error);
-  const cause: unknown = error instanceof AggregateError ? error.errors.at(-1) : error.cause;
-  const causes = cause === undefined ? "" : describeError(cause, depth + 1);
-  if (error.message === "") return causes;
-  return error.message.includes(causes) ? error.message : `${error.message} Caused by: ${causes}`;
 }

@@ -1,10 +1,8 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ClusterError } from "../../../../../src/client/errors.ts";
 import type { TopicGroup } from "../../../../../src/client/groups.ts";
-import type {
-  TrafficCluster,
-  TrafficOptions,
-} from "../../../../../src/kit/control/client/traffic.ts";
+import type { TrafficOptions } from "../../../../../src/kit/control/client/traffic.ts";
+import type { TrafficCluster } from "../../../../../src/kit/control/client/traffic-topic.ts";
 import type { AuditReport } from "../../../../../src/audit/report/model/types.ts";
 import { toHaveNoDataLoss } from "../../../../../src/runners/matchers.ts";
 import { auditReport, DUPLICATED, LOST } from "../../../../support/audit-reports.ts";

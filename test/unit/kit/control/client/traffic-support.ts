@@ -6,9 +6,9 @@ import type { IdPage } from "../../../../../src/client/topic-read.ts";
 import {
   type SendFunction,
   Traffic,
-  type TrafficCluster,
   type TrafficOptions,
 } from "../../../../../src/kit/control/client/traffic.ts";
+import type { TrafficCluster } from "../../../../../src/kit/control/client/traffic-topic.ts";
 
 const UNLIMITED = { ratePerSecond: 1_000_000 };
 const PAGE_SIZE = 3;

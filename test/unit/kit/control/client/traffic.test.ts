@@ -4,9 +4,9 @@ import * as z from "zod";
 import { ClusterError } from "../../../../../src/client/errors.ts";
 import type {
   SendFunction,
-  TrafficCluster,
   TrafficOptions,
 } from "../../../../../src/kit/control/client/traffic.ts";
+import type { TrafficCluster } from "../../../../../src/kit/control/client/traffic-topic.ts";
 import { failure, silenceWarnings, start, type Stored } from "./traffic-support.ts";
 
 /** Sends a few ids, stores the records that `write` returns for each, and compares. */

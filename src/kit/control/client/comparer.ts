@@ -1,0 +1,115 @@
+import { ignore } from "../../../base/ignore.ts";
+import type { Position } from "../../../client/topic-read.ts";
+import { sleep } from "../../../client/wait.ts";
+import type { WaitOptions } from "../api/types.ts";
+import { compare, type Comparison, type Sends, tallyOf } from "./comparison.ts";
+import { ConsumerWatch } from "./consumer-watch.ts";
+import type { IdTally } from "./id-tally.ts";
+import { SINK_TIMEOUT_MS, waitForSink } from "./sink-wait.ts";
+import { functionSink, type Sink, type SinkFunction, topicSink } from "./sinks.ts";
+import type { TrafficCluster, TrafficTopic } from "./traffic-topic.ts";
+
+/** The consumers that write a traffic's sink. */
+export interface Consumers {
+  readonly sinkName: string;
+  readonly sinkTopic: string | null;
+  readonly groups: readonly string[];
+  /** Whether a send may have several records or rows, of which only some are missing. */
+  readonly hasParts: boolean;
+  readonly readTopic: () => Promise<IdTally>;
+}
+
+const GROUPS_INTERVAL_MS = 500;
+
+/** Follows the ids of a traffic to its sink, which by default is its topic, and compares them with the sends. */
+export class Comparer {
+  readonly #cluster: TrafficCluster;
+  readonly #topic: TrafficTopic;
+  readonly #sinkOption: string | SinkFunction | undefined;
+  readonly #sink: Sink;
+  /** Null unless consumers write the sink. */
+  readonly #watch: ConsumerWatch | null;
+  readonly #sends: Sends;
+  /** Whether the groups are still polled. That lasts until the first `stop` ends, because a consumer may join during it. */
+  isWatching = true;
+  #hasWarned = false;
+
+  constructor(
+    cluster: TrafficCluster,
+    topic: TrafficTopic,
+    sends: Sends,
+    sink: string | SinkFunction | undefined,
+  ) {
+    const { name } = topic;
+    const isOwnTopic = (sink ?? name) === name;
+    this.#cluster = cluster;
+    this.#topic = topic;
+    this.#sinkOption = sink;
+    this.#sink = this.#sinkOf(sink ?? name);
+    this.#watch = isOwnTopic ? null : new ConsumerWatch(name, () => cluster.readGroups(name));
+    // A consumer's rows often differ only in a serial key or a time.
+    this.#sends = isOwnTopic ? sends : { ...sends, recordsPerSend: sends.recordsPerSend ?? 1 };
+  }
+
+  async watchConsumers(): Promise<void> {
+    while (this.#watch !== null && this.isWatching && !this.#cluster.closed.aborted) {
+      // `stop` reads the groups again, and reports the errors.
+      await this.#watch.update().catch(ignore);
+      await sleep(GROUPS_INTERVAL_MS, this.#cluster.closed);
+    }
+  }
+
+  consumersOf(options: WaitOptions): Consumers | null {
+    if (this.#watch === null) return null;
+    return {
+      sinkName: this.#sink.name,
+      sinkTopic: typeof this.#sinkOption === "string" ? this.#sinkOption : null,
+      groups: this.#watch.groups,
+      hasParts: this.#sends.recordsPerSend !== 1,
+      readTopic: () => this.#readTopic(options),
+    };
+  }
+
+  #sinkOf(sink: string | SinkFunction): Sink {
+    if (typeof sink === "function") return functionSink(sink, this.#cluster.closed);
+    if (sink !== this.#topic.name) return topicSink(this.#cluster.readIds, sink);
+    return topicSink((...args) => this.#topic.readIds(...args), sink);
+  }
+
+  async #readTopic(options: WaitOptions): Promise<IdTally> {
+    return (await tallyOf(this.#sinkOf(this.#topic.name), this.#sends, options)).tally;
+  }
+
+  async compare(options: WaitOptions, checksDuplicates: boolean): Promise<Comparison> {
+    const watch = this.#watch;
+    const isNew = (position: Position): boolean => watch !== null || this.#topic.isNew(position);
+    if (this.#sinkOption === undefined) {
+      const comparison = await compare(this.#sink, this.#sends, options, isNew);
+      this.#warnIfLastIsLost(comparison);
+      return comparison;
+    }
+    const { timeoutMs = SINK_TIMEOUT_MS } = options;
+    return waitForSink({
+      sinkName: this.#sink.name,
+      acknowledgedCount: this.#sends.acknowledged.length,
+      compare: (isFinal) =>
+        compare(this.#sink, this.#sends, { timeoutMs }, (position) => isFinal && isNew(position)),
+      readProgress: watch && (async () => watch.progressIn(await this.#readTopic({ timeoutMs }))),
+      checksDuplicates,
+      timeoutMs,
+      closed: this.#cluster.closed,
+    });
+  }
+
+  /** This is no error, because a power loss can really take the end of a log, or all of it. */
+  #warnIfLastIsLost({ lost }: Comparison): void {
+    if (lost.at(-1) !== this.#sends.acknowledged.at(-1) || this.#hasWarned) return;
+    this.#hasWarned = true;
+    const ofCount = ", in as many different records as recordsPerSend says";
+    process.stderr.write(
+      `holdfast: Topic ${this.#topic.name} lacks ${lost.length} of ${this.#sends.acknowledged.length} acknowledged ids, including the last. ` +
+        `Unless a fault has destroyed them, check that they go to this topic${this.#sends.recordsPerSend === undefined ? "" : ofCount}. ` +
+        `If a service writes them later, pass { sink: "${this.#topic.name}" } to keepSending(), so that stop() waits for them.\n`,
+    );
+  }
+}
