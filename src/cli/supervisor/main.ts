@@ -14,6 +14,7 @@ import { invoke, parseInput } from "../../kit/control/api/operations.ts";
 import { loadFastify } from "../../kit/control/server/http.ts";
 import { parseSpec } from "../../kit/targets/supervisor/target-options.ts";
 import { ClusterLifecycle } from "../../kit/targets/supervisor/lifecycle.ts";
+import { audit } from "../../kit/targets/supervisor/audit-operation.ts";
 import type { Supervisor } from "../../kit/targets/supervisor/supervisor.ts";
 
 let lifecycle: ClusterLifecycle | null = null;
@@ -52,7 +53,7 @@ const calls: SupervisorCalls = {
     await loadFastify();
     isDetached = true;
   },
-  callOperation: (name, input) => invoke(started(), name, input),
+  callOperation: (name, input) => invoke(started().operations, name, input),
   target: () => Promise.resolve(expose(started().target)),
   openSession: async (options) => expose(await started().target.open(options)),
   async callMethod(id, name, ...args) {
@@ -68,9 +69,9 @@ const calls: SupervisorCalls = {
     const method = Reflect.get(object, name) as (...args: unknown[]) => Promise<unknown>;
     return await method.apply(object, args);
   },
-  auditAndSave: (options) => started().audit(parseInput("audit", options), { endsRun: true }),
+  auditAndSave: (options) => audit(started(), parseInput("audit", options), { endsRun: true }),
   auditSoFar: (options, presumedMissing) =>
-    started().audit(parseInput("audit", options), { presumedMissing }),
+    audit(started(), parseInput("audit", options), { presumedMissing }),
   brokers: () => Promise.resolve(brokersOf(started())),
 };
 

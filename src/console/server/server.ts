@@ -84,7 +84,7 @@ export async function startClusterServer(
     security: security?.supervisorConnection ?? {},
     supervisor,
   });
-  const server = await startControlServer(supervisor, options, (app) => {
+  const server = await startControlServer(supervisor.operations, options, (app) => {
     addRoutes(app, cluster, pagesDirectory());
     if (security?.info.mechanism === "oauthbearer") addTokenEndpoint(app, security);
   });

@@ -9,6 +9,8 @@ import type { Backend, BackendContext } from "../nodes/backend.ts";
 import { DataDirectory } from "../nodes/data-directory.ts";
 import { openHoldfast } from "../holdfast/node.ts";
 import { LOOPBACK, PortReservations } from "../nodes/ports.ts";
+import { HANDLERS } from "./handlers.ts";
+import { bootstrap } from "./node-operations.ts";
 import { Supervisor } from "./supervisor.ts";
 import { Watchdog } from "../watchdog.ts";
 
@@ -82,6 +84,7 @@ export class ClusterLifecycle {
       },
       backend,
       spec,
+      HANDLERS,
     );
     this.#supervisor = supervisor;
     const deadline = supervisor.startDeadline(spec);
@@ -95,7 +98,7 @@ export class ClusterLifecycle {
       directory.schemasPath,
     );
     supervisor.schemaRegistryUrl = this.#schemaRegistry.url;
-    await supervisor.bootstrap(spec, deadline);
+    await bootstrap(supervisor, spec, deadline);
     // Listen last, so that a client that finds the control API open finds the cluster ready.
     const control = (this.#control = await startServer(supervisor, options));
     supervisor.controlUrl = control.url;

@@ -18,6 +18,8 @@ export const NO_METADATA_LOSS: MetadataLoss = { formerVoterIds: [], strandedBrok
  * start. In doubt a node counts as having the log, so that no call is rejected that could still succeed.
  */
 export class WipedDisks {
+  /** Whether the internal topics were wiped with all others, and have not been created again. */
+  lacksInternalTopics = false;
   readonly #nodes: readonly Node[];
   readonly #votesWithEmptyDisk: boolean;
   /** The nodes that have been wiped, and have had no chance to get the log since. */
@@ -52,6 +54,7 @@ export class WipedDisks {
     if (this.#stranded.size > 0) return null;
     const quorumLostMs = this.#quorumLostMs;
     this.#quorumLostMs = null;
+    if (quorumLostMs !== null) this.lacksInternalTopics = true;
     return quorumLostMs;
   }
 

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Backend } from "../../../../../src/kit/targets/nodes/backend.ts";
 import type { SupervisedNode } from "../../../../../src/kit/targets/nodes/node.ts";
+import { HANDLERS } from "../../../../../src/kit/targets/supervisor/handlers.ts";
 import {
   Supervisor,
   type SupervisorHost,
@@ -30,10 +31,11 @@ const backend: Backend = {
 test("a later start gets the backend's time limit, unless the caller sets one", async () => {
   await withTemporaryFolder(async (dataDir) => {
     const host = { dataDir, signal: new AbortController().signal } as SupervisorHost;
-    const supervisor = new Supervisor(host, backend, { ledger: false });
+    const supervisor = new Supervisor(host, backend, { ledger: false }, HANDLERS);
     await supervisor.launch({});
+    const { start } = supervisor.operations;
 
-    await expect(supervisor.start({ nodes: [1] })).rejects.toThrow("after 7 ms waiting for node 1");
-    await expect(supervisor.start({ nodes: [1], timeoutMs: 3 })).rejects.toThrow("after 3 ms");
+    await expect(start({ nodes: [1] })).rejects.toThrow("after 7 ms waiting for node 1");
+    await expect(start({ nodes: [1], timeoutMs: 3 })).rejects.toThrow("after 3 ms");
   });
 });
