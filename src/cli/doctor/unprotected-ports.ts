@@ -1,7 +1,7 @@
 // Finds the ports of a cluster that accept connections without credentials.
-import { parseHostAndPort, WILDCARD_HOSTS } from "../../server/config/listeners.ts";
+import { WILDCARD_HOSTS } from "../../server/config/listeners.ts";
 import { splitList } from "../../server/config/types.ts";
-import { type Address, addressText, isLoopback } from "../../base/address.ts";
+import { type Address, addressText, isLoopback, parseListenAddress } from "../../base/address.ts";
 import type { Check } from "./diagnosis.ts";
 import type { AdvertisedBroker, ProbeResult } from "./probe.ts";
 
@@ -101,7 +101,7 @@ function reachablePort(
   owner: Pick<UnprotectedPort, "kind" | "nodeId">,
   text: string,
 ): UnprotectedPort[] {
-  const address = parseHostAndPort(text);
+  const address = parseListenAddress(text);
   if (address === null || address.port === 0) return [];
   const isLocal = isLoopback(address.host);
   if (isLocal && !isLoopback(broker.host)) return [];
